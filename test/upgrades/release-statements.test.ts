@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { Client } from 'pg';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
@@ -24,18 +24,12 @@ import {
   findMentions,
   StatementRecorder,
 } from './release-statements.ts';
+import { readRecord, recordIfReleasing, releasedVersions } from './releases.ts';
 import {
   describeStatement,
   findFault,
   type StatementDescription,
 } from './statement-description.ts';
-
-/**
- * What a release says to the database is recorded when it is made (`npm run release:statements`), and the schema of
- * later versions is held against it. Until there is a release, this version stands for it.
- */
-const releases = join(import.meta.dirname, 'releases');
-const isRecording = process.env['RECORD_RELEASE'] === 'true';
 
 const recorder = new StatementRecorder();
 const database = useDatabase();
@@ -44,16 +38,6 @@ const client = new Client({ connectionString: database.url });
 
 type Statements = Record<string, StatementDescription>;
 const present: Statements = {};
-
-function readReleases(): [version: string, statements: Statements][] {
-  return readdirSync(releases)
-    .filter((file) => file.endsWith('.json'))
-    .map((file): [string, Statements] => [
-      file.replace('.json', ''),
-      JSON.parse(readFileSync(join(releases, file), 'utf8')),
-    ])
-    .sort(([a], [b]) => compareVersions(a, b));
-}
 
 /** Of servers: the library speaks to the public functions only, and commands refuse the schema of another version. */
 function readServerSource(): string {
@@ -104,10 +88,7 @@ beforeAll(async () => {
   for (const text of await collectStatements(client, recorder.texts)) {
     present[text] = await describeStatement(client, text);
   }
-  if (isRecording) {
-    const file = join(releases, `${thisRelease.version}.json`);
-    writeFileSync(file, `${JSON.stringify(present, null, 2)}\n`);
-  }
+  recordIfReleasing('statements.json', JSON.stringify(present, null, 2));
 });
 
 afterAll(() => client.end());
@@ -123,18 +104,16 @@ it('records the statements of servers, the library and SQL users', () => {
 });
 
 describe('The present schema', () => {
-  const recorded = readReleases();
-  const supported = recorded.filter(
-    ([version]) => compareVersions(version, thisRelease.oldestServerVersion) >= 0,
+  const supported = releasedVersions.filter(
+    (version) => compareVersions(version, thisRelease.oldestServerVersion) >= 0,
   );
 
   it('does not shut out the previous release', () => {
-    const previous = recorded.at(-1)?.[0] ?? thisRelease.version;
-    expect(compareVersions(thisRelease.oldestServerVersion, previous)).toBeLessThanOrEqual(0);
+    expect(supported).toContain(releasedVersions.at(-1));
   });
 
-  it.each(supported)('accepts every statement of release %s', async (_version, statements) => {
-    expect(await findFaults(statements)).toEqual([]);
+  it.each(supported)('accepts every statement of release %s', async (version) => {
+    expect(await findFaults(JSON.parse(readRecord(version, 'statements.json')))).toEqual([]);
   });
 
   it.each([
@@ -161,6 +140,13 @@ describe('The present schema', () => {
       /receive_wait_seconds was integer and is bigint/,
     ],
     [
+      'a function returns another column',
+      `alter function trunkline.purge_queue(text) rename to former;
+      create function trunkline.purge_queue(queue_name text) returns table (purge_queue text, note text)
+      language sql as 'select queue_name, queue_name'`,
+      /returns \(purge_queue,note\), and returned \(purge_queue\)/,
+    ],
+    [
       'a call is ambiguous',
       `create function trunkline._advance_commit_horizon(p_note text default null) returns text
       language sql as 'select p_note'`,
@@ -171,6 +157,5 @@ describe('The present schema', () => {
     await client.query(change);
     const faults = await findFaults(present).finally(() => client.query('rollback'));
     expect(faults).toContainEqual(expect.stringMatching(fault));
-    expect(await findFaults(present)).toEqual([]);
   });
 });

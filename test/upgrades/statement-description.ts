@@ -92,6 +92,15 @@ export async function findFault(
   if (found.parameters.join() !== expected.parameters.join()) {
     return `${text}: takes (${found.parameters}), and took (${expected.parameters})`;
   }
+  // Callers read columns by position, and a prepared statement fails when its result gains one.
+  const [names, expectedNames] = [found, expected].map(({ columns }) =>
+    Object.keys(columns).join(),
+  );
+  // Kysely does neither, so a table that only it reads whole may grow.
+  const mayGrow = text.startsWith('select * from "trunkline".');
+  if (names !== expectedNames && !mayGrow) {
+    return `${text}: returns (${names}), and returned (${expectedNames})`;
+  }
   const changed = Object.entries(expected.columns)
     .filter(([name, type]) => found.columns[name] !== type)
     .map(([name, type]) => `${name} was ${type} and is ${found.columns[name] ?? 'gone'}`);
