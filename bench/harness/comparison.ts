@@ -9,7 +9,7 @@ export class Comparison {
   readonly #caption: string;
   readonly #ours: string;
   readonly #figures = new Map<string, Map<string, number[]>>();
-  readonly #contenders: string[];
+  #contenders: string[];
 
   constructor(caption: string, ours: string, others: readonly string[]) {
     this.#caption = caption;
@@ -21,6 +21,15 @@ export class Comparison {
     const ofTask = this.#figures.get(task) ?? new Map<string, number[]>();
     this.#figures.set(task, ofTask);
     ofTask.set(contender, [...(ofTask.get(contender) ?? []), figure]);
+  }
+
+  leaveOut(contenders: readonly string[]): void {
+    this.#contenders = this.#contenders.filter((name) => !contenders.includes(name));
+    for (const figures of this.#figures.values()) {
+      for (const name of contenders) {
+        figures.delete(name);
+      }
+    }
   }
 
   table(): Table {

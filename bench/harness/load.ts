@@ -23,7 +23,8 @@ export async function runLoad<Connection>(load: Load<Connection>): Promise<Throu
   const cpuBefore = process.cpuUsage();
   const startedAtMs = performance.now();
   const deadlineMs = startedAtMs + load.seconds * 1000;
-  await Promise.all(
+  // After a failure the other connections finish too, or they would disturb the next measurement.
+  const outcomes = await Promise.allSettled(
     connections.map(async (connection) => {
       while (messages < maxMessages && performance.now() < deadlineMs) {
         // Not in one: the sum would be read before the step, and what others add meanwhile lost.
@@ -32,6 +33,10 @@ export async function runLoad<Connection>(load: Load<Connection>): Promise<Throu
       }
     }),
   );
+  const failure = outcomes.find((outcome) => outcome.status === 'rejected');
+  if (failure !== undefined) {
+    throw failure.reason;
+  }
   const seconds = (performance.now() - startedAtMs) / 1000;
   const cpu = process.cpuUsage(cpuBefore);
   return {

@@ -3,6 +3,7 @@ import type { Benchmark, Run } from '../harness/benchmark.ts';
 import type { Program } from '../harness/child-process.ts';
 import { Comparison } from '../harness/comparison.ts';
 import { runLoad, type Throughput } from '../harness/load.ts';
+import type { Peers } from '../harness/peers.ts';
 import { openClient } from '../harness/postgres.ts';
 import { median } from '../harness/statistics.ts';
 import { truncateMessages } from '../harness/truncate-messages.ts';
@@ -36,7 +37,7 @@ export const http: Benchmark = {
   quickSeconds: 0.1,
   async run(run) {
     const databaseUrl = await run.postgres.createDatabase('http');
-    const { contenders, notes } = await startContenders(run, databaseUrl);
+    const { contenders, peers } = await startContenders(run, databaseUrl);
     const signedServer = await startTrunkline(databaseUrl, run.closeAtEnd, {
       TRUNKLINE_ROOT_ACCESS_KEY_ID: accessKey.accessKeyId,
       TRUNKLINE_ROOT_SECRET_ACCESS_KEY: accessKey.secretAccessKey,
@@ -46,14 +47,15 @@ export const http: Benchmark = {
       await openClient(databaseUrl, run.closeAtEnd),
     ];
     const bench = new HttpBench(run, { contenders, signedServer, clients });
-    await bench.run(run.isQuick ? [8] : [1, 32, 128]);
+    await bench.run(run.isQuick ? [8] : [1, 32, 128], peers);
+    bench.requests.leaveOut(peers.failed);
     const [ours] = contenders;
     const memoryMb = ours && (await peakMemoryMb(ours.server));
     return {
       tables: [bench.requests.table(), bench.fifo.table(), bench.signatures.table()],
       comparisons: [bench.requests, bench.fifo, bench.signatures],
       notes: [
-        ...notes,
+        ...peers.notes,
         'Trunkline answers after a durable commit. fauxqs (in memory) and moto lose their messages when they end; bare Fastify has none.',
         `Processor time of the load generator per SendMessage: ${Math.round(median(bench.generatorMicroseconds))} µs.`,
         `Most memory of the Trunkline server process: ${memoryMb === undefined ? 'unknown here' : `${Math.round(memoryMb)} MB`}.`,
@@ -96,10 +98,10 @@ class HttpBench {
     this.requests = new Comparison('Messages/s over HTTP', trunkline, [...others, rawName]);
   }
 
-  async run(connectionCounts: readonly number[]): Promise<void> {
+  async run(connectionCounts: readonly number[], peers: Peers): Promise<void> {
     for (const { name, server } of this.#contenders) {
       this.#run.progress(`Warming up ${name}`);
-      await this.#warmUp(name, server.url);
+      await peers.attempt(name, () => this.#warmUp(name, server.url));
     }
     await this.#warmUp(signedName, this.#signedServer.url, accessKey);
     for (let round = 1; round <= this.#run.rounds; round += 1) {
@@ -108,7 +110,7 @@ class HttpBench {
           this.#run.progress(
             `Round ${round} of ${this.#run.rounds}: ${contender.name}, ${connectionCount} connections`,
           );
-          await this.#measure(contender, connectionCount);
+          await peers.attempt(contender.name, () => this.#measure(contender, connectionCount));
         }
         await this.#measureRaw(connectionCount);
       }

@@ -5,6 +5,7 @@ import type { Run } from '../harness/benchmark.ts';
 import { findFreePort, type Program, startProgram } from '../harness/child-process.ts';
 import { nodeOfPrograms } from '../harness/node.ts';
 import { compiledBench, peersDirectory, storesDirectory } from '../harness/paths.ts';
+import { Peers } from '../harness/peers.ts';
 import { startTrunkline } from '../harness/trunkline-server.ts';
 
 export const trunkline = 'Trunkline';
@@ -70,15 +71,12 @@ function startCeiling(
   );
 }
 
-/**
- * Trunkline, the ceilings, and the peers that are installed, each in a process of its own. The notes tell what was
- * left out.
- */
+/** Trunkline, the ceilings, and the peers that are installed, each in a process of its own. */
 export async function startContenders(
   run: Run,
   databaseUrl: string,
-): Promise<{ contenders: Contender[]; notes: string[] }> {
-  const notes: string[] = [];
+): Promise<{ contenders: Contender[]; peers: Peers }> {
+  const peers = new Peers([trunkline, bareFastify, batchedInserts]);
   const starts: [string, () => Promise<Program | undefined>][] = [
     [trunkline, () => startTrunkline(databaseUrl, run.closeAtEnd)],
     [bareFastify, () => startCeiling(run, 'http/bare-fastify.js')],
@@ -88,23 +86,15 @@ export async function startContenders(
     ],
     ['fauxqs (in memory)', () => startFauxqs(run)],
     ['fauxqs (SQLite)', () => startFauxqsOnDisk(run)],
-    [
-      'moto (in memory)',
-      // It is whatever the path has, not what bench/peers installed.
-      () =>
-        startMoto(run).catch(() => {
-          notes.push('moto_server is on the path but did not start, so moto is left out.');
-          return undefined;
-        }),
-    ],
+    ['moto (in memory)', () => startMoto(run)],
   ];
   const contenders: Contender[] = [];
   for (const [name, start] of starts) {
     run.progress(`Starting ${name}`);
-    const server = await start();
+    const server = await peers.attempt(name, start);
     if (server !== undefined) {
       contenders.push({ name, server });
     }
   }
-  return { contenders, notes };
+  return { contenders, peers };
 }

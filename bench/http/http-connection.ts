@@ -1,6 +1,9 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 
+/** Longer than a long poll. */
+const responseTimeoutMs = 120_000;
+
 export interface HttpAnswer {
   status: number;
   body: Buffer;
@@ -46,6 +49,9 @@ export class HttpConnection {
     await once(socket, 'connect');
     socket.on('data', (chunk: Buffer) => this.#receive(chunk));
     socket.on('error', (error) => this.#waiting?.reject(error));
+    socket
+      .setTimeout(responseTimeoutMs)
+      .on('timeout', () => this.#waiting?.reject(new Error('The server did not respond.')));
     socket.on('close', () => {
       if (this.#socket === socket) {
         this.#socket = undefined;

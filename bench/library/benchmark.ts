@@ -3,6 +3,7 @@ import { resolve } from 'node:path';
 import type { Benchmark, Run } from '../harness/benchmark.ts';
 import { Comparison } from '../harness/comparison.ts';
 import { compiledBench, peersDirectory } from '../harness/paths.ts';
+import { Peers } from '../harness/peers.ts';
 import { startTrunkline } from '../harness/trunkline-server.ts';
 import { type LibraryProcess, startLibrary } from './library-process.ts';
 
@@ -14,7 +15,8 @@ export const library: Benchmark = {
   seconds: 5,
   quickSeconds: 0.5,
   async run(run) {
-    const libraries = await startLibraries(run);
+    const peers = new Peers([ours]);
+    const libraries = await startLibraries(run, peers);
     const comparison = new Comparison(
       'Messages/s of the library',
       ours,
@@ -23,27 +25,33 @@ export const library: Benchmark = {
     const counts = new Map<string, number>();
     for (const queue of libraries) {
       run.progress(`Warming up ${queue.name}`);
-      let count = warmUpCount;
-      // The first run is cold, so the larger ones after it say how many messages take as long as asked for.
-      for (let time = 1; time <= 3; time += 1) {
-        const { consumeSeconds } = await measure(queue, count);
-        count = Math.ceil((count / consumeSeconds) * run.seconds);
-      }
-      counts.set(queue.name, count);
+      await peers.attempt(queue.name, async () => {
+        let count = warmUpCount;
+        // The first run is cold, so the larger ones after it say how many messages take as long as asked for.
+        for (let time = 1; time <= 3; time += 1) {
+          const { consumeSeconds } = await measure(queue, count);
+          count = Math.ceil((count / consumeSeconds) * run.seconds);
+        }
+        counts.set(queue.name, count);
+      });
     }
     for (let round = 1; round <= run.rounds; round += 1) {
       for (const queue of libraries) {
         const count = counts.get(queue.name) ?? warmUpCount;
         run.progress(`Round ${round} of ${run.rounds}: ${queue.name}, ${count} messages`);
-        const { enqueueSeconds, consumeSeconds } = await measure(queue, count);
-        comparison.record('Send in thousands', queue.name, count / enqueueSeconds);
-        comparison.record('Handle and acknowledge', queue.name, count / consumeSeconds);
+        await peers.attempt(queue.name, async () => {
+          const { enqueueSeconds, consumeSeconds } = await measure(queue, count);
+          comparison.record('Send in thousands', queue.name, count / enqueueSeconds);
+          comparison.record('Handle and acknowledge', queue.name, count / consumeSeconds);
+        });
       }
     }
+    comparison.leaveOut(peers.failed);
     return {
       tables: [comparison.table()],
       comparisons: [comparison],
       notes: [
+        ...peers.notes,
         'The time ends when the database has the last acknowledgement. pg-boss acknowledges a batch by one statement; Trunkline and graphile-worker each job by itself, put together on the way.',
       ],
     };
@@ -58,7 +66,7 @@ async function measure(queue: LibraryProcess, count: number) {
 }
 
 /** Each on a database of its own. Trunkline's has a server for the maintenance, as it would in use. */
-async function startLibraries(run: Run): Promise<LibraryProcess[]> {
+async function startLibraries(run: Run, peers: Peers): Promise<LibraryProcess[]> {
   const oursUrl = await run.postgres.createDatabase('library_trunkline');
   await startTrunkline(oursUrl, run.closeAtEnd);
   const libraries = [
@@ -69,7 +77,9 @@ async function startLibraries(run: Run): Promise<LibraryProcess[]> {
       run.progress(`Starting ${peer}`);
       const url = await run.postgres.createDatabase(`library_${peer.replace('-', '_')}`);
       const module = resolve(peersDirectory, `${peer}.mjs`);
-      libraries.push(await startLibrary(peer, module, url, run.closeAtEnd));
+      await peers.attempt(peer, async () => {
+        libraries.push(await startLibrary(peer, module, url, run.closeAtEnd));
+      });
     }
   }
   return libraries;

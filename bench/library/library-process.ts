@@ -25,9 +25,10 @@ export async function startLibrary(
   closeAtEnd(() => endProcess(child));
   const nextAnswer = () =>
     new Promise<number>((resolve, reject) => {
+      child.once('error', reject);
       child.once('exit', (code) => reject(new Error(`${name} ended with code ${code}.`)));
       child.once('message', (answer: Answer) => {
-        child.removeAllListeners('exit');
+        child.removeAllListeners('exit').off('error', reject);
         if ('error' in answer) {
           reject(new Error(`${name}: ${answer.error}`));
         } else {

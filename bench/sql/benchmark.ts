@@ -2,6 +2,7 @@ import type { Client } from 'pg';
 import type { Benchmark } from '../harness/benchmark.ts';
 import { Comparison } from '../harness/comparison.ts';
 import { runLoad } from '../harness/load.ts';
+import { Peers } from '../harness/peers.ts';
 import { openClient } from '../harness/postgres.ts';
 import { startTrunkline } from '../harness/trunkline-server.ts';
 import { installPgmq } from './pgmq.ts';
@@ -23,8 +24,10 @@ export const sql: Benchmark = {
     ];
     const [first] = clients;
     const queues: SqlQueue[] = [trunklineFunctions, rawStatements];
-    if (first !== undefined && run.pgmq !== undefined) {
-      queues.push(await installPgmq(first, run.pgmq));
+    const peers = new Peers(queues.map(({ name }) => name));
+    const { pgmq } = run;
+    if (first !== undefined && pgmq !== undefined) {
+      await peers.attempt('pgmq', async () => queues.push(await installPgmq(first, pgmq)));
     }
     const [ours, ...others] = queues.map(({ name }) => name);
     const comparison = new Comparison('Messages/s by SQL statements', ours ?? '', others);
@@ -35,19 +38,23 @@ export const sql: Benchmark = {
           for (const queue of queues) {
             const what = `in ${size}, ${connections.length} connection${connections.length > 1 ? 's' : ''}`;
             run.progress(`Round ${round} of ${run.rounds}: ${queue.name}, ${what}`);
-            const figures = await measure(queue, connections, size, run.seconds);
-            comparison.record(`Send ${what}`, queue.name, figures.sent);
-            comparison.record(`Receive + delete ${what}`, queue.name, figures.drained);
+            await peers.attempt(queue.name, async () => {
+              const figures = await measure(queue, connections, size, run.seconds);
+              comparison.record(`Send ${what}`, queue.name, figures.sent);
+              comparison.record(`Receive + delete ${what}`, queue.name, figures.drained);
+            });
           }
         }
       }
     }
+    comparison.leaveOut(peers.failed);
     return {
       tables: [comparison.table()],
       comparisons: [comparison],
-      ...(run.pgmq === undefined && {
-        notes: ['To compare with pgmq, give the path of its SQL file: --pgmq FILE.'],
-      }),
+      notes:
+        pgmq === undefined
+          ? ['To compare with pgmq, give the path of its SQL file: --pgmq FILE.']
+          : peers.notes,
     };
   },
 };
