@@ -80,24 +80,27 @@ describe('architecture', () => {
     expect(files.length).toBeGreaterThan(30);
   });
 
-  it.each(files)('$file imports only what its folder may', ({ file, text }) => {
-    const folder = folderOf(file);
-    const imported = [...text.matchAll(/from '(\.[^']+)'/g)].map(([, path]) =>
-      folderOf(relative(root, resolve(root, dirname(file), path ?? ''))),
-    );
-    expect(Object.keys(mayImport)).toContain(folder);
-    const foreign = imported.filter(
-      (from) => from !== folder && !mayImport[folder]?.includes(from),
-    );
-    expect(foreign).toEqual([]);
+  it('lets each folder import only what it may', () => {
+    const breaches = files.flatMap(({ file, text }) => {
+      const folder = folderOf(file);
+      expect(Object.keys(mayImport)).toContain(folder);
+      return [...text.matchAll(/from '(\.[^']+)'/g)]
+        .map(([, path]) => folderOf(relative(root, resolve(root, dirname(file), path ?? ''))))
+        .filter((from) => from !== folder && !mayImport[folder]?.includes(from))
+        .map((from) => `${file} imports ${from}`);
+    });
+    expect(breaches).toEqual([]);
   });
 
-  it.each(files)('$file holds nothing that belongs elsewhere', ({ file, text }) => {
-    const breaches = confined
-      .filter(({ text: form, allowedIn }) => {
-        return form.test(text) && !allowedIn.some((place) => file.startsWith(place));
-      })
-      .map(({ reason }) => reason);
+  it('confines the environment, the clock and the console to their places', () => {
+    const breaches = files.flatMap(({ file, text }) =>
+      confined
+        .filter(
+          ({ text: form, allowedIn }) =>
+            form.test(text) && !allowedIn.some((place) => file.startsWith(place)),
+        )
+        .map(({ reason }) => `${file}: ${reason}`),
+    );
     expect(breaches).toEqual([]);
   });
 });
