@@ -1,0 +1,47 @@
+-- Requests use two of the tables that change here.
+lock table trunkline.queues in access exclusive mode;
+
+-- Whether an operator chose the region. If not, an ARN with any region can name a queue.
+alter table trunkline.settings add column is_region_explicit boolean;
+update trunkline.settings set is_region_explicit = region <> 'us-east-1';
+alter table trunkline.settings alter column is_region_explicit set default false;
+alter table trunkline.settings alter column is_region_explicit set not null;
+
+-- The role may send only from within another role's security definer function.
+alter table trunkline.queue_grants add column may_send_indirect boolean;
+update trunkline.queue_grants set may_send_indirect = false;
+alter table trunkline.queue_grants alter column may_send_indirect set default false;
+alter table trunkline.queue_grants alter column may_send_indirect set not null;
+
+-- Roles that have received their privileges, so that any they lack were revoked on purpose. The OID tells a role from
+-- a later one of the same name.
+create table trunkline.initialized_roles (
+  role_name text primary key,
+  role_id oid not null
+);
+
+insert into trunkline.initialized_roles (role_name, role_id)
+select role.rolname, role.oid
+from pg_catalog.pg_roles as role
+where exists (select from trunkline.installed_files where name = 'functions/access/grant_functions')
+  and (
+    role.rolname in ('trunkline_messages', 'trunkline_admin', 'trunkline_report')
+    or role.rolname in (select role_name from trunkline.queue_grants)
+  );
+
+-- At most one row. Every update increments the version, so the index leads straight to the live row even when an old
+-- snapshot keeps the dead ones.
+create table trunkline.maintenance_state (
+  version bigint primary key,
+  last_run_at timestamptz,
+  is_run_by_server boolean,
+  last_error text,
+  last_error_at timestamptz,
+  -- The remaining columns carry the progress of run_maintenance_step from one call to the next.
+  last_full_run_at timestamptz,
+  pending_tasks text[],
+  deduplications_page bigint,
+  fifo_history_from timestamptz,
+  examined_queue_id bigint,
+  sampled_at timestamptz
+);
