@@ -2,6 +2,7 @@ import { cleanEnv, str } from 'envalid';
 import { type AccessSettings, accessSettings } from './access-settings.ts';
 import type { AdminAddress } from './admin-server.ts';
 import { type DatabaseConfig, databaseSettings } from './databases/database-settings.ts';
+import type { GivenSettings, StoredSettings } from './db/stored-settings.ts';
 import type { CertificateFiles } from './http/certificate.ts';
 import type { RequestLimits } from './http/request-limits.ts';
 import { readSecretFiles, secretFileNames } from './secret-files.ts';
@@ -26,11 +27,14 @@ import {
   share,
   yearSeconds,
 } from './setting-values.ts';
-import { defaults } from './sqs/defaults.ts';
-import type { OperatorLimits } from './sqs/limits.ts';
 
 /** Everything that can be set from outside. README.md has the table. */
-export interface Config extends DatabaseConfig {
+export interface GivenConfig extends ProcessConfig, GivenSettings {}
+
+/** The configuration in effect: what was given, completed with the settings that the database stores. */
+export interface Config extends ProcessConfig, StoredSettings {}
+
+interface ProcessConfig extends DatabaseConfig {
   host: string;
   port: number;
   /** Server processes that share the port. */
@@ -43,15 +47,10 @@ export interface Config extends DatabaseConfig {
   /** Of the embedded PostgreSQL. */
   dataDirectory: string;
   baseUrl: string | undefined;
-  accountId: string;
-  region: string;
   deletedNameCooldownSeconds: number;
-  /** How many messages of a queue may be in flight, by its kind. */
-  inFlightLimits: { standard: number; fifo: number };
   access: AccessSettings;
   /** Proxies whose X-Forwarded headers are believed: IP addresses and ranges. */
   trustedProxies: readonly string[];
-  limits: OperatorLimits;
   requestLimits: RequestLimits;
   /** Connections of clients, of each server process. */
   connectionLimit: number;
@@ -87,7 +86,7 @@ const logLevels = ['fatal', 'error', 'warn', 'info', 'debug', 'trace', 'silent']
  *
  * @throws {ConfigError} naming every wrong setting
  */
-export function readConfig(environment: NodeJS.ProcessEnv): Config {
+export function readConfig(environment: NodeJS.ProcessEnv): GivenConfig {
   // Compose files pass a setting without a value as an empty one.
   const set = Object.fromEntries(
     Object.entries(environment).filter(([, value]) => value !== undefined && value !== ''),
@@ -106,8 +105,8 @@ export function readConfig(environment: NodeJS.ProcessEnv): Config {
       TRUNKLINE_STATEMENT_TIMEOUT_SECONDS: integerBetween(1, 3_600)({ default: 10 }),
       TRUNKLINE_DATA_DIR: str({ default: '.trunkline' }),
       TRUNKLINE_BASE_URL: httpUrl({ default: undefined }),
-      TRUNKLINE_ACCOUNT_ID: accountId({ default: defaults.accountId }),
-      TRUNKLINE_REGION: region({ default: defaults.region }),
+      TRUNKLINE_ACCOUNT_ID: accountId({ default: undefined }),
+      TRUNKLINE_REGION: region({ default: undefined }),
       TRUNKLINE_ALLOW_ANONYMOUS: flag({ default: false }),
       TRUNKLINE_ROOT_ACCESS_KEY_ID: accessKeyId({ default: undefined }),
       TRUNKLINE_ROOT_SECRET_ACCESS_KEY: secretAccessKey({ default: undefined }),
@@ -126,18 +125,8 @@ export function readConfig(environment: NodeJS.ProcessEnv): Config {
       TRUNKLINE_CONSOLE: str({ choices: consoleModes, default: 'on' }),
       TRUNKLINE_METRICS_QUEUE_LIMIT: integerBetween(0, 1_000)({ default: 100 }),
       TRUNKLINE_DELETED_NAME_COOLDOWN_SECONDS: integerBetween(0, 60)({ default: 0 }),
-      TRUNKLINE_IN_FLIGHT_LIMIT_STANDARD: integerBetween(
-        1,
-        1_000_000_000,
-      )({
-        default: defaults.inFlightLimits.standard,
-      }),
-      TRUNKLINE_IN_FLIGHT_LIMIT_FIFO: integerBetween(
-        1,
-        1_000_000_000,
-      )({
-        default: defaults.inFlightLimits.fifo,
-      }),
+      TRUNKLINE_IN_FLIGHT_LIMIT_STANDARD: integerBetween(1, 1_000_000_000)({ default: undefined }),
+      TRUNKLINE_IN_FLIGHT_LIMIT_FIFO: integerBetween(1, 1_000_000_000)({ default: undefined }),
       TRUNKLINE_DELAY_LIMIT_SECONDS: limitUpTo(yearSeconds, 'delaySeconds'),
       TRUNKLINE_VISIBILITY_TIMEOUT_LIMIT_SECONDS: limitUpTo(
         yearSeconds,

@@ -30,11 +30,8 @@ import {
   rescanService,
 } from './maintenance/services.ts';
 import { statisticsService } from './maintenance/statistics.ts';
-import type { OperatorLimits } from './sqs/limits.ts';
 
 export interface DatabaseServiceOptions extends QueueDatabaseOptions {
-  accountId: string;
-  limits: OperatorLimits;
   /** For LISTEN. Undefined: due checks find what was sent through other servers. */
   directUrl: string | undefined;
   /** The name of the setting that directUrl comes from, for warnings. */
@@ -138,7 +135,6 @@ export class DatabaseService {
     if (await catchUpSequences(this.database.pools.maintenance)) {
       this.#options.warn({}, 'Sequences were behind the rows of the database and were moved up.');
     }
-    await this.database.store.saveSettings(this.#options);
     await this.#wakeChannel?.open();
     // Maintenance starts last, so that nothing runs when something before it fails.
     this.#maintenance.start();

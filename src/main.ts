@@ -2,7 +2,7 @@ import closeWithGrace from 'close-with-grace';
 import { requireKeysForNetwork } from './access-settings.ts';
 import { AdminServer, type MonitoredServer } from './admin-server.ts';
 import { applyQueuesFile } from './apply-queues-file.ts';
-import { type Config, readConfig } from './config.ts';
+import { type GivenConfig, readConfig } from './config.ts';
 import { Console } from './console/console.ts';
 import { urlSettingOf } from './databases/database-settings.ts';
 import { requireDistinctDatabases } from './databases/require-distinct.ts';
@@ -19,6 +19,7 @@ import {
 import { greeting } from './greeting.ts';
 import { CertificateError, readCertificate } from './http/certificate.ts';
 import { checkListenAddress, ListenError } from './listen-address.ts';
+import { storeConfigEverywhere } from './resolve-config.ts';
 import { startServer } from './server.ts';
 import { ConfigError } from './setting-values.ts';
 import { isWorker, reportListening, startWorkers, WorkerStartError } from './workers.ts';
@@ -45,7 +46,7 @@ interface Opened {
 
 /** Opens the database of DATABASE_URL, which this process does not close, or the embedded PostgreSQL. */
 async function openDatabase(
-  config: Config,
+  config: GivenConfig,
   signal: AbortSignal,
 ): Promise<Opened & { databaseUrl: string }> {
   if (config.databaseUrl !== undefined) {
@@ -65,7 +66,11 @@ async function openDatabase(
   return { databaseUrl: embedded.connectionString, close: () => embedded.stop() };
 }
 
-function databaseWait(config: Config, connectionString: string, signal: AbortSignal): DatabaseWait {
+function databaseWait(
+  config: GivenConfig,
+  connectionString: string,
+  signal: AbortSignal,
+): DatabaseWait {
   return {
     connectionString,
     urlSetting: urlSettingOf(config),
@@ -77,7 +82,7 @@ function databaseWait(config: Config, connectionString: string, signal: AbortSig
 
 /** Opens one server, in this process or in several workers. */
 async function openServer(
-  config: Config,
+  config: GivenConfig,
   databaseUrl: string,
   signal: AbortSignal,
 ): Promise<Opened & { url: string; monitored: MonitoredServer }> {
@@ -154,7 +159,7 @@ async function start(signal: AbortSignal): Promise<Opened> {
 
 /** Opens the database, and then the server. */
 async function openAll(
-  config: Config,
+  config: GivenConfig,
   signal: AbortSignal,
 ): Promise<Opened & { databaseUrl: string; url: string; monitored: MonitoredServer }> {
   const database = await openDatabase(config, signal);
@@ -164,16 +169,21 @@ async function openAll(
       await requireDistinctDatabases(config.databases ?? []);
       await migrate(databaseUrl, say);
       await migrateOthers(config);
+      // Before the queues file, whose queues depend on the account, region and limits.
+      const resolved = await storeConfigEverywhere(config, databaseUrl, say);
       if (config.queuesFile !== undefined) {
-        const changes = await applyQueuesFile(config.queuesFile, config, databaseUrl, { log: say });
+        const changes = await applyQueuesFile(config.queuesFile, resolved, databaseUrl, {
+          log: say,
+        });
         for (const change of changes) {
           say(describeChange(change));
         }
       }
       signal.throwIfAborted();
-      return await openServer(config, databaseUrl, signal);
+      const opened = await openServer(config, databaseUrl, signal);
+      say(greeting(resolved, opened.url));
+      return opened;
     });
-    say(greeting(config, server.url));
     return {
       databaseUrl,
       url: server.url,
@@ -190,7 +200,7 @@ async function openAll(
 }
 
 /** The server migrates a database that is down when it is back. */
-async function migrateOthers({ databases }: Config): Promise<void> {
+async function migrateOthers({ databases }: GivenConfig): Promise<void> {
   for (const { name, url } of databases?.slice(1) ?? []) {
     await migrate(url, say).catch((error: unknown) =>
       say(`The server starts without the database ${name}: ${explainMissingRight(error) ?? error}`),

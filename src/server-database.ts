@@ -95,9 +95,10 @@ export class ServerDatabase {
     const { ended } = await whenUp(
       async () => {
         await migrate(this.#url, info);
+        await this.#pools.prepare();
         await onUp();
         // Last, because it must not be done twice.
-        await this.open();
+        await this.service.open();
       },
       this.#closing.signal,
       (error) =>

@@ -3,15 +3,17 @@ import { KeyAccessControl } from './access/access-control.ts';
 import { AccessKeys } from './access/access-keys.ts';
 import { SecretCipher } from './access/secret-cipher.ts';
 import type { MonitoredServer } from './admin-server.ts';
-import type { Config } from './config.ts';
+import type { GivenConfig } from './config.ts';
 import { databasesOf, mapDatabases } from './databases/database-settings.ts';
 import { AccessKeyStore } from './db/access-key-store.ts';
 import { typedDatabase } from './db/database.ts';
+import { copySettings } from './db/stored-settings.ts';
 import { buildApp } from './http/app.ts';
 import { followCertificate, readCertificate } from './http/certificate.ts';
 import { throwListenError } from './listen-address.ts';
 import { ServerMetrics } from './metrics/server-metrics.ts';
 import { QueueService } from './queue-service.ts';
+import { storeConfig } from './resolve-config.ts';
 import { ServerDatabase } from './server-database.ts';
 
 export interface Server {
@@ -30,7 +32,9 @@ export interface Server {
 const connectionBacklog = 4_096;
 
 /** Opens a server on a migrated database, or on several, of which this is the main one. */
-export async function startServer(config: Config, connectionString: string): Promise<Server> {
+export async function startServer(given: GivenConfig, connectionString: string): Promise<Server> {
+  const changes: string[] = [];
+  const config = await storeConfig(given, connectionString, (change) => changes.push(change));
   const { certificateFiles } = config;
   const certificate = certificateFiles && readCertificate(certificateFiles);
   const log = {
@@ -62,6 +66,9 @@ export async function startServer(config: Config, connectionString: string): Pro
     checkHealth: () => checkDatabases(all),
     service,
   });
+  for (const change of changes) {
+    app.log.warn(change);
+  }
   if (certificateFiles && certificate) {
     followCertificate(app, certificateFiles, certificate);
   }
@@ -78,13 +85,16 @@ export async function startServer(config: Config, connectionString: string): Pro
     await accessKeys.hasAny();
     await Promise.all(
       others.map((other) =>
-        other.openWhenUp(() =>
-          databases
+        other.openWhenUp(async () => {
+          await copySettings(other.service.database.pools.maintenance, config, given, (change) =>
+            log.warn({ database: other.name }, change),
+          );
+          await databases
             .reserveNames(other.service.database)
             .catch((error: unknown) =>
               log.warn({ err: error }, 'The names of queues were not reserved.'),
-            ),
-        ),
+            );
+        }),
       ),
     );
     const url = await app

@@ -47,7 +47,7 @@ export const share = makeValidator<number>((input) => {
 
 /** A limit of SQS that may be raised. With a lower one, programs that work on AWS would fail here. */
 export function limitUpTo(maximum: number, name: keyof OperatorLimits) {
-  return integerBetween(defaults.limits[name], maximum)({ default: defaults.limits[name] });
+  return integerBetween(defaults.limits[name], maximum)({ default: undefined });
 }
 
 export const yearSeconds = 365 * 86_400;

@@ -1,9 +1,9 @@
 import type { Pool } from 'pg';
-import type { Config } from '../config.ts';
+import type { GivenConfig } from '../config.ts';
 
 /** A database, with the settings of the server that uses it. */
 export interface CheckedDatabase {
-  config: Config;
+  config: GivenConfig;
   pool: Pool;
 }
 

@@ -1,6 +1,8 @@
 import type { Argv } from 'yargs';
 import { applyQueuesFile } from '../apply-queues-file.ts';
+import { describeDifferences, readStoredSettings } from '../db/stored-settings.ts';
 import { describeChange } from '../declared-queues/apply.ts';
+import { storeConfigEverywhere } from '../resolve-config.ts';
 import { withCommandDatabase } from './command-database.ts';
 import { remark, report } from './output.ts';
 
@@ -18,7 +20,15 @@ export function applyCommand(parser: Argv<{ json: boolean }>) {
           describe: 'Only show what would change',
         }),
     ({ file, 'dry-run': isDryRun, json }) =>
-      withCommandDatabase(async ({ config, connectionString }) => {
+      withCommandDatabase(async ({ given, connectionString, pool }) => {
+        const config = isDryRun
+          ? { ...given, ...(await readStoredSettings(pool)) }
+          : await storeConfigEverywhere(given, connectionString, remark);
+        for (const difference of describeDifferences(config, given)) {
+          remark(
+            `Would change the stored setting ${difference}. This dry run uses the stored value.`,
+          );
+        }
         const changes = await applyQueuesFile(file, config, connectionString, {
           isDryRun,
           log: remark,

@@ -1,5 +1,5 @@
 import { Pool } from 'pg';
-import { type Config, readConfig } from '../config.ts';
+import { type Config, type GivenConfig, readConfig } from '../config.ts';
 import {
   type DatabaseSettings,
   databasesOf,
@@ -14,12 +14,13 @@ import {
 } from '../databases/queue-database.ts';
 import { ConnectionError, withDatabase } from '../db/connect.ts';
 import { reasonAgainstUse } from '../db/migrate.ts';
+import { readStoredSettings } from '../db/stored-settings.ts';
 import { readConnectionString } from '../embedded/index.ts';
 import { queueDoesNotExist } from '../sqs/errors.ts';
 import { CommandError } from './command-error.ts';
 
 export interface CommandDatabase {
-  config: Config;
+  config: GivenConfig;
   /** Undefined when the server has only one. */
   name: string | undefined;
   connectionString: string;
@@ -28,6 +29,11 @@ export interface CommandDatabase {
 }
 
 type Work<Result> = (database: CommandDatabase) => Promise<Result>;
+
+/** Work on a migrated database, whose stored settings complete the configuration. */
+type SchemaWork<Result> = (
+  database: CommandDatabase & { config: Config; given: GivenConfig },
+) => Promise<Result>;
 
 /**
  * Does work on each database that the server uses: those of its settings, or the embedded one of a server that runs.
@@ -60,7 +66,7 @@ export async function withEachDatabase<Result>(
  * @throws {ConnectionError}
  * @throws {CommandError}
  */
-export async function withCommandDatabase<Result>(work: Work<Result>): Promise<Result> {
+export async function withCommandDatabase<Result>(work: SchemaWork<Result>): Promise<Result> {
   const { config, databases } = await readSettings();
   return await open(config, databases[0], withSchema(work));
 }
@@ -68,7 +74,7 @@ export async function withCommandDatabase<Result>(work: Work<Result>): Promise<R
 /** As `withCommandDatabase`, on the database in which a queue of the server's account lives. */
 export async function withQueueDatabase<Result>(
   queueName: string,
-  work: Work<Result>,
+  work: SchemaWork<Result>,
   options?: { onlyReads: boolean },
 ): Promise<Result> {
   const { config, databases } = await readSettings();
@@ -104,13 +110,14 @@ export async function withDatabases<Result>(
       return await open(
         config,
         next,
-        withSchema(({ pool }) => {
-          const options = { ...config, warn: () => {} };
+        withSchema(({ config: resolved, pool }) => {
+          const options = { ...resolved, warn: () => {} };
           return openFrom([...opened, createQueueDatabase(next, ofCommand(pool), options)]);
         }),
       );
     }
-    return await work(new Databases([main, ...others]), config);
+    const stored = await readStoredSettings(main.pools.requests, config);
+    return await work(new Databases([main, ...others]), { ...config, ...stored });
   };
   return await openFrom([]);
 }
@@ -149,7 +156,7 @@ export async function withLocatedQueue<Result>(
 
 /** Makes work fail on a database without the schema of this version and, unless it only reads, on a standby. */
 export function withSchema<Result>(
-  work: Work<Result>,
+  work: SchemaWork<Result>,
   options?: { onlyReads: boolean },
 ): Work<Result> {
   return async (database) => {
@@ -157,7 +164,9 @@ export function withSchema<Result>(
     if (reason !== undefined) {
       throw new CommandError(reason);
     }
-    return await work(database);
+    const { config: given, pool } = database;
+    const config = { ...given, ...(await readStoredSettings(pool, given)) };
+    return await work({ ...database, config, given });
   };
 }
 
@@ -166,7 +175,7 @@ function rethrow(error: unknown): never {
 }
 
 async function readSettings(): Promise<{
-  config: Config;
+  config: GivenConfig;
   databases: OfDatabases<DatabaseSettings>;
 }> {
   const config = readConfig(process.env);
@@ -197,7 +206,7 @@ function ofCommand(pool: Pool) {
 }
 
 async function open<Result>(
-  config: Config,
+  config: GivenConfig,
   { name, url: connectionString }: DatabaseSettings,
   work: Work<Result>,
 ): Promise<Result> {

@@ -2,7 +2,8 @@ import type { Argv } from 'yargs';
 import { migrate } from '../db/migrate.ts';
 import { explainMissingRight } from '../db/migration-error.ts';
 import { describePlan, planMigration } from '../db/migration-plan.ts';
-import { type CommandDatabase, withEachDatabase } from './command-database.ts';
+import { storeConfigEverywhere } from '../resolve-config.ts';
+import { type CommandDatabase, withCommandDatabase, withEachDatabase } from './command-database.ts';
 import { CommandError } from './command-error.ts';
 import { remark, report } from './output.ts';
 
@@ -22,6 +23,11 @@ export function migrateCommand(parser: Argv<{ json: boolean }>) {
         ...(database.name !== undefined && { database: database.name }),
         ...(dryRun ? { sql: await readPendingSql(database) } : await bringUpToDate(database)),
       }));
+      if (!dryRun) {
+        await withCommandDatabase(({ given, connectionString }) =>
+          storeConfigEverywhere(given, connectionString, remark),
+        );
+      }
       const texts = results.map(({ database, ...result }) => {
         const place = database === undefined ? '' : ` in the database ${database}`;
         const text = `The schema${place} is up to date.`;

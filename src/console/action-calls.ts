@@ -1,6 +1,7 @@
 import { execute } from '../operations/execute.ts';
 import { operations } from '../operations/registry.ts';
 import { readJsonShape } from '../protocol/json-shape.ts';
+import { maxMessageSizeBytes } from '../setting-values.ts';
 import { type ConsoleApp, type ConsoleCalls, requireChanges } from './console-app.ts';
 
 /** Actions that change nothing. A receive hides messages from others. */
@@ -29,7 +30,8 @@ export function addActionCalls(app: ConsoleApp, calls: ConsoleCalls): void {
         validatorCompiler: () => () => true,
         serializerCompiler: () => JSON.stringify,
         // JSON may escape each character of a message with six bytes. A mebibyte is enough for the rest.
-        bodyLimit: 6 * config.limits.messageSizeBytes + 1024 * 1024,
+        // The stored limit is not known yet, because routes are added before the database opens.
+        bodyLimit: 6 * (config.limits?.messageSizeBytes ?? maxMessageSizeBytes) + 1024 * 1024,
         onRequest: async (request) => {
           accessOf(request);
           if (!readingActions.has(action)) {

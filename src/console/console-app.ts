@@ -7,7 +7,7 @@ import type {
 } from 'fastify';
 import type { Static, TSchema } from 'typebox';
 import type { Access, Resource } from '../access/access.ts';
-import type { Config } from '../config.ts';
+import type { GivenConfig } from '../config.ts';
 import type { LocatedQueue } from '../databases/queue-database.ts';
 import { SqsError } from '../sqs/errors.ts';
 import type { ConsoleDatabase } from './console-database.ts';
@@ -28,7 +28,7 @@ export type ConsoleApp = FastifyInstance<
 
 /** What the calls of the API have in common. */
 export interface ConsoleCalls {
-  config: Config;
+  config: GivenConfig;
   /** @throws {SqsError} ServiceUnavailable while the server starts or closes */
   database(): Promise<ConsoleDatabase>;
   /** Undefined for somebody who has to sign in. */
@@ -40,7 +40,7 @@ export interface ConsoleCalls {
 }
 
 /** @throws {SqsError} AccessDenied when the console is read-only */
-export function requireChanges(config: Config): void {
+export function requireChanges(config: GivenConfig): void {
   if (config.console === 'read-only') {
     throw new SqsError(
       'AccessDenied',

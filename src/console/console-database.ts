@@ -1,7 +1,7 @@
 import { KeyAccessControl } from '../access/access-control.ts';
 import { AccessKeys } from '../access/access-keys.ts';
 import { SecretCipher } from '../access/secret-cipher.ts';
-import type { Config } from '../config.ts';
+import type { Config, GivenConfig } from '../config.ts';
 import { databasesOf, mapDatabases } from '../databases/database-settings.ts';
 import { Databases } from '../databases/databases.ts';
 import { createQueueDatabase, type QueueDatabase } from '../databases/queue-database.ts';
@@ -11,6 +11,7 @@ import { whenUp } from '../db/when-up.ts';
 import { AuditLog } from '../http/audit-log.ts';
 import { RequestContexts } from '../http/request-context.ts';
 import type { Services } from '../operations/operation.ts';
+import { resolveConfig } from '../resolve-config.ts';
 import { createServices } from '../services.ts';
 import { QueueFigureReader, type QueueFigures } from './queue-figures.ts';
 
@@ -22,6 +23,7 @@ const poolSize = 2;
  * server, and because requests to queues must not wait for somebody who looks at them.
  */
 export class ConsoleDatabase {
+  readonly config: Config;
   readonly services: Services;
   readonly accessControl: KeyAccessControl;
   readonly keys: AccessKeyStore;
@@ -48,6 +50,7 @@ export class ConsoleDatabase {
       return createQueueDatabase(settings, pools, { ...config, warn });
     });
     const [main] = all;
+    this.config = config;
     this.services = createServices(new Databases(all), config);
     this.keys = new AccessKeyStore(main.statements, typedDatabase(main.pools.requests));
     this.contexts = new RequestContexts(this.services, new AuditLog());
@@ -69,9 +72,10 @@ export class ConsoleDatabase {
 
   static async open(
     connectionString: string,
-    config: Config,
+    given: GivenConfig,
     warn: (details: object, message: string) => void,
   ): Promise<ConsoleDatabase> {
+    const config = await resolveConfig(given, connectionString);
     const opened = new ConsoleDatabase(connectionString, config, warn);
     await opened.#prepare();
     return opened;

@@ -3,7 +3,7 @@ import helmet, { type FastifyHelmetOptions } from '@fastify/helmet';
 import swagger from '@fastify/swagger';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { Access } from '../access/access.ts';
-import type { Config } from '../config.ts';
+import type { GivenConfig } from '../config.ts';
 import { AuditLog } from '../http/audit-log.ts';
 import { RequestErrors } from '../http/request-errors.ts';
 import { missingAuthenticationToken, SqsError } from '../sqs/errors.ts';
@@ -41,12 +41,12 @@ const securityHeaders: FastifyHelmetOptions = {
 
 /** The pages that show queues and act on them, and the API that they use. */
 export class Console {
-  readonly #config: Config;
+  readonly #config: GivenConfig;
   readonly #signIn = new SignIn();
   #server: { databaseUrl: string; url: string } | undefined;
   #database: Promise<ConsoleDatabase> | undefined;
 
-  constructor(config: Config) {
+  constructor(config: GivenConfig) {
     this.#config = config;
   }
 

@@ -8,15 +8,15 @@ import { type Health, health, type PolicyAnswer, policyAnswer, policyQuestion } 
 
 /** Adds the calls for those who look after the server: about the database, and about policies. */
 export function addOperatorCalls(app: ConsoleApp, calls: ConsoleCalls): void {
-  const { config, database, accessOf } = calls;
+  const { database, accessOf } = calls;
 
   app.get(
     '/health',
     { schema: { summary: 'What `trunkline doctor` finds', response: { 200: health } } },
     async (request): Promise<Health> => {
+      const { config, services } = await database();
       // It is about the server as a whole, so it is for those who may see all queues of the server's account.
       accessOf(request).require('ListQueues', { accountId: config.accountId, name: '' });
-      const { services } = await database();
       const examinations = await services.databases.askAll(({ name, pools }) =>
         examineOne(config.databases && name, { config, pool: pools.requests }),
       );
@@ -38,7 +38,7 @@ export function addOperatorCalls(app: ConsoleApp, calls: ConsoleCalls): void {
       const access = accessOf(request);
       // For those who may change the policy of the queue, about keys of their account.
       const use = { name, actions: ['SetQueueAttributes'] };
-      return await withQueue(calls, request, use, async (queue, { keys }) => {
+      return await withQueue(calls, request, use, async (queue, { config, keys }) => {
         const key = accessKeyId === null ? undefined : await keys.find(accessKeyId);
         const { isAllowed, explanation } = explainAccess({
           accessKeyId: accessKeyId ?? undefined,

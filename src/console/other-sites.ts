@@ -1,6 +1,6 @@
 import { isIP } from 'node:net';
 import type { FastifyRequest } from 'fastify';
-import type { Config } from '../config.ts';
+import type { GivenConfig } from '../config.ts';
 import { isFromOtherSite } from '../http/introduction.ts';
 import { SqsError } from '../sqs/errors.ts';
 
@@ -21,7 +21,7 @@ export function requireSameSite(request: FastifyRequest): void {
  *
  * @throws {SqsError} AccessDenied
  */
-export function requireOwnHost(request: FastifyRequest, { admin }: Config): void {
+export function requireOwnHost(request: FastifyRequest, { admin }: GivenConfig): void {
   const host = request.hostname.replace(/^\[|\]$/g, '');
   const isPublicName = isIP(host) === 0 && /\.(?!localhost$)/.test(host);
   if (isPublicName && host !== admin?.host) {

@@ -8,18 +8,21 @@ import type { SignIn } from './sign-in.ts';
 /** Adds the calls to sign in and out. They are there for strangers, too. */
 export function addSessionCalls(
   app: ConsoleApp,
-  { config, database, visitorOf }: ConsoleCalls,
+  { database, visitorOf }: ConsoleCalls,
   sessions: SignIn,
 ): void {
   const response = { 200: session };
-  const describe = (access: Access | undefined): Session => ({
-    needsSignIn: access === undefined,
-    userName: userNameOf(access, config.access.rootKey?.accessKeyId),
-    accountId: access?.accountId ?? config.accountId,
-    region: config.region,
-    isReadOnly: config.console === 'read-only',
-    version,
-  });
+  const describe = async (access: Access | undefined): Promise<Session> => {
+    const { config } = await database();
+    return {
+      needsSignIn: access === undefined,
+      userName: userNameOf(access, config.access.rootKey?.accessKeyId),
+      accountId: access?.accountId ?? config.accountId,
+      region: config.region,
+      isReadOnly: config.console === 'read-only',
+      version,
+    };
+  };
 
   app.get('/session', { schema: { summary: 'Who is signed in', response } }, async (request) =>
     describe(visitorOf(request)),

@@ -1,5 +1,4 @@
 import { type Kysely, sql } from 'kysely';
-import type { OperatorLimits } from '../sqs/limits.ts';
 import type { QueueAddress } from '../sqs/queue-address.ts';
 import { QueueChanges } from './queue-changes.ts';
 import { type Queue, type QueueId, QueueLookUps } from './queue-look-ups.ts';
@@ -23,33 +22,6 @@ export class QueueStore {
     this.#database = database;
     this.#changes = new QueueChanges(statements);
     this.#lookUps = new QueueLookUps(statements);
-  }
-
-  /** Saves what this server is configured for. Calls of the public SQL functions use it. */
-  async saveSettings(settings: {
-    accountId: string;
-    region: string;
-    inFlightLimits: { standard: number; fifo: number };
-    limits: OperatorLimits;
-  }): Promise<void> {
-    const { accountId, region, inFlightLimits, limits } = settings;
-    const columns = `account_id, region, in_flight_limit_standard, in_flight_limit_fifo,
-      delay_limit_seconds, visibility_timeout_limit_seconds, message_size_limit_bytes, retention_limit_seconds`;
-    await this.#statements.run(
-      `update trunkline.settings
-      set (${columns}) = ($1, $2, $3, $4, $5, $6, $7, $8)
-      where (${columns}) is distinct from ($1, $2, $3, $4, $5, $6, $7, $8)`,
-      [
-        accountId,
-        region,
-        inFlightLimits.standard,
-        inFlightLimits.fifo,
-        limits.delaySeconds,
-        limits.visibilityTimeoutSeconds,
-        limits.messageSizeBytes,
-        limits.retentionSeconds,
-      ],
-    );
   }
 
   /** Finds a queue that lives in the database or, if that is asked for, one that forwards what it gets. */

@@ -1,6 +1,6 @@
 /**
  * The tables that TypeScript reads without an SQL function. Only SQL functions change queues and messages. TypeScript
- * writes the settings (`QueueStore.saveSettings`) and what the installer records.
+ * writes the settings (`storeSettings`) and what the installer records.
  */
 export interface Database {
   'trunkline.queues': QueuesTable;

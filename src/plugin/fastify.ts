@@ -6,11 +6,12 @@ import { Trunkline } from '../client/index.ts';
 import { openTelemetry } from '../client/opentelemetry.ts';
 import { DatabaseService } from '../database-service.ts';
 import { onlyDatabase } from '../databases/database-settings.ts';
+import { storeSettings } from '../db/stored-settings.ts';
 import { addQueueApi } from '../http/queue-api.ts';
 import { closeInOrder } from '../http/shutdown.ts';
 import { QueueService } from '../queue-service.ts';
-import { defaults } from '../sqs/defaults.ts';
 import type { OperatorLimits } from '../sqs/limits.ts';
+import { checkSettings } from './check-settings.ts';
 
 declare module 'fastify' {
   interface FastifyInstance {
@@ -31,12 +32,12 @@ export interface TrunklinePluginOptions {
   isApiOff?: boolean;
   /** Base of queue URLs; the host that the client used and the prefix by default. */
   baseUrl?: string;
-  /** 12 digits; 000000000000 by default. */
+  /** 12 digits. Stored for every user of the database, like the next three options; the stored value by default. */
   accountId?: string;
-  /** In ARNs; us-east-1 by default. */
+  /** The region in ARNs. */
   region?: string;
-  /** Messages of one queue that may be in flight, by its type; 120 000 and 20 000 by default. */
-  inFlightLimits?: { standard: number; fifo: number };
+  /** Messages of one queue that may be in flight, by its type. */
+  inFlightLimits?: { standard?: number; fifo?: number };
   /** Higher limits than those of AWS, for all servers of the database. */
   limits?: Partial<OperatorLimits>;
   /**
@@ -58,16 +59,13 @@ async function trunklinePlugin(
     // At the root, the API would answer the application's unknown paths too.
     throw new Error(`The prefix must be a path such as /sqs, and is ${prefix}.`);
   }
-  const accountId = options.accountId ?? defaults.accountId;
+  checkSettings(options);
+  const stored = await storeSettings(pool, options, (change) => app.log.warn(change)).catch(
+    explainMissingRight,
+  );
+  const settings = { ...stored, deletedNameCooldownSeconds: 0 };
   // The application decides who may use the API, by hooks of its own.
-  const accessControl = new OpenAccessControl(accountId);
-  const settings = {
-    accountId,
-    region: options.region ?? defaults.region,
-    inFlightLimits: options.inFlightLimits ?? defaults.inFlightLimits,
-    limits: { ...defaults.limits, ...options.limits },
-    deletedNameCooldownSeconds: 0,
-  };
+  const accessControl = new OpenAccessControl(settings.accountId);
   const pools = { requests: pool, polling: pool, maintenance: pool };
   const database = new DatabaseService(onlyDatabase, pools, {
     ...settings,
