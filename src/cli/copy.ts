@@ -2,6 +2,7 @@ import type { Argv } from 'yargs';
 import { CommandError } from './command-error.ts';
 import type { Endpoint } from './copy/endpoint.ts';
 import type { CopiedQueue } from './copy/queues.ts';
+import { wholeNumber } from './options.ts';
 import { remark, report } from './output.ts';
 import { clearProgress, showProgress } from './progress.ts';
 import { untilStopped } from './stopping.ts';
@@ -41,16 +42,20 @@ export function copyCommand(parser: Argv<{ json: boolean }>) {
           },
           'from-profile': profile,
           'to-profile': profile,
+          timeout: wholeNumber('Seconds that each call may take, including retries; 30 by default'),
         })
         .example('$0 copy --from http://elasticmq:9324 --to http://127.0.0.1:9324', ''),
-    async ({ queues: pattern, moveMessages, json, ...sides }) => {
+    async ({ queues: pattern, moveMessages, json, timeout = 30, ...sides }) => {
+      if (timeout < 2 || timeout > 3_600) {
+        throw new CommandError('--timeout must be from 2 to 3600 seconds.');
+      }
       // The SDK would print it to everybody with Node.js 20.
       process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED = 'true';
       // It takes longer to load than most commands take.
       const { openEndpoint } = await import('./copy/endpoint.ts');
       const { copyQueues, findQueues } = await import('./copy/queues.ts');
-      const from = openEndpoint(sides.from, sides.fromProfile);
-      const to = openEndpoint(sides.to, sides.toProfile);
+      const from = openEndpoint(sides.from, sides.fromProfile, timeout);
+      const to = openEndpoint(sides.to, sides.toProfile, timeout);
       const queues = await findQueues(from, to, pattern);
       if (moveMessages) {
         await move(from, to, queues, json);
@@ -64,7 +69,7 @@ export function copyCommand(parser: Argv<{ json: boolean }>) {
         `Queues copied: ${names.length}. Their messages stay where they are. To move them, add --move-messages.`,
       );
       if (refused.length > 0) {
-        remark(`The target refused some attributes:\n${refused.join('\n')}`);
+        remark(`Some attributes were not copied:\n${refused.join('\n')}`);
         process.exitCode = 1;
       }
     },

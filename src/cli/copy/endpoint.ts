@@ -1,45 +1,51 @@
 import { SQS } from '@aws-sdk/client-sqs';
 import { fromIni } from '@aws-sdk/credential-providers';
 import { CommandError } from '../command-error.ts';
+import { type Address, parseAddress } from './address.ts';
 
 /** Where the SQS API is: Trunkline, AWS, or another server. */
-export interface Endpoint {
+export interface Endpoint extends Address {
   sqs: SQS;
-  url: string;
-  /** The queue, when the URL is that of one. */
-  queueName: string | undefined;
+  /** The deadline of each call, including retries. */
+  timeoutSeconds: number;
 }
 
-/** `queue` stands for the account in queue URLs of ElasticMQ. */
-const queueUrlForm = /^(.*)\/(?:\d{12}|queue)\/([\w-]+(?:\.fifo)?)\/?$/;
-const awsRegionForm = /\bsqs(?:-fips)?\.([a-z]+(?:-[a-z]+)+-\d)\./;
-
 /** @param profile in the configuration of the AWS CLI. Undefined: credentials are found as the CLI finds them. */
-export function openEndpoint(url: string, profile: string | undefined): Endpoint {
-  if (!URL.canParse(url) || !/^https?:/.test(url)) {
-    throw new CommandError(`This must be the URL of an endpoint or a queue: ${url}`);
-  }
-  const [, base = url, queueName] = queueUrlForm.exec(url) ?? [];
+export function openEndpoint(
+  url: string,
+  profile: string | undefined,
+  timeoutSeconds: number,
+): Endpoint {
+  const address = parseAddress(url);
+  const timeoutMs = timeoutSeconds * 1_000;
+  // Leaves time to retry a silent connection, and outlasts a long poll.
+  const silenceMs = Math.max(timeoutMs / 3, 2_000);
   const sqs = new SQS({
-    endpoint: base,
+    endpoint: address.url,
     // The host in a queue URL may be one that only others reach.
     useQueueUrlAsEndpoint: false,
     // With its pauses, some seconds for a server that is busy or starts again.
     maxAttempts: 6,
-    region: awsRegionForm.exec(base)?.[1] ?? process.env.AWS_REGION ?? 'us-east-1',
+    requestHandler: { connectionTimeout: silenceMs, socketTimeout: silenceMs },
+    region:
+      address.region ?? (process.env.AWS_REGION || process.env.AWS_DEFAULT_REGION || 'us-east-1'),
     ...(profile !== undefined && { credentials: fromIni({ profile }) }),
   });
-  sqs.middlewareStack.add(
-    (next) => async (request) => {
-      try {
-        return await next(request);
-      } catch (error) {
-        throw new CommandError(describe(error, base), { cause: error });
-      }
-    },
-    { step: 'initialize' },
-  );
-  return { sqs, url: base, queueName };
+  // Only an abort signal covers retries and the response body, and middleware cannot add one.
+  const send = sqs.send.bind(sqs);
+  sqs.send = async (command: Parameters<typeof send>[0]) => {
+    const abortSignal = AbortSignal.timeout(timeoutMs);
+    try {
+      return await send(command, { abortSignal });
+    } catch (error) {
+      throw abortSignal.aborted
+        ? new CommandError(
+            `${address.url} did not answer within ${timeoutSeconds} s. To wait longer, raise --timeout.`,
+          )
+        : new CommandError(describe(error, address.url), { cause: error });
+    }
+  };
+  return { ...address, sqs, timeoutSeconds };
 }
 
 function describe(error: unknown, url: string): string {
@@ -65,4 +71,20 @@ export function isRefusal(error: unknown): error is CommandError {
     cause.$fault === 'client' &&
     !cause.name.includes('Throttl')
   );
+}
+
+export function isMissingQueue(error: unknown): boolean {
+  return isRefusal(error) && /QueueDoesNotExist|NonExistentQueue/.test(String(error.cause));
+}
+
+/** For calls that the credentials need not permit. */
+export async function unlessRefused<Result>(call: Promise<Result>): Promise<Result | undefined> {
+  try {
+    return await call;
+  } catch (error) {
+    if (isRefusal(error)) {
+      return undefined;
+    }
+    throw error;
+  }
 }

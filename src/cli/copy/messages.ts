@@ -1,16 +1,22 @@
-import type { Message, SendMessageBatchRequestEntry } from '@aws-sdk/client-sqs';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type {
+  BatchResultErrorEntry,
+  Message,
+  SendMessageBatchRequestEntry,
+} from '@aws-sdk/client-sqs';
 import { limits } from '../../sqs/limits.ts';
 import { CommandError } from '../command-error.ts';
 import { forEachAtOnce } from './at-once.ts';
 import { type Endpoint, isRefusal } from './endpoint.ts';
+import { describeMissingQueue, findQueueUrl, isSameQueue } from './queue-urls.ts';
 import type { CopiedQueue } from './queues.ts';
 
 const queuesAtOnce = 4;
 /** Together fewer than the 50 connections of an SDK client. */
 const receiversPerQueue = 12;
 
-/** How long a message of a killed command stays hidden at the source. */
-const visibilityTimeoutSeconds = 60;
+/** Pauses before retries of failed batch entries. The SDK retries only whole calls. */
+const retryDelaysMs = [100, 400, 1_600];
 
 /** More than a few mean that the target will refuse the rest, too. */
 const maxRefused = 100;
@@ -40,6 +46,7 @@ export class MessageMove {
   readonly #from: Endpoint;
   readonly #to: Endpoint;
   readonly #signal: AbortSignal;
+  #hasFailed = false;
 
   constructor(from: Endpoint, to: Endpoint, signal: AbortSignal) {
     this.#from = from;
@@ -67,20 +74,16 @@ export class MessageMove {
   async run(queues: readonly CopiedQueue[]): Promise<void> {
     const routes: Route[] = [];
     await forEachAtOnce(queuesAtOnce, queues, async ({ url, targetName }) => {
-      const target = await this.#to.sqs.getQueueUrl({ QueueName: targetName }).catch((error) => {
+      const targetUrl = await findQueueUrl(this.#to, targetName);
+      if (targetUrl === undefined) {
         throw new CommandError(
-          `${error.message}\nCopy the queue ${targetName} first, without --move-messages.`,
+          `${describeMissingQueue(this.#to, targetName)}\nCopy it first, without --move-messages.`,
         );
-      });
-      // Both, because accounts share an endpoint, and two servers may give the same URL to a queue.
-      if (this.#from.url === this.#to.url && target.QueueUrl === url) {
+      }
+      if (await isSameQueue(this.#from, url, this.#to, targetUrl)) {
         throw new CommandError(`--from and --to are the same queue: ${url}`);
       }
-      routes.push({
-        sourceUrl: url,
-        targetUrl: target.QueueUrl ?? '',
-        isFifo: targetName.endsWith('.fifo'),
-      });
+      routes.push({ sourceUrl: url, targetUrl, isFifo: targetName.endsWith('.fifo') });
     });
     await forEachAtOnce(queuesAtOnce, routes, async (route) => {
       // Most queues are empty, and need one receive.
@@ -96,13 +99,25 @@ export class MessageMove {
 
   /** Moves up to ten messages. Returns false when there was none, or when the move has to end. */
   async #moveSome(route: Route): Promise<boolean> {
-    if (this.#signal.aborted || this.progress.refused >= maxRefused) {
+    if (this.#signal.aborted || this.#hasFailed || this.progress.refused >= maxRefused) {
       return false;
     }
+    try {
+      const messages = await this.#receive(route);
+      await this.#transfer(route, messages);
+      return messages.length > 0;
+    } catch (error) {
+      this.#hasFailed = true;
+      throw error;
+    }
+  }
+
+  async #receive(route: Route): Promise<Message[]> {
     const { Messages = [] } = await this.#from.sqs.receiveMessage({
       QueueUrl: route.sourceUrl,
       MaxNumberOfMessages: limits.batchEntries,
-      VisibilityTimeout: visibilityTimeoutSeconds,
+      // Long enough for a send and a delete.
+      VisibilityTimeout: Math.max(60, 2 * this.#from.timeoutSeconds),
       // A short poll of AWS may find nothing though there is something.
       WaitTimeSeconds: 1,
       // Servers know one of the two.
@@ -110,76 +125,139 @@ export class MessageMove {
       MessageSystemAttributeNames: ['All'],
       MessageAttributeNames: ['All'],
     });
-    for (const batch of inBatches(Messages)) {
-      await this.#moveBatch(route, batch);
-    }
-    return Messages.length > 0;
+    return Messages;
   }
 
-  async #moveBatch(route: Route, batch: readonly Message[]): Promise<void> {
-    const Entries = batch.map((message, index) => toEntry(message, index, route.isFifo));
-    const answer = await this.#to.sqs
-      .sendMessageBatch({ QueueUrl: route.targetUrl, Entries })
-      .catch((error: unknown) => {
-        if (isRefusal(error)) {
-          return error;
-        }
-        throw error;
-      });
-    if (!(answer instanceof CommandError)) {
-      for (const { Message, Code } of answer.Failed ?? []) {
-        this.#noteRefusal(Message ?? Code);
+  async #transfer(route: Route, messages: readonly Message[]): Promise<void> {
+    const groupOf = (message: Message): unknown =>
+      (route.isFifo && message.Attributes?.MessageGroupId) || message;
+    const sent: Message[] = [];
+    let pending = messages;
+    try {
+      while (pending.length > 0) {
+        const batch = nextBatch(pending, groupOf);
+        const failures = await this.#send(route, batch);
+        sent.push(...batch.filter((message) => !failures.has(message)));
+        this.progress.refused += failures.size;
+        this.progress.reason ??= [...failures.values()][0];
+        // The rest of a group stays at the source, behind its refused message.
+        const blocked = new Set([...failures.keys()].map(groupOf));
+        pending = pending.filter(
+          (message) => !batch.includes(message) && !blocked.has(groupOf(message)),
+        );
       }
-      const sent = (answer.Successful ?? []).flatMap(({ Id }) => batch[Number(Id)] ?? []);
+    } finally {
       await this.#deleteAtSource(route, sent);
-      this.progress.moved += sent.length;
-    } else if (batch.length === 1) {
-      this.#noteRefusal(answer.message);
-    } else {
-      // One message can make the target refuse those beside it.
-      for (const message of batch) {
-        await this.#moveBatch(route, [message]);
+    }
+  }
+
+  async #send(route: Route, batch: readonly Message[]): Promise<Failures> {
+    return await retryEntries(batch, (messages) =>
+      this.#sendEntries(
+        route,
+        messages.map((message, index) => toEntry(message, index, route.isFifo)),
+      ),
+    );
+  }
+
+  async #sendEntries(
+    route: Route,
+    Entries: SendMessageBatchRequestEntry[],
+  ): Promise<BatchResponse> {
+    try {
+      return await this.#to.sqs.sendMessageBatch({ QueueUrl: route.targetUrl, Entries });
+    } catch (error) {
+      if (!isRefusal(error)) {
+        throw error;
       }
+      if (Entries.length === 1) {
+        return { Failed: [{ Id: Entries[0]?.Id, SenderFault: true, Message: error.message }] };
+      }
+      // One message can make the target refuse the whole batch.
+      const responses: BatchResponse[] = [];
+      for (const entry of Entries) {
+        responses.push(await this.#sendEntries(route, [entry]));
+      }
+      return {
+        Successful: responses.flatMap(({ Successful = [] }) => Successful),
+        Failed: responses.flatMap(({ Failed = [] }) => Failed),
+      };
     }
   }
 
-  #noteRefusal(reason: string | undefined): void {
-    this.progress.refused += 1;
-    this.progress.reason ??= reason;
-  }
-
-  async #deleteAtSource({ sourceUrl }: Route, messages: readonly Message[]): Promise<void> {
-    if (messages.length === 0) {
-      return;
-    }
-    const { Failed = [] } = await this.#from.sqs.deleteMessageBatch({
-      QueueUrl: sourceUrl,
-      Entries: messages.map(({ ReceiptHandle }, index) => ({ Id: String(index), ReceiptHandle })),
-    });
-    if (Failed[0] !== undefined) {
+  async #deleteAtSource({ sourceUrl }: Route, sent: readonly Message[]): Promise<void> {
+    const failures = await retryEntries(sent, (messages) =>
+      this.#from.sqs.deleteMessageBatch({
+        QueueUrl: sourceUrl,
+        Entries: messages.map(({ ReceiptHandle }, index) => ({ Id: String(index), ReceiptHandle })),
+      }),
+    );
+    this.progress.moved += sent.length - failures.size;
+    const [reason] = failures.values();
+    if (reason !== undefined) {
       throw new CommandError(
-        `${this.#from.url} did not delete a message that is at the target now: ${Failed[0].Message ?? Failed[0].Code}`,
+        `${this.#from.url} did not delete a message that is at the target now: ${reason}`,
       );
     }
   }
 }
 
-/** Messages in order. One that is larger than a batch has one of its own. */
-function inBatches(messages: readonly Message[]): Message[][] {
-  const batches: Message[][] = [];
+/** The ID of an entry is its index. */
+interface BatchResponse {
+  Successful?: { Id: string | undefined }[] | undefined;
+  Failed?: Partial<BatchResultErrorEntry>[] | undefined;
+}
+
+/** Messages whose entries failed, with the reasons. */
+type Failures = Map<Message, string>;
+
+/** Makes a batch call, and retries the entries whose failure may be transient. */
+async function retryEntries(
+  messages: readonly Message[],
+  call: (messages: readonly Message[]) => Promise<BatchResponse>,
+): Promise<Failures> {
+  const failures: Failures = new Map();
+  let pending = messages;
+  for (let attempt = 0; pending.length > 0; attempt += 1) {
+    if (attempt > 0) {
+      await sleep(retryDelaysMs[attempt - 1]);
+    }
+    const { Successful = [], Failed = [] } = await call(pending);
+    const retries: Message[] = [];
+    for (const [index, message] of pending.entries()) {
+      if (Successful.some(({ Id }) => Id === String(index))) {
+        continue;
+      }
+      const {
+        SenderFault,
+        Code = 'No result',
+        Message = Code,
+      } = Failed.find(({ Id }) => Id === String(index)) ?? {};
+      if ((!SenderFault || Code.includes('Throttl')) && attempt < retryDelaysMs.length) {
+        retries.push(message);
+      } else {
+        failures.set(message, Message);
+      }
+    }
+    pending = retries;
+  }
+  return failures;
+}
+
+/** Entries fail independently, so a batch takes only the first message of each group. An oversized one goes alone. */
+function nextBatch(pending: readonly Message[], groupOf: (message: Message) => unknown): Message[] {
+  const heads = new Map<unknown, Message>();
   let sizeBytes = 0;
-  for (const message of messages) {
-    const size = sizeOf(message);
-    const last = batches.at(-1);
-    if (last !== undefined && sizeBytes + size <= batchSizeBytes) {
-      last.push(message);
-      sizeBytes += size;
-    } else {
-      batches.push([message]);
-      sizeBytes = size;
+  for (const message of pending) {
+    if (!heads.has(groupOf(message))) {
+      sizeBytes += sizeOf(message);
+      if (heads.size > 0 && sizeBytes > batchSizeBytes) {
+        break;
+      }
+      heads.set(groupOf(message), message);
     }
   }
-  return batches;
+  return [...heads.values()];
 }
 
 function sizeOf({ Body = '', MessageAttributes = {} }: Message): number {

@@ -1,8 +1,11 @@
-import { paginateListQueues, type QueueAttributeName } from '@aws-sdk/client-sqs';
+import type { QueueAttributeName } from '@aws-sdk/client-sqs';
+import { decide } from '../../access/policy/decide.ts';
 import { compilePattern } from '../../access/policy/pattern.ts';
+import { compilePolicy, type Statement } from '../../access/policy/policy.ts';
 import { CommandError } from '../command-error.ts';
 import { forEachAtOnce } from './at-once.ts';
 import { type Endpoint, isRefusal } from './endpoint.ts';
+import { describeMissingQueue, ensureQueue, findQueueUrl, listQueueUrls } from './queue-urls.ts';
 
 /** A queue at the source, and the name that it has or gets at the target. */
 export interface CopiedQueue {
@@ -20,7 +23,10 @@ export async function findQueues(
   if (to.queueName !== undefined && from.queueName === undefined) {
     throw new CommandError('--to can be the URL of a queue only when --from is one, too.');
   }
-  const urls = from.queueName === undefined ? await listQueues(from) : [await findQueue(from)];
+  const urls =
+    from.queueName === undefined
+      ? await listQueueUrls(from)
+      : [await requireQueueUrl(from, from.queueName)];
   const isWanted = compilePattern(pattern);
   const queues = urls
     .map((url) => ({ name: url.slice(url.lastIndexOf('/') + 1), url }))
@@ -32,21 +38,12 @@ export async function findQueues(
   return queues;
 }
 
-async function listQueues({ sqs }: Endpoint): Promise<string[]> {
-  const urls: string[] = [];
-  // Without MaxResults there is no next page.
-  for await (const { QueueUrls = [] } of paginateListQueues(
-    { client: sqs },
-    { MaxResults: 1_000 },
-  )) {
-    urls.push(...QueueUrls);
+async function requireQueueUrl(endpoint: Endpoint, name: string): Promise<string> {
+  const url = await findQueueUrl(endpoint, name);
+  if (url === undefined) {
+    throw new CommandError(describeMissingQueue(endpoint, name));
   }
-  return urls;
-}
-
-async function findQueue({ sqs, queueName }: Endpoint): Promise<string> {
-  const { QueueUrl = '' } = await sqs.getQueueUrl({ QueueName: queueName });
-  return QueueUrl;
+  return url;
 }
 
 /**
@@ -71,7 +68,7 @@ const attributeGroups: readonly QueueAttributeName[][] = [
 
 const queuesAtOnce = 8;
 
-/** Creates and changes queues at the target. Returns what it refused. */
+/** Creates and changes queues at the target. Returns what was not copied, and why. */
 export async function copyQueues(
   from: Endpoint,
   to: Endpoint,
@@ -80,11 +77,7 @@ export async function copyQueues(
   const urls = new Map<CopiedQueue, string>();
   // All of them first, because a policy may name any other.
   await forEachAtOnce(queuesAtOnce, queues, async (queue) => {
-    const { QueueUrl = '' } = await to.sqs.createQueue({
-      QueueName: queue.targetName,
-      ...(queue.targetName.endsWith('.fifo') && { Attributes: { FifoQueue: 'true' } }),
-    });
-    urls.set(queue, QueueUrl);
+    urls.set(queue, await ensureQueue(to, queue.targetName));
   });
   const refused: string[] = [];
   await forEachAtOnce(queuesAtOnce, urls, async ([queue, targetUrl]) => {
@@ -97,6 +90,17 @@ export async function copyQueues(
       AttributeNames: ['QueueArn'],
     });
     const rewritten = rewriteArns(Attributes, Attributes.QueueArn, target.Attributes?.QueueArn);
+    if (to.url.startsWith('http:') && requiresTls(rewritten.Policy, target.Attributes?.QueueArn)) {
+      refused.push(
+        `${queue.targetName}, Policy: it denies requests without TLS (aws:SecureTransport), which would lock clients out of ${to.url}. Copy to an https:// URL, or set a policy without that statement.`,
+      );
+      rewritten.Policy = undefined;
+    }
+    // Before the policy, which may deny tagging.
+    const { Tags = {} } = await from.sqs.listQueueTags({ QueueUrl: queue.url });
+    if (Object.keys(Tags).length > 0) {
+      await to.sqs.tagQueue({ QueueUrl: targetUrl, Tags });
+    }
     for (const names of attributeGroups) {
       const group = Object.fromEntries(
         names.flatMap((name) => (rewritten[name] ? [[name, rewritten[name]]] : [])),
@@ -112,12 +116,32 @@ export async function copyQueues(
           });
       }
     }
-    const { Tags = {} } = await from.sqs.listQueueTags({ QueueUrl: queue.url });
-    if (Object.keys(Tags).length > 0) {
-      await to.sqs.tagQueue({ QueueUrl: targetUrl, Tags });
-    }
   });
   return refused;
+}
+
+/** Whether a policy denies the queue's own account something over plain HTTP that it does not deny over TLS. */
+function requiresTls(policy: string | undefined, resourceArn = ''): boolean {
+  if (!policy) {
+    return false;
+  }
+  const accountId = resourceArn.split(':')[4] ?? '';
+  const matches = (statement: Statement, action: string, isSecure: boolean): boolean =>
+    decide({
+      caller: { accountId, arn: `arn:aws:iam::${accountId}:user/any`, userName: 'any' },
+      action,
+      resourceArn,
+      identityPolicy: undefined,
+      resourcePolicy: { statements: [statement] },
+      context: { sourceIp: '127.0.0.1', isSecure, userAgent: undefined, now: new Date() },
+    }).statement !== undefined;
+  return compilePolicy(policy, 'resource').statements.some(
+    (statement) =>
+      statement.isDenial &&
+      [...statement.actions].some(
+        (action) => matches(statement, action, false) && !matches(statement, action, true),
+      ),
+  );
 }
 
 const queueArnForm = /(arn:[\w-]+:sqs:[^:"]*:\d{12}):([\w.*?-]+)/g;
