@@ -92,6 +92,13 @@ export class AccessKeys {
 
   async #lookForAny(): Promise<void> {
     const found = this.#store.hasAny().then((hasAny) => {
+      // Only a server that is open without keys asks more than once.
+      if (this.#hasAny && !hasAny) {
+        this.#warn(
+          {},
+          'The last access key was deleted. The server is now open: it accepts requests without a signature and ignores policies. Create a key to close it.',
+        );
+      }
       this.#hasAny = hasAny;
       this.#hasAnyUntilMs = performance.now() + freshForMs;
     });

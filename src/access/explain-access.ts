@@ -3,7 +3,7 @@ import { SqsError } from '../sqs/errors.ts';
 import { type QueueAddress, queueArn } from '../sqs/queue-address.ts';
 import { callerOf } from './access.ts';
 import type { RequestOrigin } from './access-control.ts';
-import { matchingActions } from './policy/actions.ts';
+import { matchingActions, requireSqsAction } from './policy/actions.ts';
 import { accessDenied, type Decision, decide } from './policy/decide.ts';
 import { compilePolicy, type Policy, type PolicyKind } from './policy/policy.ts';
 import { PolicyError } from './policy/policy-error.ts';
@@ -61,7 +61,9 @@ function requirePolicy(document: string, kind: PolicyKind): Policy {
 }
 
 function requireAction(given: string): string {
-  const [action, ...others] = matchingActions([given.replace(/Batch$/i, '')], false);
+  const name = given.replace(/Batch$/i, '');
+  requireSqsAction(name);
+  const [action, ...others] = matchingActions([name], false);
   if (action === undefined || others.length > 0) {
     throw new SqsError('InvalidParameterValue', `${given} is not the name of one action.`);
   }

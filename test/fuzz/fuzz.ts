@@ -17,7 +17,7 @@ export function fuzz<Case>(name: string, property: () => IAsyncProperty<Case>): 
         property(),
         minutes > 0
           ? { numRuns: Number.MAX_SAFE_INTEGER, interruptAfterTimeLimit: milliseconds }
-          : { numRuns: usualCases },
+          : { numRuns: usualCases, seed: 1 },
       ),
     milliseconds + 120_000,
   );

@@ -317,12 +317,12 @@ describeOverBothProtocols('Permissions', (sqs) => {
   it.each([
     [
       'a part that it does not understand',
-      { Condition: { StringEquals: { 's3:prefix': 'x' } } },
+      { Condition: { StringMatches: { 'aws:username': 'x' } } },
       {
         code: 'InvalidAttributeValue',
         status: 400,
         message:
-          'Invalid value for the parameter Policy. Reason: The condition key s3:prefix is not supported.',
+          'Invalid value for the parameter Policy. Reason: StringMatches is not a condition operator.',
       },
     ],
     [

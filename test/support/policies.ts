@@ -39,10 +39,20 @@ export const acceptedPolicies: ExamplePolicy[] = [
     { Principal: { AWS: `arn:aws:iam::${account}:role/worker` } },
     { Effect: 'Deny', Principal: undefined, NotPrincipal: { AWS: account } },
     { Condition: {} },
+    { Sid: 'a":\\' },
+    { Principal: { Federated: 'cognito-identity.amazonaws.com', CanonicalUser: ['79a59df9'] } },
+    {
+      Principal: { AWS: ['AIDAJDPLRKLG7UEXAMPLE', `arn:aws-cn:sts::${account}:assumed-role/a/b`] },
+    },
+    ...[undefined, '', 'orders', 'arn:aws:s3:::bucket'].map((Resource) => ({ Resource })),
   ].map(queuePolicy),
   ...[
     { Effect: 'Deny' },
     { Action: '*' },
+    { Action: ['sqs:SendMessageBatch', 'kms:GenerateDataKey*', 'execute-api:Invoke'] },
+    {
+      Resource: ['arn:aws:sqs:us-east-1:*', 'arn:aws:s3:::bucket', `${queueArn}-\${aws:username}`],
+    },
     { Action: ['SQS:*', 'sqs:sendmessage', 'sqs:Get*', 'sqs:*Queue?', 'sqs:TagQueue'] },
     { Action: undefined, NotAction: 'sqs:DeleteQueue' },
     { Resource: ['arn:aws:sqs:*', queueArn, `arn:aws:sqs:*:${account}:orders-?.fifo`] },
@@ -54,6 +64,19 @@ export const acceptedPolicies: ExamplePolicy[] = [
   condition('StringLike', 'aws:PrincipalArn', 'anything*'),
   condition('StringNotEqualsIfExists', 'aws:SourceVpce', 'vpce-1'),
   condition('Bool', 'aws:SecureTransport', false),
+  condition('Bool', 'aws:SecureTransport', 'False'),
+  condition('ArnLike', 'aws:SourceArn', '*'),
+  condition('StringEquals', 'aws:SourceAccount', 111122223333),
+  condition('StringEquals', 'a\nb', []),
+  condition('NumericLessThan', 's3:TlsVersion', [1.2, '-1', 1e-7]),
+  ...[
+    '2026',
+    '2026-01',
+    '2026-01-01',
+    '2026-01-01T00:00:00',
+    '2026-01-01T00:00:00.5+0100',
+    1700000000,
+  ].map((time) => condition('DateLessThan', 'aws:CurrentTime', time)),
   condition('Bool', 'aws:SecureTransport', 'true'),
   condition('DateLessThan', 'aws:CurrentTime', '2026-02-30T23:59Z'),
   condition('DateGreaterThanEquals', 'aws:CurrentTime', '2026-12-31T23:59:59Z'),
@@ -88,7 +111,6 @@ export const refusedPolicies: ExamplePolicy[] = [
     { Principal: {} },
     { Principal: { AWS: [] } },
     { Principal: { aws: '*' } },
-    { Principal: { Federated: 'cognito-identity.amazonaws.com' } },
     { Principal: { Service: '*' } },
     ...[
       '',
@@ -99,9 +121,15 @@ export const refusedPolicies: ExamplePolicy[] = [
       `arn:aws:iam::${account}:user/*`,
       `arn:aws:iam::${account}:group/all`,
       `arn:aws:iam::${account}:root\n`,
-      'AIDAJDPLRKLG7UEXAMPLE',
     ].map((AWS) => ({ Principal: { AWS } })),
     { Condition: null },
+    { Condition: { 'a\nb': null } },
+    { Resource: null },
+    { Resource: [] },
+    { NotResource: '*' },
+    ...['sqs:SendMessageBatch', 'sqs:Send_essage', 'sqs:Foo*', 'kms:*'].map((Action) => ({
+      Action,
+    })),
     { Condition: [] },
     { Condition: { Bool: true } },
     { Condition: { Bool: [] } },
@@ -121,66 +149,36 @@ export const refusedPolicies: ExamplePolicy[] = [
       '',
       '**',
       'sqs:',
-      'sqs:Send',
-      'sqs:SendMessageBatch',
       'sqs:Send Message',
-      'sqs:Send_essage',
-      'sqs:Foo*',
       'SendMessage',
       '*:SendMessage',
-      's3:GetObject',
-      ['sqs:SendMessage', 'kms:*'],
     ].map((Action) => ({ Action })),
     { Resource: undefined },
     { NotResource: '*' },
-    ...[
-      [],
-      '',
-      'orders',
-      'orders*',
-      'arn:aws:sqs',
-      'arn:aws:sqs:us-east-1:*',
-      'arn:aws:sqs:::*',
-      'arn:aws:s3:::bucket',
-      `https://sqs.us-east-1.amazonaws.com/${account}/orders`,
-      `arn:aws:sqs:us-east-1:${account}:\${aws:username}`,
-    ].map((Resource) => ({ Resource })),
+    ...[[], '', 'orders', 'orders*', `https://sqs.us-east-1.amazonaws.com/${account}/orders`].map(
+      (Resource) => ({ Resource }),
+    ),
   ].map(keyPolicy),
   ...[
-    ['StringEquals', 'aws:PrincipalTag/team', 'x'],
-    ['StringEquals', 's3:prefix', 'x'],
-    ['StringEquals', 'aws:UserAgents', 'x'],
-    ['StringEquals', 'constructor', 'x'],
-    ['StringEquals', '__proto__x', 'x'],
-    ['StringEquals', '', 'x'],
     ['stringEquals', 'aws:UserAgent', 'x'],
     ['StringEqual', 'aws:UserAgent', 'x'],
     ['StringEqualsIfExistsIfExists', 'aws:UserAgent', 'x'],
-    ['ForAnyValue:StringEquals', 'aws:UserAgent', 'x'],
-    ['NumericEquals', 'aws:UserAgent', '1'],
-    ['Null', 'aws:UserAgent', 'true'],
+    ['ForAnyValues:StringEquals', 'aws:UserAgent', 'x'],
+    ['NumericEquals', 'aws:UserAgent', 'one'],
+    ['NullIfExists', 'aws:UserAgent', 'true'],
+    ['Null', 'aws:UserAgent', 'x'],
     ['constructor', 'aws:UserAgent', 'x'],
-    ['StringEquals', 'aws:username', `\${aws:username}`],
   ].map(([operator = '', key = '', value]) => condition(operator, key, value)),
-  ...[[], null, 1, {}, ['x', null], [['x']]].map((value) =>
+  condition('StringEquals', 'a\nb', null),
+  ...[null, 1e21, {}, ['x', null], [['x']]].map((value) =>
     condition('StringEquals', 'aws:UserAgent', value),
   ),
-  ...['', '*', 'topic', 'arn:aws:sns:*', true].map((value) =>
-    condition('ArnLike', 'aws:SourceArn', value),
-  ),
-  ...['', 'yes', 'True', '1', ['true', 'x']].map((value) =>
+  ...['', 'yes', '1', ['true', 'x']].map((value) =>
     condition('Bool', 'aws:SecureTransport', value),
   ),
-  ...[
-    '',
-    'now',
-    '2026-01-01',
-    '2026-13-01T00:00Z',
-    '2026-01-01T24:00Z',
-    '2026-01-01T00:00:00',
-    '2026-01-01 00:00Z',
-    '1700000000',
-  ].map((value) => condition('DateLessThan', 'aws:CurrentTime', value)),
+  ...['', 'now', '2026-13-01T00:00Z', '2026-01-01T24:00Z', '2026-01-01 00:00Z'].map((value) =>
+    condition('DateLessThan', 'aws:CurrentTime', value),
+  ),
   ...[
     '',
     '*',
@@ -207,31 +205,12 @@ export const refusedPolicies: ExamplePolicy[] = [
   ].map((value) => condition('IpAddress', 'aws:SourceIp', value)),
 ];
 
-const keys = [
-  'CurrentTime',
-  'MultiFactorAuthPresent',
-  'PrincipalAccount',
-  'PrincipalArn',
-  'PrincipalIsAWSService',
-  'PrincipalOrgID',
-  'PrincipalType',
-  'SecureTransport',
-  'SourceAccount',
-  'SourceArn',
-  'SourceIp',
-  'SourceOrgID',
-  'SourceOwner',
-  'SourceVpc',
-  'SourceVpce',
-  'UserAgent',
-  'username',
-  'ViaAWSService',
-];
-
 /** Values with which operators of a type can compare. */
 const values = {
   Arn: queueArn,
+  Binary: 'eA==',
   Bool: 'true',
+  Null: 'true',
   Date: '2026-01-01T00:00Z',
   IpAddress: '10.0.0.0/8',
   Numeric: '1',
@@ -243,7 +222,7 @@ const comparisons = [
   ...['LessThan', 'LessThanEquals', 'GreaterThan', 'GreaterThanEquals'],
 ];
 
-/** Every operator that IAM has, and some that it has not, with the keys of requests. */
+/** Every operator that IAM has, and some that it has not, with every qualifier. */
 export const policiesWithConditions: ExamplePolicy[] = Object.entries(values).flatMap(
   ([type, value]) =>
     comparisons
@@ -252,5 +231,7 @@ export const policiesWithConditions: ExamplePolicy[] = Object.entries(values).fl
         `${type}Not${comparison}`,
         `Not${type}${comparison}`,
       ])
-      .flatMap((operator) => keys.map((key) => condition(operator, `aws:${key}`, value))),
+      .flatMap((operator) => [operator, `${operator}IfExists`])
+      .flatMap((operator) => [operator, `ForAllValues:${operator}`, `ForAnyValue:${operator}`])
+      .map((operator) => condition(operator, 'aws:username', value)),
 );

@@ -19,7 +19,6 @@ begin
       then 'The Version is 2012-10-17 or 2008-10-17.'
     when jsonb_typeof(v_policy -> 'Id') <> 'string' then 'The Id is a text.'
     when coalesce(v_policy -> 'Statement', '[]') = '[]' then 'A policy needs a Statement.'
-    when strpos(v_policy::text, '${') > 0 then 'Policy variables are not supported.'
   end;
   v_reason := coalesce(v_reason, (
     select checked.reason
@@ -29,8 +28,10 @@ begin
     order by given.ordinality
     limit 1
   ));
-  -- Of members with the same name, jsonb keeps the last, and so would the server.
-  if v_reason is null and length(json_strip_nulls(p_policy::json)::text) <> length(json_strip_nulls(v_policy::json)::text) then
+  -- jsonb drops duplicate members, whereas the text has one colon outside of strings for every member.
+  if v_reason is null and length(regexp_replace(p_policy, E'"(?:[^"\\\\]|\\\\.)*"|[^:"]+', '', 'g')) <> (
+    select count(*) from jsonb_path_query(v_policy, 'strict $.** ? (@.type() == "object").*')
+  ) then
     v_reason := 'A member is there twice.';
   end if;
   if v_reason is not null then
@@ -54,7 +55,7 @@ begin
 end
 $$;
 
--- Returns why a statement cannot be evaluated, or null. Raises TQ012 for an action that SQS does not have.
+-- Returns why a statement cannot be evaluated, or null. Raises TQ012 for an invalid action.
 create or replace function trunkline._check_policy_statement(p_statement jsonb, p_is_identity boolean)
 returns text
 language plpgsql
@@ -84,7 +85,9 @@ begin
     return 'The Effect is Allow or Deny.';
   elsif v_actions is null or p_statement ?& '{Action,NotAction}' then
     return 'A statement needs either Action or NotAction, with a text or a list of texts.';
-  elsif v_resources is null or p_statement ?& '{Resource,NotResource}' then
+  elsif v_resources is null and (p_is_identity or p_statement ?| '{Resource,NotResource}')
+    or p_statement ?& '{Resource,NotResource}'
+  then
     return 'A statement needs either Resource or NotResource, with a text or a list of texts.';
   elsif p_is_identity and v_principals is not null then
     return 'The policy of an access key names no principals.';
@@ -94,7 +97,11 @@ begin
     return 'NotPrincipal is for the Effect Deny.';
   end if;
 
-  select action into v_wrong from unnest(v_actions) as action where not trunkline._is_policy_action(action) limit 1;
+  -- SQS validates the actions of a queue's policy, whereas IAM validates the resources of a user's.
+  select action into v_wrong
+  from unnest(v_actions) as action
+  where not (p_is_identity and action ~ '^[A-Za-z0-9-]+:[A-Za-z0-9*?_-]+$' or trunkline._is_policy_action(action))
+  limit 1;
   if found then
     raise exception 'Value % for parameter ActionName is invalid. Reason: Please refer to the appropriate WSDL for a list of valid actions.',
       v_wrong
@@ -102,10 +109,10 @@ begin
   end if;
   select resource into v_wrong
   from unnest(v_resources) as resource
-  where resource !~ '^([*]|arn:(aws|[*]):sqs:([*]|[^:]+:[^:]+:[^:]+))$'
+  where p_is_identity and resource !~ '^([*]$|arn:)'
   limit 1;
   if found then
-    return format('%s is not the ARN of a queue.', v_wrong);
+    return format('The resource %s must be an ARN or "*".', v_wrong);
   end if;
   return coalesce(
     trunkline._check_principals(v_principals),
@@ -179,16 +186,19 @@ as $$
 begin
   if p_principals is null or p_principals = '"*"' then
     return null;
-  elsif jsonb_typeof(p_principals) <> 'object' or p_principals = '{}' or p_principals - '{AWS,Service}'::text[] <> '{}' then
-    return 'Principals are "*" or an object with AWS or Service.';
+  elsif jsonb_typeof(p_principals) <> 'object' or p_principals = '{}'
+    or p_principals - '{AWS,Service,Federated,CanonicalUser}'::text[] <> '{}'
+  then
+    return 'Principals are "*" or an object with AWS, Service, Federated or CanonicalUser.';
   end if;
   return (
     select format('The principal %s is not supported.', coalesce(named.principal, kind.value::text))
     from jsonb_each(p_principals) as kind
     left join lateral unnest(trunkline._texts(kind.value)) as named (principal) on true
     where named.principal is null or named.principal !~ case kind.key
-      when 'AWS' then '^([*]|[0-9]{12}|arn:aws:iam::[0-9]{12}:(root|(user|role)/[A-Za-z0-9_+=,.@/-]+))$'
-      else '^[a-z0-9.-]+$'
+      when 'AWS' then '^([*]|[0-9]{12}|A(IDA|ROA)[A-Z0-9]+|arn:aws[a-z-]*:(iam|sts)::([0-9]{12}|cloudfront):'
+        '(root|(user|role|assumed-role|federated-user)/[A-Za-z0-9_+=,.@/ -]+))$'
+      when 'Service' then '^[a-z0-9.-]+$'
     end
     limit 1
   );

@@ -40,11 +40,14 @@ export function matchingActions(patterns: readonly string[], isNegated: boolean)
   return isNegated ? new Set(actions.filter((action) => !matched.has(action))) : matched;
 }
 
-function findActions(pattern: string): string[] {
-  const matches = compilePattern(pattern.replace(/^sqs:/i, '').toLowerCase());
-  const found = actions.filter((action) => matches(action.toLowerCase()));
-  if (found.length === 0) {
+/** @throws {PolicyError} unless the pattern matches an SQS action */
+export function requireSqsAction(pattern: string): void {
+  if (findActions(pattern).length === 0) {
     throw new PolicyError(`SQS has no action ${pattern}.`);
   }
-  return found;
+}
+
+function findActions(pattern: string): string[] {
+  const matches = compilePattern(pattern.replace(/^sqs:/i, '').toLowerCase());
+  return actions.filter((action) => matches(action.toLowerCase()));
 }

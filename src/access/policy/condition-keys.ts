@@ -1,34 +1,66 @@
-import type { AccessQuestion } from './question.ts';
+import { listOf } from './document.ts';
+import type { AccessQuestion, Tags } from './question.ts';
 
-/** What the value of a key is, which decides the operators that compare it. */
-export type KeyType = 'Arn' | 'Bool' | 'Date' | 'IpAddress' | 'String';
+/** Returns a key's value, a list for a multivalued key, or undefined if the request lacks the key. */
+type KeyReader = (question: AccessQuestion) => string | readonly string[] | undefined;
 
-export interface ConditionKey {
-  type: KeyType;
-  /** Returns undefined when the request does not have the key. */
-  read(question: AccessQuestion): string | undefined;
+/** Bounds the cost of matching strings that the client chooses. No valid tag is longer. */
+const maxValueLength = 512;
+
+const readers = new Map<string, KeyReader>([
+  ['aws:currenttime', ({ context }) => context.now.toISOString()],
+  ['aws:epochtime', ({ context }) => String(Math.floor(context.now.getTime() / 1_000))],
+  ['aws:principalaccount', ({ caller }) => caller?.accountId ?? 'anonymous'],
+  ['aws:principalarn', ({ caller }) => caller?.arn],
+  // AWS omits this for unsigned requests, which would exempt them from a Deny that is meant to spare only services.
+  ['aws:principalisawsservice', () => 'false'],
+  ['aws:principaltype', ({ caller }) => (caller ? 'User' : 'Anonymous')],
+  ['aws:requestedregion', ({ resourceArn }) => resourceArn.split(':')[3]],
+  ['aws:resourceaccount', ({ resourceArn }) => resourceArn.split(':')[4]],
+  ['aws:securetransport', ({ context }) => String(context.isSecure)],
+  ['aws:sourceip', ({ context }) => context.sourceIp],
+  ['aws:tagkeys', ({ tagChange }) => tagChange?.keys],
+  ['aws:useragent', ({ context }) => context.userAgent],
+  ['aws:userid', ({ caller }) => caller?.userName ?? 'anonymous'],
+  ['aws:username', ({ caller }) => caller?.userName],
+  ['aws:viaawsservice', () => 'false'],
+]);
+
+/** Returns a function that reads all values of a key, or undefined for a key that no request has. */
+export function findConditionKey(
+  name: string,
+): ((question: AccessQuestion) => string[]) | undefined {
+  const read = findReader(name.toLowerCase());
+  return (
+    read &&
+    ((question) => listOf(read(question) ?? []).map((value) => value.slice(0, maxValueLength)))
+  );
 }
 
-/** Only services, networks and organizations of AWS send these. */
-const absent = () => undefined;
+function findReader(name: string): KeyReader | undefined {
+  const tagKey = name.slice(name.indexOf('/') + 1);
+  if (name.startsWith('aws:resourcetag/')) {
+    return ({ resourceTags }) => resourceTags && readTag(resourceTags, tagKey);
+  }
+  if (name.startsWith('aws:requesttag/')) {
+    return ({ tagChange }) => tagChange?.tags && readTag(tagChange.tags, tagKey);
+  }
+  return readers.get(name);
+}
 
-/** The keys in lower case, since their case does not matter. */
-export const conditionKeys: ReadonlyMap<string, ConditionKey> = new Map<string, ConditionKey>([
-  ['aws:currenttime', { type: 'Date', read: ({ context }) => context.now.toISOString() }],
-  ['aws:principalaccount', { type: 'String', read: ({ caller }) => caller?.accountId }],
-  ['aws:principalarn', { type: 'Arn', read: ({ caller }) => caller?.arn }],
-  ['aws:principalisawsservice', { type: 'Bool', read: () => 'false' }],
-  ['aws:principalorgid', { type: 'String', read: absent }],
-  ['aws:securetransport', { type: 'Bool', read: ({ context }) => String(context.isSecure) }],
-  ['aws:sourceaccount', { type: 'String', read: absent }],
-  ['aws:sourcearn', { type: 'Arn', read: absent }],
-  ['aws:sourceip', { type: 'IpAddress', read: ({ context }) => context.sourceIp }],
-  ['aws:sourceorgid', { type: 'String', read: absent }],
-  ['aws:sourceowner', { type: 'String', read: absent }],
-  ['aws:sourcevpc', { type: 'String', read: absent }],
-  ['aws:sourcevpce', { type: 'String', read: absent }],
-  // The limit bounds the work of a pattern.
-  ['aws:useragent', { type: 'String', read: ({ context }) => context.userAgent?.slice(0, 512) }],
-  ['aws:username', { type: 'String', read: ({ caller }) => caller?.userName }],
-  ['aws:viaawsservice', { type: 'Bool', read: () => 'false' }],
-]);
+const tagIndexes = new WeakMap<Tags, Map<string, string[]>>();
+
+/** Condition keys ignore case and tag keys do not, so one condition key can refer to several tags. */
+function readTag(tags: Tags, lowerCaseKey: string): string[] | undefined {
+  let index = tagIndexes.get(tags);
+  if (index === undefined) {
+    index = new Map();
+    for (const [key, value] of Object.entries(tags)) {
+      const values = index.get(key.toLowerCase()) ?? [];
+      values.push(value);
+      index.set(key.toLowerCase(), values);
+    }
+    tagIndexes.set(tags, index);
+  }
+  return index.get(lowerCaseKey);
+}

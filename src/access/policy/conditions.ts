@@ -1,34 +1,66 @@
-import { conditionKeys } from './condition-keys.ts';
+import { findConditionKey } from './condition-keys.ts';
 import { listOf, type StatementDocument } from './document.ts';
-import { isValueOf, negations, operators } from './operators.ts';
+import { operators } from './operators.ts';
 import { PolicyError } from './policy-error.ts';
 import type { Test } from './question.ts';
+import { compileValues } from './variables.ts';
 
-export function testConditions({ Condition = {} }: StatementDocument): Test[] {
+export interface Condition {
+  key: string;
+  test: Test;
+  /** The result for every request, if no request has the key. */
+  constantResult: boolean | undefined;
+}
+
+export function compileConditions(
+  { Condition = {} }: StatementDocument,
+  allowsVariables: boolean,
+): Condition[] {
   return Object.entries(Condition).flatMap(([operator, keys]) =>
     Object.entries(keys).map(([key, values]) =>
-      testCondition(operator, key, listOf(values).map(String)),
+      compileCondition(operator, key, listOf(values).map(String), allowsVariables),
     ),
   );
 }
 
-function testCondition(name: string, keyName: string, values: readonly string[]): Test {
-  const key = conditionKeys.get(keyName.toLowerCase());
-  const plainName = name.replace(/IfExists$/, '');
-  const operator = operators.get(negations.get(plainName) ?? plainName);
-  if (key === undefined || operator === undefined) {
-    throw new PolicyError(`The condition ${name} of ${keyName} is not supported.`);
+function compileCondition(
+  fullName: string,
+  key: string,
+  values: readonly string[],
+  allowsVariables: boolean,
+): Condition {
+  const [, qualifier, name = '', ifExists] =
+    /^(?:(ForAllValues|ForAnyValue):)?(\w+?)(IfExists)?$/.exec(fullName) ?? [];
+  const operator = operators.get(name);
+  const isNullCheck = name === 'Null';
+  if (operator === undefined || (isNullCheck && ifExists)) {
+    throw new PolicyError(`${fullName} is not a condition operator.`);
   }
-  const isComparable =
-    operator.type === key.type || (operator.type === 'String' && key.type === 'Arn');
-  if (!isComparable || !values.every((value) => isValueOf(operator.type, value))) {
-    throw new PolicyError(`${name} cannot compare ${keyName} with this value.`);
+  if (!values.every(operator.accepts)) {
+    throw new PolicyError(`${fullName} has an invalid value for ${key}.`);
   }
-  const matches = operator.compile(values);
-  const isNegated = negations.has(plainName);
-  const acceptsAbsence = isNegated || name !== plainName;
-  return (question) => {
-    const value = key.read(question);
-    return value === undefined ? acceptsAbsence : matches(value) !== isNegated;
+  const isNegated = name.includes('Not');
+  // Without a qualifier, a negated operator means that no value of the request matches.
+  const needsAll = qualifier ? qualifier === 'ForAllValues' : isNegated;
+  const resultIfAbsent =
+    isNullCheck && !qualifier
+      ? operator.compile(values)('true')
+      : needsAll || ifExists !== undefined;
+  const read = findConditionKey(key);
+  const matches = compileValues(values, operator.compile, allowsVariables);
+  const size = values.join().length;
+
+  const test: Test = (question, budget) => {
+    const found = read?.(question) ?? [];
+    if (found.length === 0) {
+      return resultIfAbsent;
+    }
+    if (found.length > 1 && !budget.spend(found.length * size + found.join().length)) {
+      return false;
+    }
+    const passes = (value: string): boolean =>
+      matches(isNullCheck ? 'false' : value, question, budget) !== isNegated;
+    return needsAll ? found.every(passes) : found.some(passes);
   };
+  return { key, test, constantResult: read ? undefined : resultIfAbsent };
 }

@@ -1,5 +1,6 @@
 import { SqsError } from '../../sqs/errors.ts';
 import { isOfOwner } from './actions.ts';
+import { Budget } from './budget.ts';
 import type { Policy, PolicyKind, Statement } from './policy.ts';
 import { type AccessQuestion, isOfSameAccount } from './question.ts';
 
@@ -39,12 +40,25 @@ function findStatement(
   policy: Policy | undefined,
   question: AccessQuestion,
 ): Statement | undefined {
-  const matching = policy?.statements.filter((statement) => isMatch(statement, question));
-  return matching?.find(({ isDenial }) => isDenial) ?? matching?.[0];
-}
-
-function isMatch({ actions, tests }: Statement, question: AccessQuestion): boolean {
-  return actions.has(question.action) && tests.every((isPassed) => isPassed(question));
+  const budget = new Budget();
+  let permission: Statement | undefined;
+  for (const statement of policy?.statements ?? []) {
+    const isMatch =
+      statement.actions.has(question.action) &&
+      statement.tests.every((passes) => !budget.isExhausted && passes(question, budget));
+    if (budget.isExhausted) {
+      return {
+        ...statement,
+        isDenial: true,
+        problem: 'is too costly to evaluate for this request',
+      };
+    } else if (isMatch && statement.isDenial) {
+      return statement;
+    } else if (isMatch) {
+      permission ??= statement;
+    }
+  }
+  return permission;
 }
 
 /** Returns the error of a request that was denied, in AWS's words. */
@@ -56,8 +70,9 @@ export function accessDenied(
   const reason = statement
     ? `with an explicit deny in ${policy === 'identity' ? 'an' : 'a'} ${policy}-based policy`
     : `because no ${policy}-based policy allows the ${permission} action`;
+  const problem = statement?.problem ? `, because that policy ${statement.problem}` : '';
   return new SqsError(
     'AccessDenied',
-    `User: ${caller?.arn ?? 'anonymous'} is not authorized to perform: ${permission} on resource: ${resourceArn} ${reason}`,
+    `User: ${caller?.arn ?? 'anonymous'} is not authorized to perform: ${permission} on resource: ${resourceArn} ${reason}${problem}`,
   );
 }

@@ -8,19 +8,31 @@ const oneOrMore = <Item extends TSchema>(item: Item) =>
   Type.Union([item, Type.Array(item, { minItems: 1 })]);
 const form = (pattern: string) => Type.String({ pattern });
 const strict = { additionalProperties: false };
+/** Type.Record alone does not check members whose names contain a line break. */
+const mapOf = <Value extends TSchema>(value: Value) =>
+  Type.Record(Type.String(), value, { additionalProperties: value });
 
-const actions = oneOrMore(form('^([*]|[Ss][Qq][Ss]:[A-Za-z*?]+)$'));
-const resources = oneOrMore(form('^([*]|arn:(aws|[*]):sqs:([*]|[^:]+:[^:]+:[^:]+))$'));
+const actions = oneOrMore(form('^([*]|[A-Za-z0-9-]+:[A-Za-z0-9*?_-]+)$'));
+const strings = oneOrMore(Type.String());
+const conditionValue = Type.Union([
+  Type.String(),
+  Type.Boolean(),
+  Type.Number({ minimum: -1e20, maximum: 1e20 }),
+]);
 const principals = Type.Union([
   Type.Literal('*'),
   Type.Object(
     {
       AWS: Type.Optional(
         oneOrMore(
-          form('^([*]|[0-9]{12}|arn:aws:iam::[0-9]{12}:(root|(user|role)/[A-Za-z0-9_+=,.@/-]+))$'),
+          form(
+            '^([*]|[0-9]{12}|A(IDA|ROA)[A-Z0-9]+|arn:aws[a-z-]*:(iam|sts)::([0-9]{12}|cloudfront):(root|(user|role|assumed-role|federated-user)/[A-Za-z0-9_+=,.@/ -]+))$',
+          ),
         ),
       ),
       Service: Type.Optional(oneOrMore(form('^[a-z0-9.-]+$'))),
+      Federated: Type.Optional(strings),
+      CanonicalUser: Type.Optional(strings),
     },
     { ...strict, minProperties: 1 },
   ),
@@ -34,13 +46,10 @@ const statement = Type.Object(
     NotPrincipal: Type.Optional(principals),
     Action: Type.Optional(actions),
     NotAction: Type.Optional(actions),
-    Resource: Type.Optional(resources),
-    NotResource: Type.Optional(resources),
+    Resource: Type.Optional(strings),
+    NotResource: Type.Optional(strings),
     Condition: Type.Optional(
-      Type.Record(
-        Type.String(),
-        Type.Record(Type.String(), oneOrMore(Type.Union([Type.String(), Type.Boolean()]))),
-      ),
+      mapOf(mapOf(Type.Union([conditionValue, Type.Array(conditionValue)]))),
     ),
   },
   strict,
@@ -61,20 +70,30 @@ export type PrincipalsDocument = Static<typeof principals>;
 /** A null character or half a surrogate pair, as `JSON.stringify` writes them. The database stores neither. */
 const notStorable = /(?:^|[^\\])(?:\\\\)*\\u(?:0000|d[89a-f])/;
 
-export function readStatements(text: string): readonly StatementDocument[] {
+/** Four times the quota, which policies from early versions can exceed. */
+const maxLength = 32_768;
+
+export function readDocument(text: string): Static<typeof policy> {
   const document: unknown = JSON.parse(text);
   if (!Schema.Check(policy, document)) {
     throw new PolicyError('It has a member or a value that is not supported.');
   }
   const written = JSON.stringify(document);
-  // What they stand for depends on the version of the policy.
-  if (written.includes('${')) {
-    throw new PolicyError('Policy variables are not supported.');
+  if (written.length > maxLength) {
+    throw new PolicyError(`It is longer than ${maxLength} characters.`);
+  }
+  // JSON.parse keeps only the last duplicate, which could drop a Deny or a condition.
+  if (countMembers(text) !== countMembers(written)) {
+    throw new PolicyError('It has a duplicate member.');
   }
   if (notStorable.test(written)) {
     throw new PolicyError('It has a character that is not allowed.');
   }
-  return listOf(document.Statement);
+  return document;
+}
+
+function countMembers(json: string): number {
+  return json.replace(/\\./g, '').replace(/"[^"]*"|[^:"]+/g, '').length;
 }
 
 export function listOf<Item>(value: Item | readonly Item[]): readonly Item[] {

@@ -1,56 +1,69 @@
 import { BlockList, isIP, isIPv4, isIPv6 } from 'node:net';
-import type { KeyType } from './condition-keys.ts';
-import { compilePattern, type Matcher } from './pattern.ts';
+import { compilePatterns, type Matcher, unescapePattern } from './pattern.ts';
 
-/** Compares the value of a request with those of a policy, of which one has to match. */
 export interface Operator {
-  type: KeyType;
+  /** Whether a policy may use this value with the operator. */
+  accepts(value: string): boolean;
+  /** The matcher is true if any of the values matches. The caller inverts it for operators with `Not`. */
   compile(values: readonly string[]): Matcher;
 }
 
-/** Negated operators have `Not` in their names, and are in `negations`. */
-export const operators: ReadonlyMap<string, Operator> = new Map<string, Operator>([
-  ['ArnEquals', { type: 'Arn', compile: compilePatterns }],
-  ['ArnLike', { type: 'Arn', compile: compilePatterns }],
-  ['Bool', { type: 'Bool', compile: compileTexts }],
-  ['DateEquals', compareTimes((time, limit) => time === limit)],
-  ['DateGreaterThan', compareTimes((time, limit) => time > limit)],
-  ['DateGreaterThanEquals', compareTimes((time, limit) => time >= limit)],
-  ['DateLessThan', compareTimes((time, limit) => time < limit)],
-  ['DateLessThanEquals', compareTimes((time, limit) => time <= limit)],
-  ['IpAddress', { type: 'IpAddress', compile: compileAddresses }],
-  ['StringEquals', { type: 'String', compile: compileTexts }],
-  ['StringEqualsIgnoreCase', { type: 'String', compile: compileTextsWithoutCase }],
-  ['StringLike', { type: 'String', compile: compilePatterns }],
+const comparisons: Readonly<Record<string, (actual: number, limit: number) => boolean>> = {
+  Equals: (actual, limit) => actual === limit,
+  NotEquals: (actual, limit) => actual === limit,
+  LessThan: (actual, limit) => actual < limit,
+  LessThanEquals: (actual, limit) => actual <= limit,
+  GreaterThan: (actual, limit) => actual > limit,
+  GreaterThanEquals: (actual, limit) => actual >= limit,
+};
+
+export const operators: ReadonlyMap<string, Operator> = new Map([
+  ...define(['StringEquals', 'StringNotEquals'], compileTexts),
+  ...define(['StringEqualsIgnoreCase', 'StringNotEqualsIgnoreCase'], compileTextsWithoutCase),
+  ...define(['StringLike', 'StringNotLike'], compilePatterns),
+  ...define(['ArnEquals', 'ArnLike', 'ArnNotEquals', 'ArnNotLike'], compileArns),
+  ...define(['Bool', 'Null'], compileTextsWithoutCase, (value) => /^(true|false)$/i.test(value)),
+  ...define(['BinaryEquals'], compileTexts),
+  ...define(['IpAddress', 'NotIpAddress'], compileAddresses, isRange),
+  ...defineComparisons('Numeric', parseNumber),
+  ...defineComparisons('Date', parseTime),
 ]);
 
-export const negations: ReadonlyMap<string, string> = new Map([
-  ['ArnNotEquals', 'ArnEquals'],
-  ['ArnNotLike', 'ArnLike'],
-  ['DateNotEquals', 'DateEquals'],
-  ['NotIpAddress', 'IpAddress'],
-  ['StringNotEquals', 'StringEquals'],
-  ['StringNotEqualsIgnoreCase', 'StringEqualsIgnoreCase'],
-  ['StringNotLike', 'StringLike'],
-]);
+function define(
+  names: readonly string[],
+  compile: Operator['compile'],
+  accepts: Operator['accepts'] = () => true,
+): [string, Operator][] {
+  return names.map((name) => [name, { compile, accepts }]);
+}
 
-const time =
-  /^[0-9]{4}-(0[1-9]|1[0-2])-(0[1-9]|[12][0-9]|3[01])T([01][0-9]|2[0-3]):[0-5][0-9](:[0-5][0-9])?Z$/;
+/** @param parse returns NaN for an invalid value, which fails every comparison */
+function defineComparisons(type: string, parse: (text: string) => number): [string, Operator][] {
+  return Object.entries(comparisons).flatMap(([name, holds]) => {
+    const compile = (values: readonly string[]): Matcher => {
+      const limits = values.map(parse);
+      return (text) => {
+        const actual = parse(text);
+        return limits.some((limit) => holds(actual, limit));
+      };
+    };
+    return define([type + name], compile, (value) => !Number.isNaN(parse(value)));
+  });
+}
 
-/** Returns whether a policy may compare by a value. */
-export function isValueOf(type: KeyType, value: string): boolean {
-  switch (type) {
-    case 'Arn':
-      return /^arn(:[^:]*){5,}$/.test(value);
-    case 'Bool':
-      return value === 'true' || value === 'false';
-    case 'Date':
-      return time.test(value);
-    case 'IpAddress':
-      return isRange(value);
-    case 'String':
-      return true;
-  }
+function parseNumber(text: string): number {
+  return /^[+-]?\d+(\.\d+)?(e[+-]?\d+)?$/i.test(text) ? Number(text) : Number.NaN;
+}
+
+/** The W3C profile of ISO 8601, except that the time zone is optional. */
+const isoTime =
+  /^\d{4}(-(0[1-9]|1[0-2])(-(0[1-9]|[12]\d|3[01])(T([01]\d|2[0-3]):[0-5]\d(:[0-5]\d(\.\d+)?)?(Z|[+-]([01]\d|2[0-3]):?[0-5]\d)?)?)?)?$/;
+
+/** Parses ISO 8601 (UTC by default) or seconds since the epoch, to milliseconds. */
+function parseTime(text: string): number {
+  return isoTime.test(text)
+    ? Date.parse(text.replace(/T[\d:.]+$/, '$&Z'))
+    : parseNumber(text) * 1_000;
 }
 
 function isRange(value: string): boolean {
@@ -60,7 +73,7 @@ function isRange(value: string): boolean {
 }
 
 function compileTexts(values: readonly string[]): Matcher {
-  const known = new Set(values);
+  const known = new Set(values.map(unescapePattern));
   return (text) => known.has(text);
 }
 
@@ -69,9 +82,14 @@ function compileTextsWithoutCase(values: readonly string[]): Matcher {
   return (text) => matches(text.toLowerCase());
 }
 
-function compilePatterns(values: readonly string[]): Matcher {
-  const patterns = values.map(compilePattern);
-  return (text) => patterns.some((matches) => matches(text));
+/**
+ * IAM matches the six parts of an ARN separately. A caller's ARN has exactly five colons, so matching the whole string
+ * is equivalent, provided that only a final wildcard stands in for missing parts.
+ */
+function compileArns(values: readonly string[]): Matcher {
+  return compilePatterns(
+    values.filter((value) => value.split(':').length >= 6 || value.endsWith('*')),
+  );
 }
 
 function compileAddresses(values: readonly string[]): Matcher {
@@ -82,15 +100,4 @@ function compileAddresses(values: readonly string[]): Matcher {
     ranges.addSubnet(address, Number(prefix ?? length), family);
   }
   return (text) => isIP(text) !== 0 && ranges.check(text, isIPv4(text) ? 'ipv4' : 'ipv6');
-}
-
-/** Times are texts in the form of `toISOString`, which sorts them. */
-function compareTimes(isMet: (time: string, limit: string) => boolean): Operator {
-  return {
-    type: 'Date',
-    compile(values) {
-      const limits = values.map((value) => new Date(value).toISOString());
-      return (text) => limits.some((limit) => isMet(text, limit));
-    },
-  };
 }

@@ -1,41 +1,86 @@
+import { LRUCache } from 'lru-cache';
+
 export type Matcher = (text: string) => boolean;
 
-const star = '*'.charCodeAt(0);
-const questionMark = '?'.charCodeAt(0);
+/** Stand-ins for a literal `*` and `?`. Both are noncharacters, which Unicode reserves for internal use. */
+const literalStar = '\ufdd0';
+const literalQuestionMark = '\ufdd1';
 
-/** Returns whether texts match a pattern, in which `*` stands for any characters and `?` for one. */
-export function compilePattern(pattern: string): Matcher {
-  return /[*?]/.test(pattern) ? (text) => matches(pattern, text) : (text) => text === pattern;
+/** Marks the `?` wildcard within a segment. No policy can contain this character. */
+const anyCharacter = '\0';
+
+/** Returns a pattern that matches only this string. */
+export function escapePattern(text: string): string {
+  return text.replaceAll('*', literalStar).replaceAll('?', literalQuestionMark);
 }
 
-/**
- * Takes the part behind a `*` where it first occurs, and never looks for it again after the next `*`. So the number of
- * comparisons is at most the length of the pattern times that of the text.
- */
-function matches(pattern: string, text: string): boolean {
-  let inPattern = 0;
-  let inText = 0;
-  let afterStar = 0;
-  let partStart = 0;
-  while (inText < text.length) {
-    const wanted = pattern.charCodeAt(inPattern);
-    if (wanted === star) {
-      inPattern += 1;
-      afterStar = inPattern;
-      partStart = inText;
-    } else if (wanted === questionMark || wanted === text.charCodeAt(inText)) {
-      inPattern += 1;
-      inText += 1;
-    } else if (afterStar > 0) {
-      partStart += 1;
-      inPattern = afterStar;
-      inText = partStart;
-    } else {
+export function unescapePattern(pattern: string): string {
+  return pattern.replaceAll(literalStar, '*').replaceAll(literalQuestionMark, '?');
+}
+
+export function compilePatterns(patterns: readonly string[]): Matcher {
+  const matchers = patterns.map(compilePattern);
+  return (text) => matchers.some((matches) => matches(text));
+}
+
+/** Compiles a pattern in which `*` matches any characters and `?` matches one. Matching never backtracks. */
+export function compilePattern(pattern: string): Matcher {
+  const [first = '', ...middle] = pattern
+    .replaceAll('?', anyCharacter)
+    .split(/\*+/)
+    .map(unescapePattern);
+  const last = middle.pop();
+  if (last === undefined) {
+    return (text) => text.length === first.length && occursAt(first, text, 0);
+  }
+  return (text) => {
+    if (!occursAt(first, text, 0)) {
+      return false;
+    }
+    let position = first.length;
+    for (const segment of middle) {
+      const found = findSegment(segment, text, position);
+      if (found < 0) {
+        return false;
+      }
+      position = found + segment.length;
+    }
+    const end = text.length - last.length;
+    return position <= end && occursAt(last, text, end);
+  };
+}
+
+function occursAt(segment: string, text: string, start: number): boolean {
+  for (let index = 0; index < segment.length; index += 1) {
+    if (segment[index] !== text[start + index] && segment[index] !== anyCharacter) {
       return false;
     }
   }
-  while (pattern.charCodeAt(inPattern) === star) {
-    inPattern += 1;
-  }
-  return inPattern === pattern.length;
+  return true;
 }
+
+/** Like `indexOf`. With `?`, it tries all positions at once, one bit each, so the segment is read only once. */
+function findSegment(segment: string, text: string, from: number): number {
+  if (!segment.includes(anyCharacter)) {
+    return text.indexOf(segment, from);
+  }
+  const positions = characterPositions.memo(text);
+  let ends = -1n << BigInt(from);
+  for (let index = 0; index < segment.length && ends !== 0n; index += 1) {
+    ends = (ends & (positions.get(segment.charAt(index)) ?? 0n)) << 1n;
+  }
+  const lowestBit = ends & -ends;
+  return ends === 0n ? -1 : lowestBit.toString(2).length - 1 - segment.length;
+}
+
+/** Where each character occurs in a string, as a bit set. Cached because many patterns test the same string. */
+const characterPositions = new LRUCache<string, Map<string, bigint>>({
+  max: 256,
+  memoMethod(text) {
+    const positions = new Map([[anyCharacter, (1n << BigInt(text.length)) - 1n]]);
+    for (const [index, character] of text.split('').entries()) {
+      positions.set(character, (positions.get(character) ?? 0n) | (1n << BigInt(index)));
+    }
+    return positions;
+  },
+});

@@ -1,10 +1,10 @@
-import { matchingActions } from './actions.ts';
-import { testConditions } from './conditions.ts';
-import { listOf, readStatements, type StatementDocument } from './document.ts';
-import { compilePattern } from './pattern.ts';
+import { matchingActions, requireSqsAction } from './actions.ts';
+import { type Condition, compileConditions } from './conditions.ts';
+import { listOf, readDocument, type StatementDocument } from './document.ts';
 import { PolicyError } from './policy-error.ts';
 import { testNotPrincipal, testPrincipal } from './principals.ts';
 import type { Test } from './question.ts';
+import { testResource } from './resources.ts';
 
 /** An identity policy belongs to an access key, a resource policy to a queue. */
 export type PolicyKind = 'identity' | 'resource';
@@ -22,60 +22,76 @@ export interface Statement {
   actions: ReadonlySet<string>;
   /** Of the resource, the principal and the conditions: all have to pass. */
   tests: readonly Test[];
+  conditions: readonly Condition[];
+  document: StatementDocument;
+  allowsVariables: boolean;
+  /** Set on a denial that stands in for a policy that cannot be evaluated. */
+  problem?: string;
 }
 
 /** Compiles a policy that the database has accepted. One that it should have refused denies everything. */
 export function compilePolicy(document: string, kind: PolicyKind): Policy {
   try {
+    const { Version, Statement } = readDocument(document);
     return {
-      statements: readStatements(document).map((statement, index) =>
-        compileStatement(statement, kind, index + 1),
+      statements: listOf(Statement).map((statement, index) =>
+        compileStatement(statement, kind, index + 1, Version === '2012-10-17'),
       ),
     };
   } catch (error) {
     if (error instanceof PolicyError || error instanceof SyntaxError) {
       const denial = { Effect: 'Deny', Action: '*', Resource: '*' } as const;
-      return { statements: [compileStatement(denial, 'identity', 1)], problem: error.message };
+      const statement = compileStatement(denial, 'identity', 1, false);
+      return { statements: [{ ...statement, problem: 'is invalid' }], problem: error.message };
     }
     throw error;
   }
 }
 
 function compileStatement(
-  statement: StatementDocument,
+  document: StatementDocument,
   kind: PolicyKind,
   place: number,
+  allowsVariables: boolean,
 ): Statement {
-  const { Sid, Effect, Action, NotAction, Resource, NotResource } = statement;
+  const actions = readEither(document, 'Action');
+  const resources = readEither(document, 'Resource');
+  if (actions === undefined) {
+    throw new PolicyError('A statement needs Action or NotAction.');
+  }
+  // SQS validates the actions of a queue's policy, whereas IAM validates the resources of a user's.
+  if (kind === 'resource') {
+    actions.forEach(requireSqsAction);
+  } else if (!resources?.every((resource) => resource === '*' || resource.startsWith('arn:'))) {
+    throw new PolicyError('A statement needs Resource or NotResource, with ARNs or "*".');
+  }
+  const conditions = compileConditions(document, allowsVariables);
   return {
-    label: Sid || String(place),
-    isDenial: Effect === 'Deny',
-    actions: matchingActions(requireOne(Action, NotAction), NotAction !== undefined),
+    label: document.Sid || String(place),
+    isDenial: document.Effect === 'Deny',
+    actions: matchingActions(actions, document.NotAction !== undefined),
     tests: [
-      testResource(requireOne(Resource, NotResource), NotResource !== undefined),
-      ...testPrincipals(statement, kind),
-      ...testConditions(statement),
+      ...testPrincipals(document, kind),
+      testResource(document, kind, allowsVariables),
+      ...conditions.map(({ test }) => test),
     ],
+    conditions,
+    document,
+    allowsVariables,
   };
 }
 
-/** Returns what a member or its negation has, such as `Action` or `NotAction`. */
-function requireOne(
-  value: string | string[] | undefined,
-  negated: string | string[] | undefined,
-): readonly string[] {
-  const given = value ?? negated;
-  if (given === undefined || (value !== undefined && negated !== undefined)) {
-    throw new PolicyError(
-      'It needs either Action or NotAction, and either Resource or NotResource.',
-    );
+/** Returns the values of an element or of its negation. */
+function readEither(
+  statement: StatementDocument,
+  element: 'Action' | 'Resource',
+): readonly string[] | undefined {
+  const [value, negated] = [statement[element], statement[`Not${element}`]];
+  if (value !== undefined && negated !== undefined) {
+    throw new PolicyError(`A statement cannot have both ${element} and Not${element}.`);
   }
-  return listOf(given);
-}
-
-function testResource(resources: readonly string[], isNegated: boolean): Test {
-  const patterns = resources.map(compilePattern);
-  return ({ resourceArn }) => patterns.some((matches) => matches(resourceArn)) !== isNegated;
+  const given = value ?? negated;
+  return given === undefined ? undefined : listOf(given);
 }
 
 function testPrincipals(

@@ -29,11 +29,16 @@ export function testNotPrincipal(value: PrincipalsDocument): Test {
 }
 
 /** Accounts by their numbers, users by their ARNs. No request comes from the roles and services of AWS. */
-function namesOf(value: PrincipalsDocument): ReadonlySet<string> {
-  const { AWS = [], Service = [] } = value === '*' ? { AWS: value } : value;
+export function namesOf(value: PrincipalsDocument): ReadonlySet<string> {
+  const { AWS = [] } = value === '*' ? { AWS: value } : value;
   return new Set(
-    [...listOf(AWS), ...listOf(Service)].map((name) =>
-      name.replace(/^arn:aws:iam::([0-9]+):root$/, '$1'),
+    listOf(AWS).map((name) =>
+      name.replace(/^arn:[a-z-]+/, 'arn:aws').replace(/^arn:aws:iam::([0-9]+):root$/, '$1'),
     ),
   );
+}
+
+/** Whether a result of {@link namesOf} can refer to the sender of a request. */
+export function canBeCaller(name: string): boolean {
+  return /^(\*|\d{12}|arn:aws:iam::\d{12}:user\/[^/]+)$/.test(name);
 }

@@ -1,3 +1,4 @@
+import type { Budget } from './budget.ts';
 import type { Policy } from './policy.ts';
 
 /** Whose access key signed a request. */
@@ -9,6 +10,15 @@ export interface Caller {
   userName?: string;
 }
 
+export type Tags = Readonly<Record<string, string>>;
+
+/** The tags that a request sets or removes. */
+export interface TagChange {
+  keys: readonly string[];
+  /** Undefined when they are removed. */
+  tags?: Tags;
+}
+
 /** Whether a request may do what it asks for. */
 export interface AccessQuestion {
   /** Undefined for a request without a signature. */
@@ -17,6 +27,10 @@ export interface AccessQuestion {
   action: string;
   /** `arn:aws:sqs:<region>:<account>:<name>`, without the name for actions on no queue. */
   resourceArn: string;
+  /** Whether the operator chose the region. Otherwise an ARN of any region can refer to the queue. */
+  isRegionExplicit?: boolean;
+  resourceTags?: Tags | undefined;
+  tagChange?: TagChange | undefined;
   /** That of the access key. */
   identityPolicy: Policy | undefined;
   /** That of the queue. */
@@ -30,7 +44,7 @@ export interface AccessQuestion {
 }
 
 /** Returns whether a request is what a part of a statement is about. */
-export type Test = (question: AccessQuestion) => boolean;
+export type Test = (question: AccessQuestion, budget: Budget) => boolean;
 
 export function isOfSameAccount({ caller, resourceArn }: AccessQuestion): boolean {
   return caller !== undefined && caller.accountId === resourceArn.split(':')[4];

@@ -18,29 +18,28 @@ const carol = user(other, 'carol');
 
 type Statement = Record<string, unknown>;
 
-const compile = (kind: PolicyKind, statements: Statement[] | undefined) => {
-  const policy = statements && compilePolicy(JSON.stringify({ Statement: statements }), kind);
+const compile = (kind: PolicyKind, statements: Statement[] | undefined, Version: string) => {
+  const policy =
+    statements && compilePolicy(JSON.stringify({ Version, Statement: statements }), kind);
   expect(policy?.problem).toBeUndefined();
   return policy;
 };
 
-interface Case {
-  caller?: Caller | undefined;
-  action?: string;
-  resourceArn?: string;
+interface Case extends Partial<Omit<AccessQuestion, 'context'>> {
+  version?: string;
   key?: Statement[];
   queue?: Statement[];
   context?: Partial<AccessQuestion['context']>;
 }
 
-function ask({ key, queue, context, ...given }: Case): AccessQuestion {
+function ask({ key, queue, context, version = '2012-10-17', ...given }: Case): AccessQuestion {
   return {
     caller: alice,
     action: 'SendMessage',
     resourceArn: queueArn,
     ...given,
-    identityPolicy: compile('identity', key),
-    resourcePolicy: compile('resource', queue),
+    identityPolicy: compile('identity', key, version),
+    resourcePolicy: compile('resource', queue, version),
     context: {
       sourceIp: '127.0.0.1',
       isSecure: false,
@@ -183,6 +182,8 @@ describe('A statement', () => {
     [{ Action: 'SQS:sendMESSAGE' }, 'SendMessage', true],
     [{ Action: ['sqs:TagQueue', 'sqs:*Message'] }, 'SendMessage', true],
     [{ Action: 'sqs:?endMessage' }, 'SendMessage', true],
+    [{ Action: ['sqs:SendMessageBatch', 'kms:*'] }, 'SendMessage', false],
+    [{ Action: undefined, NotAction: 'iam:*' }, 'SendMessage', true],
     [{ Action: 'sqs:Get*' }, 'SendMessage', false],
     [{ Action: undefined, NotAction: 'sqs:Send*' }, 'SendMessage', false],
     [{ Action: undefined, NotAction: 'sqs:Get*' }, 'SendMessage', true],
@@ -243,9 +244,90 @@ describe('A statement', () => {
     ['StringNotEquals', 'aws:SourceAccount', own, true],
     ['StringNotEqualsIfExists', 'aws:SourceAccount', own, true],
     ['StringEqualsIfExists', 'aws:username', 'bob', false],
+    ['StringEquals', 'aws:SecureTransport', 'false', true],
+    ['Bool', 'aws:SecureTransport', 'False', true],
+    ['Bool', 'aws:MultiFactorAuthPresent', false, false],
+    ['BoolIfExists', 'aws:MultiFactorAuthPresent', false, true],
+    ['Null', 'aws:SourceArn', true, true],
+    ['Null', 'aws:SourceArn', false, false],
+    ['Null', 'aws:username', true, false],
+    ['Null', 'aws:username', false, true],
+    ['ForAllValues:ArnEquals', 'aws:SourceArn', queueArn, true],
+    ['ForAnyValue:ArnNotEquals', 'aws:SourceArn', queueArn, false],
+    ['ForAllValues:StringEquals', 'aws:username', 'bob', false],
+    ['ForAllValues:StringEquals', 'aws:TagKeys', ['team', 'cost', 'other'], true],
+    ['ForAllValues:StringEquals', 'aws:TagKeys', 'team', false],
+    ['ForAllValues:StringNotEquals', 'aws:TagKeys', 'team', false],
+    ['ForAnyValue:StringEquals', 'aws:TagKeys', 'team', true],
+    ['ForAnyValue:StringNotEquals', 'aws:TagKeys', 'team', true],
+    ['ArnLike', 'aws:PrincipalArn', 'arn:aws:*:user/alice', false],
+    ['NumericEquals', 'aws:EpochTime', 1780315200, true],
+    ['NumericNotEquals', 'aws:EpochTime', 1780315200, false],
+    ['NumericGreaterThan', 'aws:EpochTime', '9', true],
+    ['NumericLessThan', 'aws:username', 1, false],
+    ['DateEquals', 'aws:CurrentTime', 1780315200, true],
+    ['DateEquals', 'aws:EpochTime', '2026-06-01T14:00:00.000+02:00', true],
+    ['DateLessThan', 'aws:CurrentTime', '2026-06-02', true],
+    ['StringEquals', 'aws:RequestedRegion', 'us-east-1', true],
+    ['StringEquals', 'aws:ResourceAccount', `\${aws:PrincipalAccount}`, true],
+    ['StringEquals', 'aws:username', `\${aws:PrincipalTag/name, 'alice'}`, true],
+    ['StringLike', 'aws:username', `*\${aws:PrincipalTag/name}`, false],
+    ['StringNotEquals', 'aws:username', `\${aws:PrincipalTag/name}`, true],
+    ['StringLike', 'aws:username', `\${aws:ResourceTag/star}`, false],
+    ['StringLike', 'aws:ResourceTag/star', `\${*}`, true],
+    ['StringEquals', 'aws:ResourceTag/star', `\${*}`, true],
   ])('with the condition %s %s %o is met: %s', (operator, key, value, isAllowed) => {
     const Condition = { [operator]: { [key]: value } };
-    expect(decide(ask({ key: [allow({ Condition })] })).isAllowed).toBe(isAllowed);
+    const tags = { resourceTags: { Star: '*' }, tagChange: { keys: ['team', 'cost'] } };
+    expect(decide(ask({ ...tags, key: [allow({ Condition })] })).isAllowed).toBe(isAllowed);
+  });
+
+  it('has variables only in version 2012-10-17', () => {
+    const given = {
+      resourceArn: `${queueArn}-alice`,
+      key: [allow({ Resource: `${queueArn}-\${aws:username}` })],
+    };
+    expect(outcome(given)).toMatch('allowed');
+    expect(outcome({ ...given, caller: user(own, 'bob') })).toMatch('denied');
+    expect(outcome({ ...given, version: '2008-10-17' })).toMatch('denied');
+  });
+
+  const elsewhere = `arn:aws-cn:sqs:cn-north-1:${own}:orders`;
+
+  it.each<[string | undefined, boolean, string]>([
+    [undefined, true, 'denied'],
+    ['orders', false, 'allowed'],
+    [elsewhere, false, 'denied'],
+    [elsewhere, true, 'allowed'],
+    [elsewhere.replace(own, other), false, 'allowed'],
+  ])(
+    "in a queue's Deny of %s (explicit region: %s) leaves the request %s",
+    (Resource, isRegionExplicit, expected) => {
+      const queue = [deny({ ...everyone, Resource })];
+      expect(outcome({ key: [allow()], queue, isRegionExplicit })).toMatch(expected);
+    },
+  );
+
+  it("of a key can only restrict access with another region's ARN", () => {
+    expect(outcome({ key: [allow({ Resource: elsewhere })] })).toMatch('denied');
+    expect(outcome({ key: [allow(), deny({ Resource: elsewhere })] })).toMatch('denied');
+    expect(outcome({ key: [allow({ Resource: undefined, NotResource: elsewhere })] })).toMatch(
+      'denied',
+    );
+  });
+
+  it.each<[string, string, Case]>([
+    ['aws:TagKeys', '*?b*', { tagChange: { keys: Array(1_000).fill('a') } }],
+    ['aws:username', `\${aws:UserAgent}`, { context: { userAgent: 'a'.repeat(512) } }],
+  ])('denies a request that multiplies the cost of matching %s', (name, pattern, request) => {
+    const key = [
+      allow(),
+      deny({ Condition: { StringLike: { [name]: Array(100).fill(pattern) } } }),
+    ];
+    expect(outcome({ key })).toMatch('allowed');
+    const question = ask({ key, ...request });
+    expect(decide(question).isAllowed).toBe(false);
+    expect(accessDenied(question, decide(question)).message).toMatch('too costly');
   });
 
   it('needs all its conditions', () => {

@@ -1,3 +1,4 @@
+import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { decide } from '../../../src/access/policy/decide.ts';
 import { compilePattern } from '../../../src/access/policy/pattern.ts';
@@ -24,6 +25,17 @@ describe('A pattern', () => {
     expect(compilePattern(pattern)(text)).toBe(isMatch);
   });
 
+  it('agrees with a regular expression', () => {
+    const stringOf = (characters: string) => fc.string({ unit: fc.constantFrom(...characters) });
+    fc.assert(
+      fc.property(stringOf('ab**?'), stringOf('aab*'), (pattern, text) => {
+        const expression = new RegExp(`^${pattern.replaceAll('?', '.').replaceAll('*', '.*')}$`);
+        return compilePattern(pattern)(text) === expression.test(text);
+      }),
+      { seed: 1, numRuns: 10_000 },
+    );
+  });
+
   it('finds out in steps that do not multiply with its wildcards', () => {
     // A search that tried all ways to place the parts would not end.
     const text = 'a'.repeat(1_024);
@@ -38,6 +50,8 @@ describe('A policy that the database should have refused', () => {
 
   it.each([
     ['no JSON', '{'],
+    ['a duplicate member', `{"Statement":{"Effect":"Deny",${allow}}}`],
+    ['excessive length', `{"Statement":{${allow},"Sid":"${'x'.repeat(40_000)}"}}`],
     [
       'a null character',
       `{"Statement":{${allow},"Condition":{"StringEquals":{"aws:UserAgent":"\\u0000"}}}}`,
@@ -50,7 +64,7 @@ describe('A policy that the database should have refused', () => {
     ['an unknown member', `{"Statement":{${allow},"Comment":""}}`],
     [
       'an unknown condition',
-      `{"Statement":{${allow},"Condition":{"Null":{"aws:username":"true"}}}}`,
+      `{"Statement":{${allow},"Condition":{"Nil":{"aws:username":"true"}}}}`,
     ],
     ['a prototype', `{"Statement":{${allow},"Condition":{"__proto__":{"aws:username":"x"}}}}`],
   ])('denies everything: %s', (_what, document) => {

@@ -83,8 +83,9 @@ it('refuses the policies that the server cannot evaluate', async () => {
   expect(await compare(refusedPolicies)).toEqual({ different: [], accepted: [] });
 });
 
-it('supports the same operators and condition keys as the server', async () => {
+it('supports the same operators as the server', async () => {
   const { different, accepted } = await compare(policiesWithConditions);
   expect(different).toEqual([]);
-  expect(accepted).toHaveLength(85);
+  // IAM has 27 operators. All but Null take IfExists, and each takes two qualifiers.
+  expect(accepted).toHaveLength((27 + 26) * 3);
 });

@@ -1,0 +1,45 @@
+import { listOf, type StatementDocument } from './document.ts';
+import { compilePatterns } from './pattern.ts';
+import type { PolicyKind } from './policy.ts';
+import type { Test } from './question.ts';
+import { compileValues } from './variables.ts';
+
+/** The partition and region of a complete queue ARN. */
+const location = /^arn:(?:aws[a-z-]*|\*):sqs:[a-z0-9*?-]+:(?=[^:]*:)/;
+
+/** Returns the patterns of Resource or NotResource. A queue's statement with neither applies to that queue. */
+export function resourcePatterns(
+  { Effect, Resource, NotResource }: StatementDocument,
+  kind: PolicyKind,
+  isRegionExplicit: boolean,
+): readonly string[] {
+  const patterns = listOf(Resource ?? NotResource ?? '*');
+  // A key's policy may cover real queues in other regions, so there such an ARN can only take access away.
+  const restrictsAccess = (Effect === 'Deny') === (NotResource === undefined);
+  return !isRegionExplicit && (kind === 'resource' || restrictsAccess)
+    ? patterns.map(inAnyRegion)
+    : patterns;
+}
+
+export function inAnyRegion(pattern: string): string {
+  return pattern.replace(location, 'arn:aws:sqs:*:');
+}
+
+export function testResource(
+  statement: StatementDocument,
+  kind: PolicyKind,
+  allowsVariables: boolean,
+): Test {
+  const compile = (isRegionExplicit: boolean) =>
+    compileValues(
+      resourcePatterns(statement, kind, isRegionExplicit),
+      compilePatterns,
+      allowsVariables,
+    );
+  const [strict, lenient] = [compile(true), compile(false)];
+  const isNegated = statement.NotResource !== undefined;
+  return (question, budget) => {
+    const matches = question.isRegionExplicit ? strict : lenient;
+    return matches(question.resourceArn, question, budget) !== isNegated;
+  };
+}
