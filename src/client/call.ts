@@ -33,7 +33,17 @@ export async function callForRows<Row>(
       'The given executor answered no rows. Knex, TypeORM, Prisma, Drizzle and postgres.js need their adapter.',
     );
   }
-  return answer.rows;
+  return withLowerCaseColumns(answer.rows) as readonly Row[];
+}
+
+/** Undoes a driver's naming convention, such as `postgres.pascal`. */
+function withLowerCaseColumns(rows: readonly object[]): readonly object[] {
+  if (!Object.keys(rows[0] ?? {}).some((name) => /[A-Z]/.test(name))) {
+    return rows;
+  }
+  return rows.map((row) =>
+    Object.fromEntries(Object.entries(row).map(([name, value]) => [name.toLowerCase(), value])),
+  );
 }
 
 /** Returns a number or text as the text that a statement casts, or null when it is missing. */

@@ -11,6 +11,7 @@ interface MaybeDatabaseError {
   driverError?: unknown;
   driverAdapterError?: unknown;
   meta?: unknown;
+  original?: unknown;
 }
 
 /** No driver or query builder has as many layers of errors. */
@@ -26,7 +27,13 @@ function findRaised(error: unknown, layer = 0): Raised | undefined {
     return undefined;
   }
   const given: MaybeDatabaseError = error;
-  for (const below of [given.cause, given.driverError, given.driverAdapterError, given.meta]) {
+  for (const below of [
+    given.cause,
+    given.driverError,
+    given.driverAdapterError,
+    given.meta,
+    given.original,
+  ]) {
     const raised = findRaised(below, layer + 1);
     if (raised !== undefined) {
       return raised;

@@ -6,6 +6,7 @@ import {
   type KyselyExecutor,
 } from './executors/kysely.ts';
 import { fromPgPool, type PgPool } from './executors/pg.ts';
+import { requireExecutor } from './executors/require-executor.ts';
 
 /** What a call can run in: a `pg` client, a Kysely transaction, or what an adapter made of another transaction. */
 export type TransactionLike = Executor | KyselyExecutor;
@@ -32,18 +33,27 @@ export type TransactionOf<Database> = Database extends {
       : never;
 
 export function toExecutor(given: TransactionLike): Executor {
-  return 'executeQuery' in given ? fromKysely(given) : given;
+  if (isKysely(given)) {
+    return fromKysely(given);
+  }
+  requireExecutor(given);
+  return given;
 }
 
 /** Returns a connection, which can open transactions, if the database is of a kind that can. */
 export function toConnection(database: DatabaseLike): Executor | Connection<unknown> {
-  if ('executeQuery' in database) {
+  if (isKysely(database)) {
     return 'transaction' in database ? fromKyselyDatabase(database) : fromKysely(database);
   }
+  requireExecutor(database);
   if ('transaction' in database) {
     return database;
   }
   return isPool(database) ? fromPgPool(database) : database;
+}
+
+function isKysely(given: DatabaseLike): given is KyselyExecutor | KyselyDatabase<never> {
+  return 'executeQuery' in Object(given);
 }
 
 /** A client has `connect` too; only a pool counts its clients. */

@@ -24,8 +24,10 @@ export { type ErrorCode, ReceiptHandleExpiredError, TrunklineError } from './err
 export type { Connection, Executor } from './executor.ts';
 export { fromDrizzle } from './executors/drizzle.ts';
 export { fromKnex } from './executors/knex.ts';
+export { fromMikroOrm } from './executors/mikro-orm.ts';
 export { fromPostgresJs } from './executors/postgres-js.ts';
 export { fromPrisma } from './executors/prisma.ts';
+export { fromSequelize } from './executors/sequelize.ts';
 export { fromTypeOrm } from './executors/type-orm.ts';
 export type { Message } from './message.ts';
 export type { MessageAttributeValue, MessageAttributeValues } from './message-attributes.ts';

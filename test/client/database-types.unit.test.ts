@@ -1,15 +1,23 @@
+import type { EntityManager as MikroOrmManager } from '@mikro-orm/postgresql';
 import { sql } from 'drizzle-orm';
 import { drizzle } from 'drizzle-orm/node-postgres';
+import type { Knex } from 'knex';
 import { Kysely, PostgresDialect, type Transaction } from 'kysely';
 import { Pool, type PoolClient } from 'pg';
 import postgres, { type TransactionSql } from 'postgres';
+import type { Sequelize, Transaction as SequelizeTransaction } from 'sequelize';
+import type { DataSource, EntityManager } from 'typeorm';
 import { expectTypeOf, it } from 'vitest';
 import {
   Consumer,
   DatabaseSource,
   type Executor,
   fromDrizzle,
+  fromKnex,
+  fromMikroOrm,
   fromPostgresJs,
+  fromSequelize,
+  fromTypeOrm,
   Trunkline,
 } from '../../src/client/index.ts';
 
@@ -39,6 +47,14 @@ it("gives work a transaction of the database's own type", () => {
   expectTypeOf<Work<typeof onDrizzle>>().toHaveProperty('rollback');
   const onPostgresJs = new Trunkline(fromPostgresJs(postgresJs));
   expectTypeOf<Work<typeof onPostgresJs>>().toEqualTypeOf<TransactionSql>();
+  const onKnex = (given: Knex) => new Trunkline(fromKnex(given));
+  expectTypeOf<Work<ReturnType<typeof onKnex>>>().toEqualTypeOf<Knex.Transaction>();
+  const onSequelize = (given: Sequelize) => new Trunkline(fromSequelize(given));
+  expectTypeOf<Work<ReturnType<typeof onSequelize>>>().toEqualTypeOf<SequelizeTransaction>();
+  const onTypeOrm = (given: DataSource) => new Trunkline(fromTypeOrm(given));
+  expectTypeOf<Work<ReturnType<typeof onTypeOrm>>>().toEqualTypeOf<EntityManager>();
+  const onMikroOrm = (given: MikroOrmManager) => new Trunkline(fromMikroOrm(given));
+  expectTypeOf<Work<ReturnType<typeof onMikroOrm>>>().toEqualTypeOf<MikroOrmManager>();
   const onExecutor = new Trunkline(noRows);
   expectTypeOf<Work<typeof onExecutor>>().toEqualTypeOf<never>();
 });

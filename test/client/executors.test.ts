@@ -1,30 +1,65 @@
+import { MikroORM } from '@mikro-orm/postgresql';
 import { sql } from 'drizzle-orm';
 import { drizzle as drizzleOnPg } from 'drizzle-orm/node-postgres';
 import { drizzle as drizzleOnPostgresJs } from 'drizzle-orm/postgres-js';
-import { CamelCasePlugin, Kysely, PostgresDialect } from 'kysely';
+import createKnex from 'knex';
+import { CamelCasePlugin, Kysely, ParseJSONResultsPlugin, PostgresDialect } from 'kysely';
 import type { PoolClient } from 'pg';
 import postgres from 'postgres';
+import { QueryTypes, Sequelize } from 'sequelize';
+import { DataSource } from 'typeorm';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import {
   type DatabaseLike,
   fromDrizzle,
+  fromKnex,
+  fromMikroOrm,
   fromPostgresJs,
+  fromPrisma,
+  fromSequelize,
+  fromTypeOrm,
   type TransactionLike,
   Trunkline,
 } from '../../src/client/index.ts';
 import { useDatabase } from '../support/database.ts';
+import { createPrismaClient } from './prisma-client.ts';
 
 const database = useDatabase();
 const kysely = new Kysely<{ effects: { name: string } }>({
   // The pool is the test database's to end.
   dialect: new PostgresDialect({ pool: database.pool }),
-  plugins: [new CamelCasePlugin()],
+  plugins: [new CamelCasePlugin(), new ParseJSONResultsPlugin()],
 });
-const postgresJs = postgres(database.url, { max: 3, onnotice: () => {} });
+const postgresJs = postgres(database.url, {
+  max: 3,
+  transform: postgres.pascal,
+  onnotice: () => {},
+});
 const drizzlePg = drizzleOnPg(database.pool);
 const drizzlePostgresJs = drizzleOnPostgresJs(postgresJs);
+const knex = createKnex({ client: 'pg', connection: database.url });
+const prisma = createPrismaClient(database.url);
+const sequelize = new Sequelize(database.url, { logging: false });
+const typeOrm = new DataSource({ type: 'postgres', url: database.url });
+const mikroOrm = MikroORM.initSync({
+  clientUrl: database.url,
+  discovery: { warnWhenNoEntities: false },
+});
 
-afterAll(() => postgresJs.end());
+beforeAll(async () => {
+  await typeOrm.initialize();
+});
+
+afterAll(async () => {
+  await Promise.all([
+    postgresJs.end(),
+    knex.destroy(),
+    prisma.$disconnect(),
+    sequelize.close(),
+    typeOrm.destroy(),
+    mikroOrm.close(),
+  ]);
+});
 
 /** One way to a database: the library on it, and a transaction of it that writes a row and sends a message. */
 interface TestExecutor {
@@ -98,10 +133,62 @@ const executors: TestExecutor[] = [
         ),
       ),
   },
+  {
+    name: 'Knex',
+    trunkline: new Trunkline<DatabaseLike>(fromKnex(knex)),
+    inTransaction: (work) =>
+      knex.transaction((transaction) =>
+        work(fromKnex(transaction), (name) => transaction('effects').insert({ name })),
+      ),
+  },
+  {
+    name: 'Prisma',
+    trunkline: new Trunkline<DatabaseLike>(fromPrisma(prisma)),
+    inTransaction: (work) =>
+      prisma.$transaction(
+        (transaction) =>
+          work(fromPrisma(transaction), (name) =>
+            transaction.$queryRawUnsafe('insert into effects values ($1)', name),
+          ),
+        { timeout: 60_000, maxWait: 60_000 },
+      ),
+  },
+  {
+    name: 'Sequelize',
+    trunkline: new Trunkline<DatabaseLike>(fromSequelize(sequelize)),
+    inTransaction: (work) =>
+      sequelize.transaction((transaction) =>
+        work(fromSequelize(sequelize, transaction), (name) =>
+          sequelize.query('insert into effects values ($1)', { bind: [name], transaction }),
+        ),
+      ),
+  },
+  {
+    name: 'TypeORM',
+    trunkline: new Trunkline<DatabaseLike>(fromTypeOrm(typeOrm)),
+    inTransaction: (work) =>
+      typeOrm.transaction((manager) =>
+        work(fromTypeOrm(manager), (name) =>
+          manager.query('insert into effects values ($1)', [name]),
+        ),
+      ),
+  },
+  {
+    name: 'MikroORM',
+    trunkline: new Trunkline<DatabaseLike>(fromMikroOrm(mikroOrm.em)),
+    inTransaction: (work) =>
+      mikroOrm.em.transactional((manager) =>
+        work(fromMikroOrm(manager), (name) =>
+          manager.execute('insert into effects values (?)', [name]),
+        ),
+      ),
+  },
 ];
 
 beforeAll(async () => {
-  await database.pool.query('create table effects (name text primary key)');
+  await database.pool.query(
+    'create table effects (name text primary key deferrable initially deferred)',
+  );
   await new Trunkline(database.pool).createQueue({ queueName: 'standard' });
   await new Trunkline(database.pool).createQueue({
     queueName: 'ordered.fifo',
@@ -128,7 +215,7 @@ describe.each(executors)('The executor $name', ({ name, trunkline, inTransaction
       queueName: 'ordered.fifo',
       entries: [
         {
-          messageBody: `{"body": "of ${name} \\u0000 $1 ? 😀"}`,
+          messageBody: `{"body": "of ${name} \\u0000 $1 $$ :a ' ?? \\? ? 😀"}`,
           messageAttributes,
           messageGroupId: name.replaceAll(' ', '-'),
           messageDeduplicationId: `once-${name.replaceAll(' ', '-')}`,
@@ -146,7 +233,7 @@ describe.each(executors)('The executor $name', ({ name, trunkline, inTransaction
     expect(message).toEqual({
       messageId: sent?.messageId,
       receiptHandle: expect.any(String),
-      body: `{"body": "of ${name} \\u0000 $1 ? 😀"}`,
+      body: `{"body": "of ${name} \\u0000 $1 $$ :a ' ?? \\? ? 😀"}`,
       messageAttributes,
       receiveCount: 1,
       sentAt: expect.any(Date),
@@ -171,7 +258,7 @@ describe.each(executors)('The executor $name', ({ name, trunkline, inTransaction
       await insert(`${name} committed`);
       await trunkline.sendMessage({ queueName, messageBody: 'committed' }, transaction);
       // Nobody else sees it before the commit.
-      expect(await trunkline.receiveMessages({ queueName })).toEqual([]);
+      expect(await new Trunkline(database.pool).receiveMessages({ queueName })).toEqual([]);
     });
     const rolledBack = inTransaction(async (transaction, insert) => {
       await insert(`${name} rolled back`);
@@ -246,6 +333,13 @@ describe.each(executors)('The executor $name', ({ name, trunkline, inTransaction
     expect(await trunkline.receiveMessages({ queueName })).toEqual([]);
   });
 
+  it('rejects a transaction whose commit fails', async () => {
+    const work = trunkline.transaction(async (_transaction, executor) => {
+      await executor.query(`insert into effects values ('twice'), ('twice')`, []);
+    });
+    await expect(work).rejects.toThrow();
+  });
+
   it('rejects a refusal with its SQS code and its text', async () => {
     await expect(
       trunkline.sendMessage({ queueName: 'nowhere', messageBody: 'body' }),
@@ -253,7 +347,57 @@ describe.each(executors)('The executor $name', ({ name, trunkline, inTransaction
       name: 'TrunklineError',
       code: 'QueueDoesNotExist',
       sqlState: 'TQ001',
-      message: 'The specified queue does not exist.',
+      // MikroORM appends the error's detail on a second line.
+      message: expect.stringMatching(/^The specified queue does not exist\.(\n|$)/),
     });
   });
+});
+
+describe('An object without its adapter', () => {
+  const trunkline = new Trunkline(database.pool);
+  const send = (transaction: unknown) =>
+    trunkline.sendMessage({ queueName: 'standard', messageBody: 'body' }, transaction as never);
+
+  it.each<[string, () => unknown, () => Promise<unknown>]>([
+    ['fromDrizzle', () => drizzlePg, () => drizzlePg.transaction(send)],
+    ['fromPostgresJs', () => postgresJs, () => postgresJs.begin(send)],
+    ['fromKnex', () => knex, () => knex.transaction(send)],
+    ['fromPrisma', () => prisma, () => prisma.$transaction(send, { maxWait: 60_000 })],
+    ['fromSequelize', () => sequelize, () => sequelize.transaction(send)],
+    ['fromTypeOrm', () => typeOrm, () => typeOrm.transaction(send)],
+    ['fromTypeOrm', () => typeOrm.manager, () => send(typeOrm.createQueryRunner())],
+    ['fromMikroOrm', () => mikroOrm, () => mikroOrm.em.transactional(send)],
+    ['Expected a pg pool', () => database.url, () => send(null)],
+  ])('is rejected with "%s" before anything is sent', async (advice, instance, sendInside) => {
+    expect(() => new Trunkline(instance() as never)).toThrow(advice);
+    await expect(sendInside()).rejects.toThrow(advice);
+    await expect(send(instance())).rejects.toThrow(advice);
+    expect(await trunkline.receiveMessages({ queueName: 'standard' })).toEqual([]);
+  });
+});
+
+it('keeps the error code through a custom executor on Sequelize', async () => {
+  const trunkline = new Trunkline({
+    query: async (text: string, bind: unknown[]) => ({
+      rows: await sequelize.query<Record<string, unknown>>(text, { bind, type: QueryTypes.SELECT }),
+    }),
+  });
+  await expect(trunkline.purgeQueue({ queueName: 'nowhere' })).rejects.toMatchObject({
+    code: 'QueueDoesNotExist',
+  });
+});
+
+it('passes transaction options to Prisma', async () => {
+  const trunkline = new Trunkline(fromPrisma(prisma, { timeout: 1 }));
+  await expect(
+    trunkline.transaction((transaction) =>
+      transaction.$queryRawUnsafe('select pg_sleep(0.1)::text'),
+    ),
+  ).rejects.toMatchObject({ code: 'P2028' });
+});
+
+it("keeps MikroORM's schema generator off our tables with the documented option", async () => {
+  expect(await mikroOrm.schema.getUpdateSchemaSQL()).toContain('drop table if exists "trunkline"');
+  mikroOrm.config.get('schemaGenerator').ignoreSchema = ['trunkline'];
+  expect(await mikroOrm.schema.getUpdateSchemaSQL()).not.toContain('trunkline');
 });

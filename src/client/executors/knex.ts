@@ -11,12 +11,15 @@ interface KnexDatabase<Transaction> extends KnexExecutor {
   transaction<Result>(work: (transaction: Transaction) => Promise<Result>): Promise<Result>;
 }
 
-function executor(knex: KnexExecutor): Executor {
+/** For Knex and libraries built on it, whose placeholders are question marks. */
+export function questionMarkExecutor(
+  run: (text: string, values: unknown[]) => PromiseLike<unknown>,
+): Executor {
   return {
     async query(text, values) {
       const { parts, ordered } = splitAtPlaceholders(text, values);
       try {
-        return { rows: rowsOf(await knex.raw(parts.join('?'), ordered as never[])) };
+        return { rows: rowsOf(await run(parts.join('?'), ordered)) };
       } catch (error) {
         throw withoutStatement(error, parts);
       }
@@ -24,13 +27,18 @@ function executor(knex: KnexExecutor): Executor {
   };
 }
 
-/** Knex puts the statement, with its placeholders numbered anew, in front of the database's message. */
+/** Knex prefixes the database's message with the statement, which under MikroORM includes message bodies. */
 function withoutStatement(error: unknown, parts: readonly string[]): unknown {
-  const statement = parts.reduce((before, part, index) => `${before}$${index}${part}`);
   if (error instanceof Error) {
-    error.message = error.message.replace(`${statement} - `, '');
+    const message = error.message.split(`${parts.at(-1)} - `).at(-1) ?? '';
+    error.stack &&= error.stack.replace(error.message, () => message);
+    error.message = message;
   }
   return error;
+}
+
+function executor(knex: KnexExecutor): Executor {
+  return questionMarkExecutor((text, values) => knex.raw(text, values as never[]));
 }
 
 export function fromKnex<Transaction extends KnexExecutor>(

@@ -16,6 +16,7 @@ interface RawQuery {
 /** A `Kysely` instance or one of its transactions. */
 export interface KyselyExecutor {
   executeQuery(query: RawQuery): Promise<{ rows: unknown[] }>;
+  withoutPlugins?(): KyselyExecutor;
 }
 
 /** A `Kysely` instance that is not a transaction. */
@@ -28,7 +29,8 @@ export interface KyselyDatabase<Transaction> extends KyselyExecutor {
 export function fromKysely(kysely: KyselyExecutor): Executor {
   return {
     async query(sql, parameters) {
-      const { rows } = await kysely.executeQuery({
+      // Plugins rewrite results: ParseJSONResultsPlugin would turn a message body into an object.
+      const { rows } = await (kysely.withoutPlugins?.() ?? kysely).executeQuery({
         sql,
         parameters,
         query: { kind: 'RawNode', sqlFragments: [sql], parameters: [] },

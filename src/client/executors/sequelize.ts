@@ -1,0 +1,34 @@
+import type { Connection, Executor } from '../executor.ts';
+import { rowsOf } from './rows.ts';
+
+interface SequelizeInstance<Transaction> {
+  query(text: string, options: never): Promise<unknown>;
+  /** The overload from which TypeScript infers the transaction type. */
+  transaction(): Promise<Transaction>;
+}
+
+interface ManagedTransactions<Transaction> {
+  transaction<Result>(
+    options: object,
+    work: (transaction: Transaction) => Promise<Result>,
+  ): Promise<Result>;
+}
+
+/** @param transaction a transaction of `sequelize` for statements to run in */
+export function fromSequelize<Transaction>(
+  sequelize: SequelizeInstance<Transaction> & ManagedTransactions<NoInfer<Transaction>>,
+  transaction?: NoInfer<Transaction>,
+): Connection<Transaction> {
+  const executor = (current: Transaction | undefined): Executor => ({
+    async query(text, bind) {
+      // Our SELECT statements write, so they must not go to a read replica.
+      const options = { bind, transaction: current, type: 'SELECT', useMaster: true };
+      return { rows: rowsOf(await sequelize.query(text, options as never)) };
+    },
+  });
+  return {
+    ...executor(transaction),
+    transaction: (work) =>
+      sequelize.transaction({ transaction }, (inner) => work(inner, executor(inner))),
+  };
+}
