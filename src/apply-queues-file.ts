@@ -11,7 +11,7 @@ import { type DeclaredQueue, readQueuesFile } from './declared-queues/queues-fil
  * Creates and changes queues as a file says, each in the database in which it lives: all or nothing in each database.
  *
  * @param connectionString of the main database
- * @throws {QueuesFileError} when a database refuses a queue
+ * @throws {InputError} when a database refuses a queue
  */
 export async function applyQueuesFile(
   path: string,
@@ -55,8 +55,10 @@ async function groupByHome(
     queue,
     request: { attributes: attributeTexts(queue.attributes, server), tags: queue.tags },
   }));
-  const isNamed = ({ queue }: (typeof queues)[number]) =>
-    queues.some(({ request }) => request.attributes['RedrivePolicy']?.includes(`:${queue.name}"`));
+  const deadLetterQueues = new Set(
+    queues.map(({ request }) => /:([\w.-]+)"/.exec(request.attributes['RedrivePolicy'] ?? '')?.[1]),
+  );
+  const isNamed = ({ queue }: (typeof queues)[number]) => deadLetterQueues.has(queue.name);
   const groups = new Map<QueueDatabase, DeclaredQueue[]>();
   // Dead-letter queues first, because their source queues follow them.
   for (const { queue, request } of queues.toSorted((a, b) => +isNamed(b) - +isNamed(a))) {
@@ -64,7 +66,9 @@ async function groupByHome(
       { accountId: server.accountId, name: queue.name },
       request,
     );
-    groups.set(home, [...(groups.get(home) ?? []), queue]);
+    const group = groups.get(home) ?? [];
+    group.push(queue);
+    groups.set(home, group);
   }
   return groups;
 }

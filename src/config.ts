@@ -20,6 +20,7 @@ import {
   isLoopback,
   limitUpTo,
   maxMessageSizeBytes,
+  oneOf,
   postgresUrl,
   region,
   requestLimit,
@@ -122,7 +123,7 @@ export function readConfig(environment: NodeJS.ProcessEnv): GivenConfig {
       TRUNKLINE_ACCESS_KEY_ACTIVE_REQUESTS: requestLimit({ default: undefined }),
       TRUNKLINE_ADMIN_HOST: hostName({ default: '127.0.0.1' }),
       TRUNKLINE_ADMIN_PORT: integerBetween(0, 65_535)({ default: undefined }),
-      TRUNKLINE_CONSOLE: str({ choices: consoleModes, default: 'on' }),
+      TRUNKLINE_CONSOLE: oneOf(consoleModes)({ default: 'on' }),
       TRUNKLINE_METRICS_QUEUE_LIMIT: integerBetween(0, 1_000)({ default: 100 }),
       TRUNKLINE_DELETED_NAME_COOLDOWN_SECONDS: integerBetween(0, 60)({ default: 0 }),
       TRUNKLINE_IN_FLIGHT_LIMIT_STANDARD: integerBetween(1, 1_000_000_000)({ default: undefined }),
@@ -135,17 +136,15 @@ export function readConfig(environment: NodeJS.ProcessEnv): GivenConfig {
       TRUNKLINE_MESSAGE_SIZE_LIMIT_BYTES: limitUpTo(maxMessageSizeBytes, 'messageSizeBytes'),
       TRUNKLINE_RETENTION_LIMIT_SECONDS: limitUpTo(10 * yearSeconds, 'retentionSeconds'),
       TRUNKLINE_QUEUES_FILE: str({ default: undefined }),
-      LOG_LEVEL: str({ choices: logLevels, default: 'info' }),
+      LOG_LEVEL: oneOf(logLevels)({ default: 'info' }),
       TRUNKLINE_REQUEST_LOG: share({ default: 0 }),
     },
     {
       reporter: ({ errors }) => {
         const wrong = Object.entries(errors).map(([name, error]) => {
-          const choices = { LOG_LEVEL: logLevels, TRUNKLINE_CONSOLE: consoleModes }[name];
-          const allowed = choices ? `must be one of ${choices.join(', ')}` : error?.message;
           // A URL may hold a password.
           const setting = /URL$|KEY/.test(name) ? name : `${name}=${given[name]}`;
-          return `${setting}: ${allowed}`;
+          return `${setting}: ${error?.message}`;
         });
         if (wrong.length > 0) {
           throw new ConfigError(`Wrong settings in the environment:\n  ${wrong.join('\n  ')}`);

@@ -10,7 +10,6 @@ import { ConnectionError, type DatabaseWait, withDatabase } from './db/connect.t
 import { MigrationError, migrate } from './db/migrate.ts';
 import { explainMissingRight } from './db/migration-error.ts';
 import { describeChange } from './declared-queues/apply.ts';
-import { QueuesFileError } from './declared-queues/queues-file.ts';
 import {
   EmbeddedPostgresError,
   requireEmbeddedPostgres,
@@ -18,6 +17,8 @@ import {
 } from './embedded/index.ts';
 import { greeting } from './greeting.ts';
 import { CertificateError, readCertificate } from './http/certificate.ts';
+import { ignoredDotenvNotice } from './input/dotenv.ts';
+import { InputError } from './input/input-error.ts';
 import { checkListenAddress, ListenError } from './listen-address.ts';
 import { storeConfigEverywhere } from './resolve-config.ts';
 import { startServer } from './server.ts';
@@ -118,6 +119,10 @@ async function start(signal: AbortSignal): Promise<Opened> {
   for (const name of config.unknownSettings) {
     say(`${name} is not the name of a setting, and has no effect. README.md lists the settings.`);
   }
+  const notice = ignoredDotenvNotice(process.env);
+  if (notice !== undefined) {
+    say(notice);
+  }
   // These are checked first, so that nothing is set up for a server that cannot start.
   if (config.databaseUrl === undefined) {
     requireEmbeddedPostgres();
@@ -212,7 +217,7 @@ function explain(error: unknown): string {
   const isExpected =
     error instanceof CertificateError ||
     error instanceof ConfigError ||
-    error instanceof QueuesFileError ||
+    error instanceof InputError ||
     error instanceof ConnectionError ||
     error instanceof MigrationError ||
     error instanceof EmbeddedPostgresError ||

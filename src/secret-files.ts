@@ -1,4 +1,5 @@
-import { readFileSync } from 'node:fs';
+import { describeForSetting, errorAt } from './input/input-error.ts';
+import { readTextFile } from './input/text.ts';
 import { ConfigError } from './setting-values.ts';
 
 /** Settings that may be in a file instead, as containers get them: NAME_FILE has its path. */
@@ -26,13 +27,26 @@ export function readSecretFiles(given: Record<string, string | undefined>): Reco
         throw new ConfigError(`Both ${name} and ${name}_FILE are set. Set one of them.`);
       }
       try {
-        fromFiles[name] = readFileSync(path, 'utf8').trim();
+        fromFiles[name] =
+          name === 'TRUNKLINE_DATABASES' ? readTextFile(path) : readSingleLine(path);
       } catch (error) {
-        throw new ConfigError(
-          `${name}_FILE: the file cannot be read: ${error instanceof Error ? error.message : error}`,
-        );
+        throw new ConfigError(describeForSetting(`${name}_FILE`, error));
       }
     }
   }
   return fromFiles;
+}
+
+/** A URL parser would silently join a second line to the first. */
+function readSingleLine(path: string): string {
+  const lines = readTextFile(path).split('\n');
+  const [value = '', extra] = lines.filter((line) => line.trim() !== '');
+  if (extra !== undefined) {
+    throw errorAt(
+      path,
+      lines.lastIndexOf(extra) + 1,
+      'The file must contain only the value, on one line.',
+    );
+  }
+  return value.trim();
 }

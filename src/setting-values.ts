@@ -1,5 +1,5 @@
 import { isIP } from 'node:net';
-import { EnvError, makeValidator } from 'envalid';
+import { EnvError, type ExactValidator, makeExactValidator, makeValidator } from 'envalid';
 import { defaults } from './sqs/defaults.ts';
 import type { OperatorLimits } from './sqs/limits.ts';
 
@@ -12,11 +12,22 @@ export class ConfigError extends Error {
 
 /** envalid's own validator accepts many more words for true, and its error does not name them. */
 export const flag = makeValidator<boolean>((input) => {
-  if (input !== 'true' && input !== 'false') {
+  if (!/^(true|false)$/i.test(input)) {
     throw new EnvError('must be true or false');
   }
-  return input === 'true';
+  return input.toLowerCase() === 'true';
 });
+
+/** Accepts any case. */
+export function oneOf<Choice extends string>(choices: readonly Choice[]): ExactValidator<Choice> {
+  return makeExactValidator<Choice>((input) => {
+    const choice = choices.find((word) => word === input.toLowerCase());
+    if (choice === undefined) {
+      throw new EnvError(`must be one of ${choices.join(', ')}`);
+    }
+    return choice;
+  });
+}
 
 function matching(form: RegExp, allowed: string) {
   return makeValidator<string>((input) => {

@@ -5,7 +5,7 @@ import { ConnectionError } from '../db/connect.ts';
 import { DatabaseFault } from '../db/database-fault.ts';
 import { MigrationError } from '../db/migration-error.ts';
 import { toClientError } from '../db/sqlstate.ts';
-import { QueuesFileError } from '../declared-queues/queues-file.ts';
+import { InputError } from '../input/input-error.ts';
 import { ConfigError } from '../setting-values.ts';
 import { SqsError } from '../sqs/errors.ts';
 
@@ -40,7 +40,7 @@ function isExplained(error: unknown): error is Error {
     error instanceof ConfigError ||
     error instanceof ConnectionError ||
     error instanceof PolicyError ||
-    error instanceof QueuesFileError ||
+    error instanceof InputError ||
     error instanceof MigrationError ||
     error instanceof SqsError ||
     error instanceof TrunklineError

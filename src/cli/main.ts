@@ -1,6 +1,7 @@
 #!/usr/bin/env node
 import yargs from 'yargs';
-import { hideBin } from 'yargs/helpers';
+import { hideBin, Parser } from 'yargs/helpers';
+import { ignoredDotenvNotice } from '../input/dotenv.ts';
 import { version } from '../version.ts';
 import { applyCommand } from './apply.ts';
 import { CommandError, explain } from './command-error.ts';
@@ -11,9 +12,32 @@ import { importCommand } from './import.ts';
 import { keysCommands } from './keys.ts';
 import { messageCommands } from './messages.ts';
 import { migrateCommand } from './migrate.ts';
+import { remark } from './output.ts';
 import { policyCommands } from './policy.ts';
 import { queuesCommand } from './queues.ts';
 import { redriveCommand } from './redrive.ts';
+
+/** yargs reads any value but `true` as false, so `--dry-run=True` would make changes. */
+function readBooleans(options: Record<string, unknown>): void {
+  for (const argument of hideBin(process.argv)) {
+    const [, name = '', value = ''] = /^--([\w-]+)=(.+)$/.exec(argument) ?? [];
+    if (options[name] === false && value !== 'true' && !/^(false|no|off|0)$/i.test(value)) {
+      if (value.toLowerCase() !== 'true') {
+        throw new CommandError(`--${name} must be true or false.`);
+      }
+      options[Parser.camelCase(name)] = true;
+      options[Parser.decamelize(name, '-')] = true;
+    }
+  }
+}
+
+/** The server prints this notice itself, and `copy` and `completion` need no database. */
+function noteIgnoredDotenv({ _: [command = 'serve'] }: { _: (string | number)[] }): void {
+  const notice = ignoredDotenvNotice(process.env);
+  if (notice !== undefined && !['serve', 'copy', 'completion'].includes(String(command))) {
+    remark(notice);
+  }
+}
 
 /** The command `trunkline`. */
 const parser = yargs(hideBin(process.argv))
@@ -22,6 +46,7 @@ const parser = yargs(hideBin(process.argv))
     '$0 [command]\n\nAmazon SQS on your own PostgreSQL. The environment has the settings, as for the server.',
   )
   .option('json', { type: 'boolean', default: false, describe: 'Print JSON' })
+  .middleware([readBooleans, noteIgnoredDotenv])
   .command(
     ['serve', '$0'],
     'Start the server',

@@ -1,9 +1,10 @@
 import { createInterface } from 'node:readline/promises';
-import { text as readText } from 'node:stream/consumers';
 import type { Argv } from 'yargs';
 import type { MessageAttributeValues } from '../client/message-attributes.ts';
 import { Trunkline } from '../client/trunkline.ts';
 import { duration } from '../duration.ts';
+import { standardInput } from '../input/input-error.ts';
+import { readVerbatim } from '../input/text.ts';
 import { withLocatedQueue, withQueueDatabase } from './command-database.ts';
 import { CommandError } from './command-error.ts';
 import { queueName, wholeNumber } from './options.ts';
@@ -142,7 +143,7 @@ async function readStandardInput(): Promise<string> {
   if (process.stdin.isTTY) {
     throw new CommandError('Give the body of the message, or pass it to standard input.');
   }
-  return await readText(process.stdin);
+  return await readVerbatim(process.stdin, standardInput);
 }
 
 /** @throws {CommandError} */

@@ -1,8 +1,9 @@
 import { styleText } from 'node:util';
+import { escapeC1Controls } from '../sqs/text.ts';
 
 /** Prints the result of a command: its data with --json, and else the text. */
 export function report(isJson: boolean, data: unknown, text: string): void {
-  process.stdout.write(`${isJson ? JSON.stringify(data, null, 2) : text}\n`);
+  process.stdout.write(`${isJson ? escapeC1Controls(JSON.stringify(data, null, 2)) : text}\n`);
 }
 
 /** Tells the user something that does not belong into a file with the output. */

@@ -1,7 +1,6 @@
-import { readFileSync } from 'node:fs';
 import type { Options } from 'yargs';
+import { readJsonText } from '../input/json.ts';
 import { queueArn } from '../sqs/queue-address.ts';
-import { CommandError } from './command-error.ts';
 
 /** What a word after --allow stands for. */
 const permissions: Readonly<Record<string, readonly string[]>> = {
@@ -49,14 +48,14 @@ export interface PolicyArguments {
 /**
  * Returns the identity policy that the options describe. Without any, it allows everything in the account.
  *
- * @throws {CommandError} when the file cannot be read
+ * @throws {InputError} when the file is unreadable or not JSON
  */
 export function identityPolicy(
   { allow = ['all'], queues = ['*'], policy }: PolicyArguments,
   accountId: string,
 ): string {
   if (policy !== undefined) {
-    return readPolicy(policy);
+    return readJsonText(policy);
   }
   return JSON.stringify({
     Version: '2012-10-17',
@@ -70,14 +69,4 @@ export function identityPolicy(
       },
     ],
   });
-}
-
-function readPolicy(path: string): string {
-  try {
-    return readFileSync(path, 'utf8');
-  } catch (error) {
-    throw new CommandError(
-      `The policy cannot be read: ${error instanceof Error ? error.message : error}`,
-    );
-  }
 }

@@ -1,6 +1,7 @@
 import Type from 'typebox';
 import Schema from 'typebox/schema';
-import { parse } from 'yaml';
+import { describeForSetting } from '../input/input-error.ts';
+import { lineOf, parseYaml, toData, type YamlNode } from '../input/yaml.ts';
 import { ConfigError } from '../setting-values.ts';
 
 /** Where a database is, and which new queues it gets. */
@@ -91,7 +92,7 @@ export function databaseSettings(
       'TRUNKLINE_DATABASES has the URLs of all databases. Remove DATABASE_URL and TRUNKLINE_DIRECT_DATABASE_URL.',
     );
   }
-  const databases = readDatabases(text);
+  const databases = readDatabases(text, given['TRUNKLINE_DATABASES_FILE']);
   for (const database of databases) {
     database.url = withOptions(database.url, options);
   }
@@ -115,18 +116,31 @@ function withOptions(databaseUrl: string, options: string | undefined): string {
  *
  * @throws {ConfigError} which has no value, since URLs may hold passwords
  */
-function readDatabases(text: string): OfDatabases<DatabaseSettings> {
-  const databases = readYaml(text);
+function readDatabases(text: string, path: string | undefined): OfDatabases<DatabaseSettings> {
+  let root: YamlNode;
+  try {
+    root = parseYaml(text, path ?? 'line');
+  } catch (error) {
+    throw new ConfigError(describeForSetting('TRUNKLINE_DATABASES', error));
+  }
+  const wrong = (reason: string, ...keys: string[]): ConfigError =>
+    new ConfigError(
+      `TRUNKLINE_DATABASES: ${path ? `${path}:${lineOf(root, keys)}: ` : ''}${reason}.`,
+    );
+  const databases = toDatabases(toData(root), wrong);
   // The message must not have the name: where that was forgotten, a URL stands in its place.
-  if (!Object.keys(Object(databases)).every((name) => namePattern.test(name))) {
+  const badName = Object.keys(Object(databases)).find((name) => !namePattern.test(name));
+  if (badName !== undefined) {
     throw wrong(
       'each database needs a name of lower-case letters, digits and hyphens, as in main=postgresql://…',
+      badName,
     );
   }
   if (!Schema.Check(shape, databases)) {
     const [, [error]] = Schema.Errors(shape, databases);
-    const place = error?.instancePath.slice(1).replaceAll('/', ': ');
-    throw wrong(`${place && `${place}: `}${error?.message}. docs/databases.md has the form`);
+    const keys = error?.instancePath.split('/').slice(1) ?? [];
+    const cause = error?.keyword === 'boolean' ? 'unknown key' : error?.message;
+    throw wrong(`${[...keys, cause].join(': ')}. docs/databases.md has the form`, ...keys);
   }
   const all = Object.entries(databases);
   if (
@@ -148,13 +162,8 @@ function readDatabases(text: string): OfDatabases<DatabaseSettings> {
 }
 
 /** Returns an object with an object for each database, if the text is right. Pairs are one text in YAML. */
-function readYaml(text: string): unknown {
-  let given: unknown;
-  try {
-    given = parse(text, { prettyErrors: false });
-  } catch (error) {
-    throw wrong(error instanceof Error ? error.message : String(error));
-  }
+function toDatabases(data: unknown, wrong: (reason: string) => ConfigError): unknown {
+  let given = data ?? {};
   if (typeof given === 'string') {
     if (/,\s*[\w-]+=postgres/.test(given)) {
       throw wrong('write spaces between the databases, and no commas');
@@ -173,8 +182,4 @@ function readYaml(text: string): unknown {
         ]),
       )
     : given;
-}
-
-function wrong(reason: string): ConfigError {
-  return new ConfigError(`TRUNKLINE_DATABASES: ${reason}.`);
 }

@@ -1,4 +1,5 @@
 import type { Pool } from 'pg';
+import { escapeC1Controls } from '../sqs/text.ts';
 import type { QueueId } from './queue-store.ts';
 
 /** Messages may have several MiB. */
@@ -50,6 +51,6 @@ export async function* exportMessages(
       return;
     }
     lastId = last.id;
-    yield rows.map(({ line }) => line);
+    yield rows.map(({ line }) => escapeC1Controls(line));
   }
 }

@@ -6,8 +6,9 @@ import {
   Trunkline,
   TrunklineError,
 } from '../client/index.ts';
+import { InputError } from '../input/input-error.ts';
 import { queueArn } from '../sqs/queue-address.ts';
-import { type DeclaredQueue, QueuesFileError } from './queues-file.ts';
+import type { DeclaredQueue } from './queues-file.ts';
 
 /** What differs between a declared queue and the present one. */
 export interface QueueChange {
@@ -39,7 +40,7 @@ class DryRunEnd extends Error {}
  * does not mention stays as it is.
  *
  * @returns the changes, in the order of the file
- * @throws {QueuesFileError} when the database refuses a queue
+ * @throws {InputError} when the database refuses a queue
  */
 export async function applyQueues(
   pool: Pool,
@@ -55,8 +56,13 @@ export async function applyQueues(
     const attributes = differences(
       attributeTexts(queue.attributes, server),
       isNew ? attributesOfNew(queueName) : await trunkline.getQueueAttributes({ queueName }),
+      isSameAttribute,
     );
-    const tags = differences(queue.tags, isNew ? {} : await trunkline.listQueueTags({ queueName }));
+    const tags = differences(
+      queue.tags,
+      isNew ? {} : await trunkline.listQueueTags({ queueName }),
+      Object.is,
+    );
     if (isNew || attributes.length > 0 || tags.length > 0) {
       changes.push({ name: queueName, isNew, attributes, tags, declared: queue });
     }
@@ -122,7 +128,7 @@ async function at(queue: DeclaredQueue, work: Promise<unknown>): Promise<void> {
     const attribute = Object.entries(queue.attributePlaces).find(([name]) =>
       message.includes(name),
     );
-    throw new QueuesFileError(`${attribute?.[1] ?? queue.place}: ${queue.name}: ${message}`);
+    throw new InputError(`${attribute?.[1] ?? queue.place}: ${queue.name}: ${message}`);
   }
 }
 
@@ -133,14 +139,16 @@ function valuesOf(values: readonly ChangedValue[]): Record<string, string> {
 function differences(
   wanted: Readonly<Record<string, string>>,
   present: Readonly<Record<string, string | undefined>>,
+  isSame: (after: string, before: string | undefined) => boolean,
 ): ChangedValue[] {
+  const values = new Map(Object.entries(present));
   return Object.entries(wanted)
-    .filter(([name, value]) => !isSame(value, present[name] ?? ''))
-    .map(([name, after]) => ({ name, before: present[name], after }));
+    .map(([name, after]) => ({ name, before: values.get(name), after }))
+    .filter(({ after, before }) => !isSame(after, before));
 }
 
-/** Policies may be written in several ways. */
-function isSame(value: string, other: string): boolean {
+/** An empty attribute is an absent one, and policies may be written in several ways. */
+function isSameAttribute(value: string, other = ''): boolean {
   return value === other || isDeepStrictEqual(parseObject(value), parseObject(other));
 }
 

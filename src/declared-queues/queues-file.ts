@@ -1,18 +1,7 @@
-import { readFileSync } from 'node:fs';
-import {
-  type Document,
-  isMap,
-  isScalar,
-  LineCounter,
-  type Node,
-  parseDocument,
-  type YAMLMap,
-} from 'yaml';
-
-/** The file cannot be applied. The message begins with the place in it. */
-export class QueuesFileError extends Error {
-  override readonly name = 'QueuesFileError';
-}
+import { errorAt, InputError } from '../input/input-error.ts';
+import { inputLimits } from '../input/limits.ts';
+import { readTextFile } from '../input/text.ts';
+import { parseYaml, toData, type YamlNode } from '../input/yaml.ts';
 
 export interface DeclaredQueue {
   name: string;
@@ -25,98 +14,79 @@ export interface DeclaredQueue {
   attributePlaces: Record<string, string>;
 }
 
+/** Elsewhere digits are a name or an ID, whose leading zeros matter. */
+const numericKeys = /(Seconds|Timeout|Size|Period|^maxReceiveCount)$/;
+
+const elasticMqSyntax =
+  /^[ \t]*(include classpath\(|(queues|node-address|rest-sqs)(\.[\w.-]+)? *[={])/m;
+
 /**
  * Reads a file of queues in YAML or JSON.
  *
- * @throws {QueuesFileError}
+ * @throws {InputError}
  */
 export function readQueuesFile(path: string): DeclaredQueue[] {
-  let text: string;
+  const text = readTextFile(path, inputLimits.queuesFileMiB);
   try {
-    text = readFileSync(path, 'utf8');
+    return queuesIn(parseYaml(text, path), path);
   } catch (error) {
-    throw new QueuesFileError(
-      `${path} cannot be read: ${error instanceof Error ? error.message : error}`,
-    );
+    throw elasticMqSyntax.test(text)
+      ? new InputError(
+          `${path} looks like an ElasticMQ configuration, which Trunkline does not read. Start ElasticMQ with it and run: trunkline copy --from <ElasticMQ URL> --to <Trunkline URL>`,
+        )
+      : error;
   }
-  return new QueuesFile(path, text).queues();
 }
 
-class QueuesFile {
-  readonly #path: string;
-  readonly #lines = new LineCounter();
-  readonly #document: Document;
-
-  constructor(path: string, text: string) {
-    this.#path = path;
-    const document = parseDocument(text, { lineCounter: this.#lines, prettyErrors: false });
-    const [error] = document.errors;
-    if (error !== undefined) {
-      throw new QueuesFileError(`${this.#placeAt(error.pos[0])}: ${error.message}`);
+function queuesIn(root: YamlNode, path: string): DeclaredQueue[] {
+  /** Returns the members of a mapping, which may be omitted or left empty. */
+  function members(node: YamlNode | undefined, allowed?: readonly string[]): Map<string, YamlNode> {
+    if (node === undefined || node.value === null) {
+      return new Map();
     }
-    this.#document = document;
+    const expected = allowed
+      ? `Only ${allowed.join(' and ')} can be here.`
+      : 'Names and values are expected here.';
+    if (!(node.value instanceof Map)) {
+      throw errorAt(path, node.line, expected);
+    }
+    for (const [name, { line }] of node.value) {
+      // As in Compose files, x- keys hold anchors.
+      if (allowed && !allowed.includes(name) && !name.startsWith('x-')) {
+        throw errorAt(path, line, `${expected} Found ${JSON.stringify(name.slice(0, 80))}.`);
+      }
+    }
+    return node.value;
   }
 
-  queues(): DeclaredQueue[] {
-    const { queues } = this.#members(this.#document.contents, ['queues']);
-    return this.#requireMap(queues ?? null, 'The file needs a mapping named queues.').items.map(
-      ({ key, value }) => {
-        const name = String(isScalar(key) ? key.value : key);
-        const { attributes, tags } = this.#members(value as Node | null, ['attributes', 'tags']);
-        return {
-          name,
-          attributes: this.#toObject(attributes),
-          tags: Object.fromEntries(
-            Object.entries(this.#toObject(tags)).map(([tag, text]) => [tag, String(text)]),
-          ),
-          place: this.#placeOf(key as Node),
-          attributePlaces: this.#placesOf(attributes),
-        };
-      },
-    );
-  }
-
-  /** Returns the members of a mapping, which may be left empty. */
-  #members(node: Node | null, allowed: readonly string[]): Record<string, Node | null> {
-    if (node === null || (isScalar(node) && node.value === null)) {
-      return {};
-    }
-    const expected = `Only ${allowed.join(' and ')} can be here.`;
+  function mapMembers<Value>(
+    node: YamlNode | undefined,
+    map: (member: YamlNode, name: string) => Value,
+  ): Record<string, Value> {
     return Object.fromEntries(
-      this.#requireMap(node, expected).items.map(({ key, value }) => {
-        const name = isScalar(key) ? String(key.value) : '';
-        if (!allowed.includes(name)) {
-          throw new QueuesFileError(`${this.#placeOf(key as Node)}: ${expected}`);
-        }
-        return [name, value as Node | null];
-      }),
+      [...members(node)].map(([name, member]) => [name, map(member, name)]),
     );
   }
 
-  #toObject(node: Node | null | undefined): Record<string, unknown> {
-    if (node === null || node === undefined) {
-      return {};
+  function tagValue({ text, line }: YamlNode, name: string): string {
+    if (text === undefined) {
+      throw errorAt(path, line, `The tag ${name} must be a string. Put its value in quotes.`);
     }
-    return this.#requireMap(node, 'Names and values are expected here.').toJS(this.#document);
+    return text;
   }
 
-  #placesOf(node: Node | null | undefined): Record<string, string> {
-    const items = isMap(node) ? node.items : [];
-    return Object.fromEntries(items.map(({ key }) => [String(key), this.#placeOf(key as Node)]));
+  const queues = members(root, ['queues']).get('queues');
+  if (!(queues?.value instanceof Map)) {
+    throw errorAt(path, queues?.line ?? 1, 'The file needs a mapping named queues.');
   }
-
-  #requireMap(node: Node | null, expected: string): YAMLMap {
-    if (!isMap(node)) {
-      throw new QueuesFileError(`${this.#placeOf(node)}: ${expected}`);
-    }
-    return node;
-  }
-
-  #placeOf(node: Node | null): string {
-    return this.#placeAt(node?.range?.[0] ?? 0);
-  }
-
-  #placeAt(offset: number): string {
-    return `${this.#path}:${this.#lines.linePos(offset).line}`;
-  }
+  return [...queues.value].map(([name, queue]) => {
+    const { attributes, tags } = Object.fromEntries(members(queue, ['attributes', 'tags']));
+    return {
+      name,
+      attributes: mapMembers(attributes, (node, key) => toData(node, numericKeys, key)),
+      tags: mapMembers(tags, tagValue),
+      place: `${path}:${queue.line}`,
+      attributePlaces: mapMembers(attributes, ({ line }) => `${path}:${line}`),
+    };
+  });
 }

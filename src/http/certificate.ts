@@ -1,6 +1,7 @@
-import { readFileSync } from 'node:fs';
 import { createSecureContext, Server as TlsServer } from 'node:tls';
 import type { FastifyInstance } from 'fastify';
+import { describeForSetting } from '../input/input-error.ts';
+import { readAsciiFile } from '../input/text.ts';
 
 /** Both in PEM. */
 export interface CertificateFiles {
@@ -38,9 +39,9 @@ export function readCertificate({ certFile, keyFile }: CertificateFiles): Certif
 
 function read(setting: string, path: string): Buffer {
   try {
-    return readFileSync(path);
+    return Buffer.from(readAsciiFile(path));
   } catch (error) {
-    throw new CertificateError(`${setting}: the file cannot be read: ${textOf(error)}`);
+    throw new CertificateError(describeForSetting(setting, error));
   }
 }
 

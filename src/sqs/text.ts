@@ -17,6 +17,11 @@ export function withoutForbiddenCharacters(text: string): string {
   return text.replace(allOutsideXml, '\u{FFFD}');
 }
 
+/** JSON serializers leave U+0080 to U+009F unescaped, and terminals interpret them. */
+export function escapeC1Controls(json: string): string {
+  return json.replace(/[\x80-\x9f]/g, (control) => `\\u00${control.charCodeAt(0).toString(16)}`);
+}
+
 const identifierForm = /^[!-~]+$/;
 
 /** Alphanumeric and punctuation characters: the form of group, deduplication and attempt ids. */

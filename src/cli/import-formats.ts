@@ -1,0 +1,125 @@
+import Type, { type Static, type TSchema } from 'typebox';
+import Schema from 'typebox/schema';
+import { fromStoredAttributes } from '../client/message-attributes.ts';
+import type { MessageToSend } from '../client/requests.ts';
+import { InputError } from '../input/input-error.ts';
+import type { JsonDocument } from '../input/json.ts';
+import { escapeC1Controls } from '../sqs/text.ts';
+
+const attributes = Type.Record(
+  Type.String(),
+  Type.Object(
+    {
+      DataType: Type.String(),
+      StringValue: Type.Optional(Type.String()),
+      // Buffer.from would silently drop other characters.
+      BinaryValue: Type.Optional(Type.String({ pattern: '^[\\w+/\\r\\n-]*(={1,2}\\s*)?$' })),
+      // SQS reserves these, and some responses include them.
+      StringListValues: Type.Optional(Type.Array(Type.String(), { maxItems: 0 })),
+      BinaryListValues: Type.Optional(Type.Array(Type.String(), { maxItems: 0 })),
+    },
+    { additionalProperties: false },
+  ),
+);
+
+/** What `export` prints: the parameters of SendMessage, without the queue. */
+const exported = Type.Object(
+  {
+    MessageBody: Type.String(),
+    MessageAttributes: Type.Optional(attributes),
+    MessageSystemAttributes: Type.Optional(attributes),
+    MessageGroupId: Type.Optional(Type.String()),
+    MessageDeduplicationId: Type.Optional(Type.String()),
+    DelaySeconds: Type.Optional(Type.Integer()),
+  },
+  { additionalProperties: false },
+);
+
+/** An element of `Messages` in the output of `aws sqs receive-message`. */
+const received = Type.Object({
+  MessageId: Type.Optional(Type.String()),
+  Body: Type.String(),
+  Attributes: Type.Optional(Type.Record(Type.String(), Type.String())),
+  MessageAttributes: Type.Optional(attributes),
+});
+
+/** @throws {InputError} */
+export function messagesIn({ value, firstLine }: JsonDocument, isFifo: boolean): MessageToSend[] {
+  const isResponse = has(value, 'Messages');
+  const content = isResponse ? value.Messages : value;
+  const items: unknown[] = Array.isArray(content) ? content : [content];
+  return items.map((item, index) => {
+    const location =
+      items === content
+        ? `Message ${index + 1} of the document at line ${firstLine}`
+        : `Line ${firstLine}`;
+    return isResponse || (has(item, 'Body') && has(item, 'MessageId'))
+      ? fromReceived(item, location, isFifo)
+      : fromExported(item, location);
+  });
+}
+
+function has<Name extends string>(value: unknown, name: Name): value is Record<Name, unknown> {
+  return typeof value === 'object' && value !== null && name in value;
+}
+
+function fromExported(value: unknown, location: string): MessageToSend {
+  const input = check(
+    exported,
+    value,
+    `${location} does not have the parameters of SendMessage, such as {"MessageBody":"hello"}`,
+  );
+  return {
+    messageBody: input.MessageBody,
+    delaySeconds: input.DelaySeconds,
+    messageAttributes: input.MessageAttributes && fromStoredAttributes(input.MessageAttributes),
+    messageGroupId: input.MessageGroupId,
+    messageDeduplicationId: input.MessageDeduplicationId,
+    traceHeader: input.MessageSystemAttributes?.['AWSTraceHeader']?.StringValue,
+  };
+}
+
+function fromReceived(value: unknown, location: string, isFifo: boolean): MessageToSend {
+  const input = check(received, value, `${location} is not a received message`);
+  const { MessageGroupId, MessageDeduplicationId, AWSTraceHeader } = input.Attributes ?? {};
+  if (isFifo && MessageGroupId === undefined) {
+    throw new InputError(
+      `${location} has no MessageGroupId, which a FIFO queue needs. Receive with --attribute-names All.`,
+    );
+  }
+  return {
+    messageBody: input.Body,
+    messageAttributes: input.MessageAttributes && fromStoredAttributes(input.MessageAttributes),
+    messageGroupId: MessageGroupId,
+    traceHeader: AWSTraceHeader,
+    // As in `export`: distinct messages may share a deduplication ID, and the delay is already over.
+    ...(isFifo
+      ? { messageDeduplicationId: input.MessageId ?? MessageDeduplicationId }
+      : { delaySeconds: 0 }),
+  };
+}
+
+function check<const Shape extends TSchema>(
+  shape: Shape,
+  value: unknown,
+  summary: string,
+): Static<Shape> {
+  if (Schema.Check(shape, value)) {
+    return value as Static<Shape>;
+  }
+  const [, errors] = Schema.Errors(shape, value);
+  const causes = errors
+    .filter(({ keyword }) => keyword !== 'additionalProperties')
+    .map(({ instancePath, keyword, message }) => {
+      const member = escapeC1Controls(
+        JSON.stringify(instancePath.slice(1, 200).replaceAll('/', '.')),
+      );
+      return `${instancePath ? member : 'it'} ${plainCauses[keyword] ?? message}`;
+    });
+  throw new InputError(`${summary}: ${causes.join('; ')}.`);
+}
+
+const plainCauses: Partial<Record<string, string>> = {
+  boolean: 'is not allowed',
+  pattern: 'must be base64',
+};
