@@ -13,10 +13,13 @@ export interface SchemaFiles {
   afterwards: SchemaFile[];
 }
 
-export interface SchemaFile {
+export interface Script {
   /** The path below the directory of migrations, without `.sql`. */
   name: string;
   text: string;
+}
+
+export interface SchemaFile extends Script {
   checksum: string;
   /** Names of the functions and views that it makes. */
   makes: string[];
@@ -32,6 +35,10 @@ async function readNames(directory: string): Promise<string[]> {
 
 export async function readMigrationNames(migrationsDirectory: string): Promise<string[]> {
   return (await readNames(migrationsDirectory)).filter((name) => !name.includes('/'));
+}
+
+export async function readScript(migrationsDirectory: string, name: string): Promise<Script> {
+  return { name, text: await readFile(join(migrationsDirectory, `${name}.sql`), 'utf8') };
 }
 
 async function readFolder(migrationsDirectory: string, folder: string): Promise<SchemaFile[]> {
@@ -78,10 +85,17 @@ export function findChangedFiles(
     return [...files];
   }
   const gone = installed.filter(({ name }) => !files.some((file) => file.name === name));
-  const made = new Set([...changed, ...gone].flatMap(({ makes }) => makes));
-  return files.filter(
-    (file) => changed.includes(file) || file.makes.some((name) => made.has(name)),
-  );
+  // A file that is added may bring further names, whose other overloads would be dropped unless they are added too.
+  for (let due = changed; ; ) {
+    const made = new Set([...due, ...gone].flatMap(({ makes }) => makes));
+    const related = files.filter(
+      (file) => due.includes(file) || file.makes.some((name) => made.has(name)),
+    );
+    if (related.length === due.length) {
+      return related;
+    }
+    due = related;
+  }
 }
 
 /** Returns the names of functions and views that installed files made and no file makes any more. */

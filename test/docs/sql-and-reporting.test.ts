@@ -57,7 +57,8 @@ describe('sql-api.md', () => {
     const { rows } = await pool.query<{ name: string; arguments: string[] }>(
       `select distinct function.proname as name, function.proargnames[1 : function.pronargs] as arguments
       from pg_proc as function
-      where function.pronamespace = 'trunkline'::regnamespace and function.proname not like '\\_%'
+      where 'trunkline.deprecated_text'::regtype <> all (proargtypes)
+        and pronamespace = 'trunkline'::regnamespace and function.proname not like '\\_%'
       order by name`,
     );
     const documented = [...text.matchAll(/^### (\w+)$/gm)].map(([, name]) => name);

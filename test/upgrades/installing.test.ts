@@ -99,6 +99,15 @@ describe('An upgrade', () => {
     ]);
   });
 
+  it('keeps all overloads when one of several files that share names has changed', async () => {
+    await migrate(database.url);
+    await database.pool.query(
+      `update trunkline.installed_files set checksum = '' where name = 'functions/public/send_message'`,
+    );
+    await migrate(database.url);
+    expect(await signatures(database)).toEqual(await signatures(fresh));
+  });
+
   it('keeps objects that the user has made in the schema', async () => {
     await migrate(database.url, () => {}, { release: await makeOlder() });
     await database.pool.query(

@@ -24,9 +24,9 @@ it('creates something and drops nothing in each file of functions or views', () 
   expect(wrong).toEqual([]);
 });
 
-it('creates a function in one file only, but for what the previous release calls', () => {
+it('creates a function in one file only, except for forms that earlier releases call', () => {
   const made = files
-    .filter(({ file }) => file.startsWith('functions/') && !file.startsWith('functions/previous/'))
+    .filter(({ file }) => /^functions\/(?!previous|deprecated)/.test(file))
     .flatMap(({ text }) => [
       ...new Set(
         [...text.matchAll(/^create or replace function trunkline\.(\w+)/gm)].map(
