@@ -10,6 +10,7 @@ export interface InstalledFile {
 
 /** What an earlier migration left in the database. */
 export interface InstalledSchema {
+  isFormat1: boolean;
   migrations: string[];
   files: InstalledFile[];
   /** Undefined before the first installation. */
@@ -18,8 +19,11 @@ export interface InstalledSchema {
 }
 
 export async function readInstalled(client: ClientBase): Promise<InstalledSchema> {
-  const { rows: found } = await client.query<{ has_migrations: boolean; has_files: boolean }>(
+  const { rows: found } = await client.query<
+    Record<'is_format_1' | 'has_migrations' | 'has_files', boolean>
+  >(
     `select
+      to_regclass('trunkline.installed_functions') is not null as is_format_1,
       to_regclass('trunkline.schema_migrations') is not null as has_migrations,
       to_regclass('trunkline.installed_files') is not null as has_files`,
   );
@@ -37,6 +41,7 @@ export async function readInstalled(client: ClientBase): Promise<InstalledSchema
       )
     : { rows: [] };
   return {
+    isFormat1: found[0]?.is_format_1 === true,
     migrations: migrations.rows.map((row) => row.name),
     files: files.rows,
     version: versions.rows[0]?.version,

@@ -1,7 +1,10 @@
+// First, so that a bundle fails with our explanation before a dependency fails without one.
+import '../package-directory.ts';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { runner } from 'node-pg-migrate';
 import { Client, type Pool } from 'pg';
 import { installFiles } from './file-installer.ts';
+import { convertFormat1, format1Notice, requireOldServersStopped } from './format-1.ts';
 import { isTooNewFor } from './installed-schema.ts';
 import { MigrationError } from './migration-error.ts';
 import {
@@ -57,9 +60,22 @@ async function runMigrations(client: Client, { migrationsDirectory }: Release): 
     migrationsTable: 'schema_migrations',
     // This module holds a lock of its own, which waits where node-pg-migrate's would fail.
     noLock: true,
+    // Its check sorts by local time, so it fails when migrations ran in different time zones.
+    checkOrder: false,
     // It complains of file names that do not begin with a timestamp. Errors are thrown in any case.
     logger: { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} },
   });
+}
+
+/** New tables must belong to the owner of the existing ones, even when an administrator runs the migration. */
+async function actAsOwner(client: Client): Promise<void> {
+  await client.query(
+    `select set_config('role', pg_get_userbyid(relowner), true)
+    from pg_class
+    where oid = to_regclass('trunkline.queues')
+      and pg_has_role(relowner, 'usage')
+      and has_schema_privilege(relowner, relnamespace, 'create')`,
+  );
 }
 
 async function bringUpToDate(
@@ -71,20 +87,36 @@ async function bringUpToDate(
   if (plan === undefined) {
     return;
   }
-  const { schemaFiles, changed, areFilesDue } = plan;
+  const { schemaFiles, format1, repair, changed, areFilesDue } = plan;
   const isMigrationDue = plan.migrations.length > 0;
   // A role without the right to create anything can start a server on a schema that is up to date.
-  if (!isMigrationDue && !areFilesDue) {
+  if (!isMigrationDue && !areFilesDue && repair === '') {
     await reportMissingRoles(client, log);
     return;
   }
+  if (format1) {
+    await requireOldServersStopped(client);
+    log('Upgrading the schema from storage format 1. This rewrites the table of messages.');
+  }
   let dropped: string[] = [];
   await inTransactionWithLocks(client, watch, { attempts, log }, async () => {
+    if (isMigrationDue) {
+      await actAsOwner(client);
+    }
+    if (format1) {
+      await convertFormat1(client, format1);
+    }
+    if (repair) {
+      await client.query(repair);
+    }
     if (isMigrationDue) {
       await runMigrations(client, release);
     }
     if (areFilesDue) {
       dropped = await installFiles(client, schemaFiles, plan);
+    }
+    if (format1) {
+      await client.query(format1.after.text);
     }
     await client.query(
       `insert into trunkline.schema_version (version, oldest_server_version)
@@ -96,6 +128,9 @@ async function bringUpToDate(
       [release.version, release.oldestServerVersion],
     );
   });
+  if (repair && !format1) {
+    log('Restored the migration history and initial rows, which the schema lacked.');
+  }
   const functionCount = new Set(changed.flatMap(({ makes }) => makes)).size;
   if (functionCount > 0) {
     log(`Installed ${functionCount} functions and views of Trunkline ${release.version}.`);
@@ -165,8 +200,15 @@ export async function reasonAgainstUse(
   { onlyReads = false } = {},
 ): Promise<string | undefined> {
   const known = await readMigrationNames(thisRelease.migrationsDirectory);
-  const { rowCount } = await pool.query(`select where to_regnamespace('trunkline') is not null`);
-  if (rowCount === 0) {
+  const { rows: tables } = await pool.query<{ is_format_1: boolean; is_installed: boolean }>(
+    `select
+      to_regclass('trunkline.installed_functions') is not null as is_format_1,
+      to_regclass('trunkline.schema_version') is not null as is_installed`,
+  );
+  if (tables[0]?.is_format_1) {
+    return format1Notice;
+  }
+  if (!tables[0]?.is_installed) {
     return 'The database has no schema trunkline yet. Start a server or run `trunkline migrate`, which sets it up.';
   }
   const { rows } = await pool.query<{
@@ -186,8 +228,11 @@ export async function reasonAgainstUse(
   if (found?.is_read_only && !onlyReads) {
     return 'The database takes no changes: it is a standby, or set to read only. Set DATABASE_URL to the primary.';
   }
-  if (found === undefined || !known.every((name) => found.migrations.includes(name))) {
-    return 'The database schema is not up to date. Restart this server to migrate it.';
+  if (found === undefined) {
+    return 'The schema trunkline has tables but lacks their initial rows, as after a schema-only dump. Run `trunkline migrate` or start a server to repair it.';
+  }
+  if (!known.every((name) => found.migrations.includes(name))) {
+    return 'The database schema is not up to date. Restart this server to migrate it, or run `trunkline migrate`.';
   }
   const { version, oldest_server_version: oldestServerVersion } = found;
   return isTooNewFor({ version, oldestServerVersion }, thisRelease)

@@ -1,6 +1,5 @@
-import { readFile } from 'node:fs/promises';
-import { join } from 'node:path';
 import type { ClientBase } from 'pg';
+import { type Format1Upgrade, planFormat1Upgrade } from './format-1.ts';
 import {
   type InstalledSchema,
   isOfLaterVersion,
@@ -14,16 +13,22 @@ import {
   findChangedFiles,
   findRemovedNames,
   readSchemaFiles,
+  readScript,
   type SchemaFile,
   type SchemaFiles,
+  type Script,
 } from './schema-files.ts';
+import { detectMigrations, repairSql } from './schema-repair.ts';
 import { examineServer } from './server-fitness.ts';
 
 /** What has to be done to bring the schema up to a release. */
 export interface MigrationPlan {
   schemaFiles: SchemaFiles;
-  /** Names of the numbered migrations that have not run. */
-  migrations: string[];
+  format1: Format1Upgrade | undefined;
+  /** SQL that restores the migration history and initial rows; empty when the schema has them. */
+  repair: string;
+  /** The numbered migrations that have not run. */
+  migrations: Script[];
   /** Whether functions, views or rights have to be installed. */
   areFilesDue: boolean;
   /** The files that have to run again. */
@@ -65,14 +70,34 @@ export async function planMigration(
   }
   const schemaFiles = await readSchemaFiles(release.migrationsDirectory);
   const installed = await readInstalled(client);
-  refuseNewer(release, installed, schemaFiles.migrations);
+  const known = schemaFiles.migrations;
+  const format1 = installed.isFormat1
+    ? await planFormat1Upgrade(release.migrationsDirectory, {
+        applied: installed.migrations,
+        known,
+      })
+    : undefined;
+  if (format1 === undefined) {
+    refuseNewer(release, installed, known);
+  }
   if (isOfLaterVersion(installed, release)) {
     log(
       `The schema was installed by Trunkline ${installed.version}, which still works with ${release.version}.`,
     );
     return undefined;
   }
-  const migrations = schemaFiles.migrations.filter((name) => !installed.migrations.includes(name));
+  const scripts = await Promise.all(
+    known.map((name) => readScript(release.migrationsDirectory, name)),
+  );
+  const hasHistory = installed.migrations.length > 0;
+  const applied =
+    format1?.replaces ??
+    (hasHistory ? installed.migrations : await detectMigrations(client, scripts));
+  const repair =
+    hasHistory && installed.version !== undefined
+      ? ''
+      : repairSql(scripts.filter(({ name }) => applied.includes(name)));
+  const migrations = scripts.filter(({ name }) => !applied.includes(name));
   const files = [...schemaFiles.definitions, ...schemaFiles.afterwards];
   const changed = findChangedFiles(files, installed.files);
   const removed = findRemovedNames(files, installed.files);
@@ -80,24 +105,32 @@ export async function planMigration(
     changed.length > 0 ||
     removed.length > 0 ||
     (migrations.length === 0 && (await areRightsDue(client)));
-  return { schemaFiles, migrations, areFilesDue, changed, removed };
+  return { schemaFiles, format1, repair, migrations, areFilesDue, changed, removed };
 }
 
 /** Returns the SQL of a plan for people to read, in the order in which it runs; an empty text when nothing is due. */
-export async function describePlan(
-  { schemaFiles, migrations, areFilesDue, changed, removed }: MigrationPlan,
-  { migrationsDirectory }: Release = thisRelease,
-): Promise<string> {
-  const numbered = await Promise.all(
-    migrations.map(async (name) => ({
-      name,
-      text: await readFile(join(migrationsDirectory, `${name}.sql`), 'utf8'),
-    })),
-  );
+export function describePlan({
+  schemaFiles,
+  format1,
+  repair,
+  migrations,
+  areFilesDue,
+  changed,
+  removed,
+}: MigrationPlan): string {
+  const show = ({ name, text }: Script) => `-- File: ${name}.sql\n\n${text}`;
   const definitions = changed.filter((file) => schemaFiles.definitions.includes(file));
-  const files = [...numbered, ...definitions, ...(areFilesDue ? schemaFiles.afterwards : [])];
+  const files = [...migrations, ...definitions, ...(areFilesDue ? schemaFiles.afterwards : [])];
   return [
-    ...files.map(({ name, text }) => `-- File: ${name}.sql\n\n${text}`),
+    ...(format1
+      ? [
+          '-- Upgrades from storage format 1. Stop all old servers first.\n',
+          ...format1.before.map(show),
+        ]
+      : []),
+    ...(repair ? [`-- Restores the migration history and initial rows.\n\n${repair}`] : []),
+    ...files.map(show),
     ...removed.map((name) => `-- Drops what is called trunkline.${name}.\n`),
+    ...(format1 ? [show(format1.after)] : []),
   ].join('\n');
 }

@@ -10,6 +10,7 @@ import {
   useCompiledServer,
 } from '../support/compiled-server.ts';
 import { type TestDatabase, useDatabase } from '../support/database.ts';
+import { makeRelease } from '../upgrades/made-up-release.ts';
 
 const empty = useDatabase({ isMigrated: false });
 const forbidden = useDatabase({ isMigrated: false });
@@ -80,7 +81,7 @@ describe('Migrating', () => {
       'select name from trunkline.installed_files',
     );
     expect(installed.map(({ name }) => name).sort()).toEqual(
-      names.filter((name) => name.includes('/')),
+      names.filter((name) => name.includes('/') && !name.startsWith('format-1/')),
     );
   });
 
@@ -104,6 +105,21 @@ describe('Migrating', () => {
       await forbidden.pool.query('drop function public.refuse()');
     }
   });
+
+  it.each(['9002_fails.sql', 'installing/zz_fails.sql'])(
+    'rolls back earlier migrations when %s fails',
+    async (file) => {
+      const release = await makeRelease({ version: '99.0.0' }, async (files) => {
+        await files.write('9001_works.sql', 'create table trunkline.added ();');
+        await files.write(file, 'select 1 / 0;');
+      });
+      const before = await fingerprint(current);
+      await expect(migrate(current.url, undefined, { release })).rejects.toThrow(
+        'division by zero',
+      );
+      expect(await fingerprint(current)).toEqual(before);
+    },
+  );
 
   it('changes nothing when it runs again', async () => {
     const before = await fingerprint(current);
@@ -281,9 +297,8 @@ it('migrates under any settings of the database', async () => {
   );
   await holder.query('begin');
   await holder.query('select pg_advisory_xact_lock(8390062851155749990)');
-  const migrated = migrate(url.href);
-  const outcome = expect(migrated).resolves.toBeUndefined();
-  await holder.query('select pg_sleep(0.3)');
-  await holder.query('commit');
-  await outcome;
+  await Promise.all([
+    expect(migrate(url.href)).resolves.toBeUndefined(),
+    holder.query('select pg_sleep(0.3); commit'),
+  ]);
 });

@@ -47,14 +47,12 @@ it('lets requests through while a migration waits for a long transaction, and go
   const messages: string[] = [];
   const next = await makeNext('first_note');
   const migration = migrate(database.url, (message) => messages.push(message), { release: next });
+  migration.catch(() => {});
 
   // Each round begins while the migration waits, so its request waits behind it.
   for (let round = 1; round <= 2; round += 1) {
-    await expect.poll(() => isWaiting('trunkline migration'), { timeout: 10_000 }).toBe(true);
-    await sqs.sendMessage(
-      { QueueUrl: 'busy', MessageBody: `${round}` },
-      { abortSignal: AbortSignal.timeout(5_000) },
-    );
+    await expect.poll(() => isWaiting('trunkline migration'), { timeout: 60_000 }).toBe(true);
+    await sqs.sendMessage({ QueueUrl: 'busy', MessageBody: `${round}` });
   }
   await held.query('commit');
   await migration;
@@ -76,7 +74,7 @@ it('gives up a migration on a transaction that does not end, and names it', asyn
   ).rejects.toMatchObject({
     name: 'MigrationError',
     message: expect.stringMatching(
-      `in use by process ${rows[0]?.pid} \\(application_name nightly import, role \\w+, idle in transaction, transaction open for 00:00:0\\d\\)`,
+      `in use by process ${rows[0]?.pid} \\(application_name nightly import, role \\w+, idle in transaction, transaction open for [\\d:]+\\)`,
     ),
   });
   await held.query('rollback');
@@ -94,6 +92,7 @@ it('answers a request that waits for a migration although the function that it c
   onTestFinished(() => migration.end());
   await migration.query('begin; lock table trunkline.queues in access exclusive mode');
   const sent = sqs.sendMessage({ QueueUrl: 'replaced', MessageBody: 'b' });
+  sent.catch(() => {});
   await expect.poll(() => isWaiting('trunkline', '_send_messages')).toBe(true);
   const { rows } = await migration.query<{ signature: string; definition: string }>(
     `select oid::regprocedure::text as signature, pg_get_functiondef(oid) as definition

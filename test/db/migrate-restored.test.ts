@@ -1,0 +1,55 @@
+import { beforeEach, expect, it } from 'vitest';
+import { migrate, reasonAgainstUse } from '../../src/db/migrate.ts';
+import { thisRelease } from '../../src/db/release.ts';
+import { readMigrationNames, readScript } from '../../src/db/schema-files.ts';
+import { firstObjectOf } from '../../src/db/schema-repair.ts';
+import { useDatabase } from '../support/database.ts';
+import { describeSchema } from '../support/schema-description.ts';
+import { restoreFormat1 } from '../upgrades/format-1/fixture.ts';
+
+/** These tests produce the state that a restore leaves directly, because the embedded PostgreSQL has no pg_dump. */
+
+const fresh = useDatabase();
+const { pool, url } = useDatabase({ isMigrated: false });
+
+beforeEach(async () => {
+  await pool.query('drop schema if exists trunkline cascade');
+});
+
+async function removeRows(): Promise<void> {
+  const { rows } = await pool.query(
+    `select string_agg('trunkline.' || tablename, ', ') as tables from pg_tables where schemaname = 'trunkline'`,
+  );
+  await pool.query(`truncate ${rows[0].tables} restart identity`);
+}
+
+it.each([
+  ['format 1', restoreFormat1],
+  ['this version', migrate],
+])('repairs a schema-only dump of %s', async (_version, install) => {
+  await install(url);
+  await removeRows();
+  expect(await reasonAgainstUse(pool)).toContain('`trunkline migrate`');
+  await migrate(url);
+  expect(await reasonAgainstUse(pool)).toBeUndefined();
+  expect(await describeSchema(pool)).toEqual(await describeSchema(fresh.pool));
+  await pool.query(`select trunkline.create_queue('q'); select trunkline.send_message('q', 'a')`);
+  const { rows } = await pool.query(
+    `select body from trunkline.receive_message('q'), trunkline.commit_horizon`,
+  );
+  expect(rows).toEqual([{ body: 'a' }]);
+});
+
+it('refuses an incomplete schema and names what is missing', async () => {
+  await pool.query('create schema trunkline; create sequence trunkline.messages_id_seq');
+  await expect(migrate(url)).rejects.toThrow(/incomplete.*queues_id_seq/);
+});
+
+it('can recognize every migration by an object of its own', async () => {
+  const directory = thisRelease.migrationsDirectory;
+  const names = await readMigrationNames(directory);
+  const objects = await Promise.all(
+    names.map(async (name) => firstObjectOf(await readScript(directory, name))),
+  );
+  expect(new Set(objects.filter(Boolean)).size).toBe(names.length);
+});
