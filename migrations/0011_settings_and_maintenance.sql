@@ -7,6 +7,15 @@ update trunkline.settings set is_region_explicit = region <> 'us-east-1';
 alter table trunkline.settings alter column is_region_explicit set default false;
 alter table trunkline.settings alter column is_region_explicit set not null;
 
+-- Whether trunkline_app is the deprecated built-in role. It was none in 0.1.0, and never a login role, so in those
+-- cases a role of that name is the user's own and must not gain privileges.
+alter table trunkline.settings add column has_app_role boolean;
+update trunkline.settings
+set has_app_role = not exists (select from trunkline.installed_files where name = 'functions/access/grant_functions')
+  and not exists (select from pg_catalog.pg_roles where rolname = 'trunkline_app' and rolcanlogin);
+alter table trunkline.settings alter column has_app_role set default false;
+alter table trunkline.settings alter column has_app_role set not null;
+
 -- The role may send only from within another role's security definer function.
 alter table trunkline.queue_grants add column may_send_indirect boolean;
 update trunkline.queue_grants set may_send_indirect = false;
@@ -29,7 +38,7 @@ where exists (select from trunkline.installed_files where name = 'functions/acce
     or role.rolname in (select role_name from trunkline.queue_grants)
   );
 
--- At most one row. Every update increments the version, so the index leads straight to the live row even when an old
+-- At most one row. Every change increments the version, so the index leads straight to the live row even when an old
 -- snapshot keeps the dead ones.
 create table trunkline.maintenance_state (
   version bigint primary key,

@@ -18,6 +18,7 @@ import {
 import { Maintenance } from './maintenance/maintenance.ts';
 import { moveMessagesService } from './maintenance/move-messages.ts';
 import { noisyGroupsService } from './maintenance/noisy-groups.ts';
+import { recordRunsServices } from './maintenance/record-runs.ts';
 import {
   commitHorizonService,
   endDetoursService,
@@ -100,6 +101,7 @@ export class DatabaseService {
         look.gate(moveMessagesService(maintenanceStatements, database.wakePolls), 'has_move_tasks'),
         statisticsService(maintenanceStatements),
         look.gate(noisyGroupsService(maintenanceStatements), 'is_in_use', 'has_preference_scans'),
+        ...recordRunsServices(maintenanceStatements, look),
         rescanService(maintenanceStatements, (queueId) =>
           warn({ queueId }, 'A low-water mark had passed a message and was lowered.'),
         ),

@@ -17,7 +17,7 @@ declare
       _message_low_water_mark _move_next_messages _next_transfer _oldest_message _open_message_groups _peek_ids
       _preferred_low_water_mark _queues_to_examine _queues_to_forward _reap_deduplications _reap_fifo_history
       _reap_queue_tombstones _reap_statistics _receive_fifo_messages _receive_messages _refresh_message_groups
-      _report_group_head _report_in_flight _search_ids message_peek'
+      _report_group_head _report_in_flight _search_ids message_peek _maintenance_state _save_maintenance_state'
     ],
     -- Scans in the order of an index and look-ups, of which some sort a few rows.
     [

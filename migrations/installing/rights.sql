@@ -1,23 +1,28 @@
--- Who may do what. Run after functions were installed, so that new ones are covered.
+-- Creates the built-in roles, if the migrating role may, and grants privileges. Runs after functions were installed.
 --
--- trunkline_messages sends and receives, trunkline_admin manages queues and grants them, trunkline_report reads the
--- views; none can do anything else. They are made where the migrating role may create roles; the start prints the
--- statements for an administrator elsewhere. Other roles have what trunkline.queue_grants says.
-
-revoke all on schema trunkline from public;
-revoke all on all functions in schema trunkline from public;
-revoke all on all tables in schema trunkline from public;
-
+-- A role receives its privileges once. After that it only gains new objects, so what was revoked stays revoked.
 do $$
 declare
-  v_role text;
-  v_object text;
+  -- The objects and their grantees before this installation, from snapshotPrivileges in src/db/roles.ts.
+  v_before constant json := nullif(current_setting('trunkline.privileges_before', true), '');
+  -- As after pg_restore --no-acl.
+  v_are_privileges_lost constant boolean := has_function_privilege('public', 'trunkline._caller()', 'execute')
+    and not exists (
+      select
+      from pg_namespace as schema, aclexplode(schema.nspacl) as acl
+      join trunkline._managed_roles() as managed on managed.role_id = acl.grantee
+      where schema.nspname = 'trunkline'
+    );
+  v_role record;
+  v_clause text;
 begin
-  foreach v_role in array array['trunkline_messages', 'trunkline_admin', 'trunkline_report'] loop
+  revoke all on schema trunkline from public;
+  revoke all on all routines in schema trunkline from public;
+  revoke all on all tables in schema trunkline from public;
+
+  for v_role in select * from trunkline._built_in_roles() where to_regrole(role_name) is null loop
     begin
-      if to_regrole(v_role) is null then
-        execute format('create role %I nologin', v_role);
-      end if;
+      execute format('create role %I nologin', v_role.role_name);
     exception
       when insufficient_privilege then null;
       -- Another database of the same server is being migrated at the same time.
@@ -25,36 +30,33 @@ begin
     end;
   end loop;
 
-  for v_role in
-    select known.role_name
-    from (
-      select given.role_name from trunkline.queue_grants as given
-      union
-      select unnest(array['trunkline_messages', 'trunkline_admin'])
-    ) as known
-    where to_regrole(quote_ident(known.role_name)) is not null
-  loop
-    perform trunkline._grant_functions(v_role);
+  for v_role in select *, trunkline._privileges_of(role_name) as privileges from trunkline._managed_roles() loop
+    if v_are_privileges_lost or not v_role.is_initialized then
+      perform trunkline._grant_functions(v_role.role_name);
+      continue;
+    end if;
+    for v_clause in
+      with present as (
+        select * from trunkline._grantable_objects() where privilege = any (v_role.privileges)
+      ),
+      former as (
+        select object.id, object.name, present.privilege, v_role.role_id = any (object.grantees) as was_granted
+        from json_to_recordset(v_before) as object (id oid, name text, grantees oid[])
+        join present using (name)
+      )
+      select present.clause
+      from present
+      where present.id not in (select id from former)
+        -- A new object must not be a way around a revoked function of the same name, or a wholly revoked privilege.
+        and (select bool_and(was_granted) from former where former.name = present.name) is not false
+        and (select bool_or(was_granted) from former where former.privilege = present.privilege) is not false
+    loop
+      execute format('grant %s to %I', v_clause, v_role.role_name);
+    end loop;
   end loop;
 
-  if to_regrole('trunkline_report') is not null then
-    grant usage on schema trunkline to trunkline_report;
-    for v_object in
-      select relation.oid::regclass::text
-      from pg_class as relation
-      where relation.relnamespace = 'trunkline'::regnamespace and relation.relkind = 'v'
-    loop
-      execute format('grant select on %s to trunkline_report', v_object);
-    end loop;
-    -- What a view calls is executed with the rights of who reads the view.
-    for v_object in
-      select function.oid::regprocedure::text
-      from pg_proc as function
-      where function.pronamespace = 'trunkline'::regnamespace
-        and starts_with(function.proname, '_report_')
-    loop
-      execute format('grant execute on function %s to trunkline_report', v_object);
-    end loop;
-  end if;
+  delete from trunkline.initialized_roles;
+  insert into trunkline.initialized_roles (role_name, role_id)
+  select role_name, role_id from trunkline._managed_roles();
 end
 $$;

@@ -1,4 +1,5 @@
 import type { Check, CheckedDatabase, Finding } from './finding.ts';
+import { checkMaintenance } from './maintenance.ts';
 import {
   checkAutovacuum,
   checkClock,
@@ -8,6 +9,7 @@ import {
 } from './postgres.ts';
 import { checkReplicas, checkReplicationSlots } from './replication.ts';
 import { checkAccessKeys, checkRoles, checkSchema } from './schema.ts';
+import { checkStoredSettings } from './settings.ts';
 import { checkDeadRows, checkEmptySpace } from './storage.ts';
 import { checkPreparedTransactions, checkTransactions } from './transactions.ts';
 
@@ -28,6 +30,8 @@ const serverChecks: readonly Check[] = [
 const schemaChecks: readonly Check[] = [
   checkDeadRows,
   checkEmptySpace,
+  checkMaintenance,
+  checkStoredSettings,
   checkRoles,
   checkAccessKeys,
 ];

@@ -99,3 +99,12 @@ export interface AddPermissionRequest extends RemovePermissionRequest {
   /** Actions of SQS, such as SendMessage. */
   actions: readonly string[];
 }
+
+export interface RunMaintenanceRequest {
+  /** Does nothing if a server or another caller ran maintenance recently; false by default. */
+  onlyIfDue?: boolean;
+  /** No further batch starts after this time, and the next call continues; 30 000 by default. */
+  timeLimitMs?: number;
+  /** Ends the call after the current batch, without an error. */
+  signal?: AbortSignal | undefined;
+}

@@ -144,4 +144,7 @@ from trunkline.add_permission(
   removePermission: `
 select 'true' as result
 from trunkline.remove_permission(queue_name => $1::text, label => $2::text)`,
+
+  runMaintenanceStep: `
+select trunkline.run_maintenance_step(force => $1::text::boolean)::text as result`,
 } as const;

@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { limits } from '../sqs/limits.ts';
 import { call, callForRows, optionalText } from './call.ts';
 import {
@@ -22,6 +23,7 @@ import type {
   MessageToSend,
   ReceiptRequest,
   ReceiveMessagesRequest,
+  RunMaintenanceRequest,
   SendMessageBatchRequest,
   SendMessageRequest,
   SentMessage,
@@ -29,6 +31,9 @@ import type {
 import { statements } from './statements.ts';
 import type { Tracing } from './tracing.ts';
 import { runInTransaction } from './transaction.ts';
+
+/** Between two batches of maintenance, to leave time for traffic. */
+const maintenancePauseMs = 10;
 
 export interface TrunklineOptions {
   /** Longest pause between two looks at the queue while a receive waits, in milliseconds; 500 by default. */
@@ -211,6 +216,30 @@ export class Trunkline<Database extends DatabaseLike = DatabaseLike> extends Que
         queueName,
         JSON.stringify(changes),
       ]);
+    }
+  }
+
+  /**
+   * Does a server's background work, such as removing expired messages, for the whole database. Each batch is a short
+   * transaction of its own. Returns early if another session is running a batch.
+   *
+   * @param connection used instead of the pool; it must not be in a transaction
+   */
+  async runMaintenance(
+    { onlyIfDue = false, timeLimitMs = 30_000, signal }: RunMaintenanceRequest = {},
+    connection?: TransactionLike,
+  ): Promise<void> {
+    const deadlineMs = performance.now() + requireBetween('timeLimitMs', timeLimitMs, 0, Infinity);
+    for (let force = !onlyIfDue; !signal?.aborted; force = false) {
+      const [hasMore] = await call<boolean>(
+        this.executor(connection),
+        statements.runMaintenanceStep,
+        [String(force)],
+      );
+      if (!hasMore || performance.now() >= deadlineMs) {
+        return;
+      }
+      await sleep(maintenancePauseMs);
     }
   }
 

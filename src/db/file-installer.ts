@@ -1,5 +1,6 @@
 import { type Client, DatabaseError } from 'pg';
 import { MigrationError } from './migration-error.ts';
+import { snapshotPrivileges } from './roles.ts';
 import type { SchemaFile, SchemaFiles } from './schema-files.ts';
 
 /** Installs functions and views with their settings and rights, and records that. Returns what it dropped. */
@@ -8,6 +9,7 @@ export async function installFiles(
   { definitions, afterwards }: SchemaFiles,
   { changed, removed }: { changed: SchemaFile[]; removed: string[] },
 ): Promise<string[]> {
+  await snapshotPrivileges(client);
   const changedDefinitions = changed.filter((file) => definitions.includes(file));
   const dropped = await installDefinitions(client, changedDefinitions, removed);
   for (const { text } of afterwards) {

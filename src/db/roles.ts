@@ -4,22 +4,44 @@ import type { Client, ClientBase, Pool } from 'pg';
 const roles = ['trunkline_messages', 'trunkline_admin', 'trunkline_report'];
 
 /**
- * Whether a role exists that has not got its rights, because it was created after the last installation. Returns false
- * to a role that does not own the schema, which cannot give rights.
+ * Whether a role is new since the last installation, or a restore without ACLs has opened the functions to PUBLIC.
+ * A revoked privilege is never due. Returns false to a role that does not own the schema and so cannot grant anything.
  */
 export async function areRightsDue(client: ClientBase): Promise<boolean> {
+  const owned = await client.query(
+    `select from pg_namespace where nspname = 'trunkline' and pg_has_role(nspowner, 'usage')`,
+  );
+  if (owned.rows.length === 0) {
+    return false;
+  }
   const { rows } = await client.query(
     `select
-    from pg_namespace as schema
-    cross join (
-      select unnest($1::text[]) union select given.role_name from trunkline.queue_grants as given
-    ) as known (role_name)
-    where schema.nspname = 'trunkline'
-      and pg_has_role(schema.nspowner, 'usage')
-      and not has_schema_privilege(to_regrole(quote_ident(known.role_name)), schema.oid, 'usage')`,
-    [roles],
+    where has_function_privilege('public', 'trunkline._caller()', 'execute')
+      or exists (
+        select role_name, role_id from trunkline._managed_roles()
+        except
+        select role_name, role_id from trunkline.initialized_roles
+      )`,
   );
   return rows.length > 0;
+}
+
+/** Records for this transaction who may use each object, so that rights.sql can tell new objects from revoked ones. */
+export async function snapshotPrivileges(client: ClientBase): Promise<void> {
+  await client.query(
+    `select set_config('trunkline.privileges_before', json_agg(snapshot)::text, true)
+    from (
+      select id, name, array(select grantee from aclexplode(acl)) as grantees
+      from (
+        select oid, proname, proacl, pronamespace from pg_proc
+        union all
+        select oid, relname, relacl, relnamespace from pg_class where relkind = 'v'
+        union all
+        select oid, nspname, nspacl, oid from pg_namespace
+      ) as object (id, name, acl, schema_id)
+      where schema_id = 'trunkline'::regnamespace
+    ) as snapshot`,
+  );
 }
 
 /** Returns the names of the roles that are missing, because the migrating role may not create any. */

@@ -138,7 +138,7 @@ export async function exerciseDatabases(pool: Pool): Promise<void> {
 async function readPublicStatements(client: ClientBase): Promise<string[]> {
   const { rows } = await client.query<{ text: string }>(
     `select format(
-        'select * from %s(%s)',
+        case function.prokind when 'p' then 'call %s(%s)' else 'select * from %s(%s)' end,
         function.oid::regproc,
         (
           select string_agg(
@@ -209,6 +209,7 @@ export async function exerciseConsole(call: Call): Promise<void> {
       expect((await call(`queues/${QueueName}${path}`)).status).toBe(200);
     }
   }
+  expect((await call('health')).status).toBe(200);
   const ids = ['1'];
   await call('actions/CreateQueue', { body: { QueueName: 'other' } });
   for (const [path, body] of [

@@ -28,6 +28,43 @@ begin
 end
 $$;
 
+-- Returns the roles that Trunkline creates. trunkline_app is deprecated. Inlined into the calling statement.
+create or replace function trunkline._built_in_roles()
+returns table (role_name text, may_use_messages boolean, may_manage boolean)
+language sql
+stable
+begin atomic
+  values ('trunkline_messages', true, false), ('trunkline_admin', false, true), ('trunkline_report', false, false)
+  union all
+  select 'trunkline_app', true, true from trunkline.settings where settings.has_app_role;
+end;
+
+-- Returns whether a queue name matches the pattern of a grant. Inlined into the calling statement.
+create or replace function trunkline._matches_grant(p_queue_name text, p_pattern text)
+returns boolean
+language sql
+immutable
+return p_queue_name like replace(replace(p_pattern, '_', '!_'), '*', '%') escape '!';
+
+-- Returns whether a role has the privilege send_indirect on a queue.
+create or replace function trunkline._has_indirect_grant(p_role name, p_account_id text, p_queue_name text)
+returns boolean
+language plpgsql
+stable
+set search_path = pg_catalog, pg_temp
+as $$
+begin
+  return exists (
+    select
+    from trunkline.queue_grants as given
+    where given.may_send_indirect
+      and given.account_id = p_account_id
+      and trunkline._matches_grant(p_queue_name, given.queue_name_pattern)
+      and pg_has_role(p_role, to_regrole(quote_ident(given.role_name)), 'usage')
+  );
+end
+$$;
+
 -- Returns what a role may do with queues: by the roles that Trunkline makes, in the account of trunkline.settings, and
 -- by trunkline.queue_grants. A role also has the grants of the roles whose rights it inherits. The owner of the schema
 -- needs no grant. Becomes part of the statement that calls it.
@@ -43,18 +80,17 @@ returns table (
 language sql
 stable
 begin atomic
-  select settings.account_id, '*', made.may_send, made.may_receive, made.may_receive, made.may_manage
-  from (
-    values ('trunkline_messages', true, true, false), ('trunkline_admin', false, false, true)
-  ) as made (role_name, may_send, may_receive, may_manage)
+  select settings.account_id, '*', made.may_use_messages, made.may_use_messages, made.may_use_messages, made.may_manage
+  from trunkline._built_in_roles() as made
   cross join trunkline.settings as settings
-  where pg_has_role(p_role, to_regrole(made.role_name), 'usage')
+  where (made.may_use_messages or made.may_manage) and pg_has_role(p_role, to_regrole(made.role_name), 'usage')
   union all
   select
     given.account_id, given.queue_name_pattern, given.may_send, given.may_receive,
     given.may_receive or given.may_peek, given.may_manage
   from trunkline.queue_grants as given
-  where pg_has_role(p_role, to_regrole(quote_ident(given.role_name)), 'usage');
+  where (given.may_send or given.may_receive or given.may_peek or given.may_manage)
+    and pg_has_role(p_role, to_regrole(quote_ident(given.role_name)), 'usage');
 end;
 
 -- Returns whether the caller may use a queue of this name for 'send', 'receive', 'peek', 'manage', or 'any' of these.
@@ -67,11 +103,11 @@ as $$
 declare
   v_role constant name := trunkline._caller();
 begin
-  return pg_has_role(v_role, current_user, 'usage') or exists (
+  if pg_has_role(v_role, current_user, 'usage') or exists (
     select
     from trunkline._grants_of(v_role) as given
     where given.account_id = p_account_id
-      and p_queue_name like replace(replace(given.queue_name_pattern, '_', '!_'), '*', '%') escape '!'
+      and trunkline._matches_grant(p_queue_name, given.queue_name_pattern)
       and case p_privilege
         when 'send' then given.may_send
         when 'receive' then given.may_receive
@@ -79,6 +115,16 @@ begin
         when 'manage' then given.may_manage
         else true
       end
+  ) then
+    return true;
+  end if;
+  -- A caller who cannot execute any send function can only have come through another role's security definer function.
+  return p_privilege = 'send' and trunkline._has_indirect_grant(v_role, p_account_id, p_queue_name) and not exists (
+    select
+    from trunkline._function_privileges() as listed
+    join pg_proc as routine
+      on routine.pronamespace = 'trunkline'::regnamespace and routine.proname = listed.function_name::name
+    where listed.privilege = 'send' and has_function_privilege(v_role, routine.oid, 'execute')
   );
 end
 $$;
@@ -93,6 +139,13 @@ as $$
 declare
   v_role constant name := trunkline._caller();
 begin
+  if p_privilege = 'send' and trunkline._has_indirect_grant(v_role, p_account_id, p_queue_name) then
+    return trunkline._refusal(
+      '42501',
+      format('The role %s may not send to the queue %s of account %s.', v_role, p_queue_name, p_account_id),
+      'send_indirect has no effect for a role that can execute the send functions itself. Revoke that, or grant send.'
+    );
+  end if;
   return trunkline._refusal(
     '42501',
     format(
@@ -112,7 +165,11 @@ begin
       'An administrator can allow it: select trunkline.grant_queues(%L, %L, %L, %L);',
       v_role,
       p_queue_name,
-      array[case when p_privilege = 'any' then 'receive' else p_privilege end],
+      array[case
+        when p_privilege = 'any' then 'receive'
+        when p_privilege = 'send' and not has_schema_privilege(v_role, 'trunkline', 'usage') then 'send_indirect'
+        else p_privilege
+      end],
       p_account_id
     )
   );

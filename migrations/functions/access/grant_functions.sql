@@ -20,6 +20,8 @@ begin atomic
     ('list_queues', 'any'),
     ('list_queue_tags', 'any'),
     ('list_dead_letter_source_queues', 'any'),
+    ('run_maintenance', 'any'),
+    ('run_maintenance_step', 'any'),
     ('create_queue', 'manage'),
     ('set_queue_attributes', 'manage'),
     ('tag_queue', 'manage'),
@@ -36,61 +38,110 @@ begin atomic
     ('list_queue_grants', 'manage');
 end;
 
--- Lets a role execute the public functions that its grants are about, and no others. Each call checks the queue. Does
--- nothing for the owner of the schema, who needs all functions, and would lose those that no grant is about.
-create or replace function trunkline._grant_functions(p_role_name text)
+-- Returns everything that Trunkline grants to roles: the privilege that it belongs to, and its clause for GRANT.
+create or replace function trunkline._grantable_objects()
+returns table (id oid, name text, privilege text, clause text)
+language sql
+stable
+set search_path = pg_catalog, pg_temp
+as $$
+  select
+    routine.oid, routine.proname::text, coalesce(listed.privilege, 'report'),
+    format('execute on routine %s', routine.oid::regprocedure)
+  from pg_proc as routine
+  left join trunkline._function_privileges() as listed on listed.function_name = routine.proname
+  -- The functions that a view calls are executed with the privileges of its reader.
+  where routine.pronamespace = 'trunkline'::regnamespace
+    and (listed.privilege is not null or starts_with(routine.proname, '_report_'))
+  union all
+  select view.oid, view.relname::text, 'report', format('select on %s', view.oid::regclass)
+  from pg_class as view
+  where view.relnamespace = 'trunkline'::regnamespace and view.relkind = 'v'
+  union all
+  select 'trunkline'::regnamespace::oid, 'trunkline', 'usage', 'usage on schema trunkline'
+$$;
+
+-- Returns these privileges and the ones that they imply. send_indirect gives access to no object.
+create or replace function trunkline._with_implied_privileges(p_privileges text[])
+returns text[]
+language sql
+immutable
+return p_privileges
+  || case when 'receive' = any (p_privileges) then array['peek'] end
+  || case when p_privileges && '{send,receive,peek,manage}' then array['any', 'usage'] end
+  || case when 'report' = any (p_privileges) then array['usage'] end;
+
+-- Returns the privileges of _grantable_objects to which a role is entitled by its own grants or as a built-in role.
+create or replace function trunkline._privileges_of(p_role_name text)
+returns text[]
+language sql
+stable
+set search_path = pg_catalog, pg_temp
+as $$
+  select trunkline._with_implied_privileges(array_remove(
+    array[
+      case when bool_or(given.may_send) then 'send' end,
+      case when bool_or(given.may_receive) then 'receive' end,
+      case when bool_or(given.may_peek) then 'peek' end,
+      case when bool_or(given.may_manage) then 'manage' end,
+      case when p_role_name = 'trunkline_report' then 'report' end
+    ],
+    null
+  ))
+  from (
+    select role_name, may_send, may_receive, may_peek, may_manage from trunkline.queue_grants
+    union all
+    select role_name, may_use_messages, may_use_messages, false, may_manage from trunkline._built_in_roles()
+  ) as given
+  where given.role_name = p_role_name
+$$;
+
+-- Returns the existing roles whose privileges Trunkline manages, and whether each has received them before. The owner
+-- of the schema is not one of them: it needs every function.
+create or replace function trunkline._managed_roles()
+returns table (role_name text, role_id oid, is_initialized boolean)
+language sql
+stable
+set search_path = pg_catalog, pg_temp
+as $$
+  select
+    role.rolname::text,
+    role.oid,
+    (role.rolname, role.oid) in (select role_name, role_id from trunkline.initialized_roles)
+      -- A restored dump has the privileges, but may have other OIDs or no rows.
+      or role.oid in (select grantee from aclexplode(schema.nspacl))
+      or role.oid in (select acl.grantee from pg_proc, aclexplode(proacl) as acl where pronamespace = schema.oid)
+  from pg_roles as role
+  join pg_namespace as schema on schema.nspname = 'trunkline' and schema.nspowner <> role.oid
+  where role.rolname in (
+    select role_name from trunkline.queue_grants union select role_name from trunkline._built_in_roles()
+  )
+$$;
+
+-- Grants a role the objects of p_privileges, by default of all it is entitled to, and revokes the functions to which it
+-- is not entitled. Each call of a function checks the queue. Does nothing for the owner of the schema.
+create or replace function trunkline._grant_functions(p_role_name text, p_privileges text[] default null)
 returns void
 language plpgsql
 set search_path = pg_catalog, pg_temp
 as $$
 declare
-  v_given record;
-  v_function record;
+  v_entitled constant text[] := trunkline._privileges_of(p_role_name);
+  v_granted constant text[] := trunkline._with_implied_privileges(coalesce(p_privileges, v_entitled));
+  v_object record;
 begin
   if p_role_name = (select pg_get_userbyid(nspowner) from pg_namespace where nspname = 'trunkline') then
     return;
   end if;
-  select
-    count(*) > 0 as has_any, bool_or(given.may_send) as may_send, bool_or(given.may_receive) as may_receive,
-    bool_or(given.may_receive or given.may_peek) as may_peek, bool_or(given.may_manage) as may_manage
-  into v_given
-  from (
-    select stored.may_send, stored.may_receive, stored.may_peek, stored.may_manage
-    from trunkline.queue_grants as stored
-    where stored.role_name = p_role_name
-    union all
-    select true, true, true, false where p_role_name = 'trunkline_messages'
-    union all
-    select false, false, false, true where p_role_name = 'trunkline_admin'
-  ) as given;
-
-  if v_given.has_any then
-    execute format('grant usage on schema trunkline to %I', p_role_name);
-  elsif p_role_name <> 'trunkline_report' then
-    -- trunkline_report reads the views.
-    execute format('revoke usage on schema trunkline from %I', p_role_name);
-  end if;
-  for v_function in
-    select
-      found.oid::regprocedure::text as signature,
-      case needed.privilege
-        when 'send' then v_given.may_send
-        when 'receive' then v_given.may_receive
-        when 'peek' then v_given.may_peek
-        when 'manage' then v_given.may_manage
-        else v_given.has_any
-      end as is_granted
-    from trunkline._function_privileges() as needed
-    join pg_proc as found on found.pronamespace = 'trunkline'::regnamespace and found.proname = needed.function_name
-  loop
-    execute format(
-      case
-        when v_function.is_granted then 'grant execute on function %s to %I'
-        else 'revoke execute on function %s from %I'
-      end,
-      v_function.signature,
-      p_role_name
-    );
+  for v_object in select * from trunkline._grantable_objects() loop
+    if v_object.privilege = any (v_granted) then
+      execute format('grant %s to %I', v_object.clause, p_role_name);
+    elsif v_object.privilege <> all (v_entitled) and v_object.privilege <> 'report' then
+      execute format('revoke %s from %I', v_object.clause, p_role_name);
+    end if;
   end loop;
+  insert into trunkline.initialized_roles (role_name, role_id)
+  values (p_role_name, to_regrole(quote_ident(p_role_name)))
+  on conflict (role_name) do update set role_id = excluded.role_id;
 end
 $$;

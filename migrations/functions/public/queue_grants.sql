@@ -1,6 +1,7 @@
 -- Lets a role use queues of an account: 'send', 'receive' (with delete, change of visibility and peek), 'peek' and
 -- 'manage' (create, change, purge and delete; with the pattern * also grant). In the pattern * stands for any
 -- characters. Adds to what the role has. Without an account the caller's counts.
+-- 'send_indirect' lets the role send only from within another role's security definer function.
 --
 -- Raises 42501 unless the caller manages all queues of the account, 42704 when there is no such role, and TQ012 for a
 -- wrong argument.
@@ -32,15 +33,15 @@ begin
     raise exception 'Value % for parameter AccountId is invalid. Reason: It has 12 digits.', v_account_id
       using errcode = 'TQ012';
   elsif coalesce(cardinality(privileges), 0) = 0
-    or not privileges <@ array['send', 'receive', 'peek', 'manage']
+    or not privileges <@ array['send', 'receive', 'peek', 'manage', 'send_indirect']
   then
-    raise exception 'Value % for parameter Privileges is invalid. Reason: Must be some of send, receive, peek and manage.',
+    raise exception 'Value % for parameter Privileges is invalid. Reason: Must be some of send, receive, peek, manage and send_indirect.',
       privileges
       using errcode = 'TQ012';
   end if;
 
   insert into trunkline.queue_grants as given (
-    role_name, account_id, queue_name_pattern, may_send, may_receive, may_peek, may_manage
+    role_name, account_id, queue_name_pattern, may_send, may_receive, may_peek, may_manage, may_send_indirect
   )
   values (
     grant_queues.role_name,
@@ -49,14 +50,16 @@ begin
     'send' = any (privileges),
     'receive' = any (privileges),
     'peek' = any (privileges),
-    'manage' = any (privileges)
+    'manage' = any (privileges),
+    'send_indirect' = any (privileges)
   )
   on conflict on constraint queue_grants_pkey do update
   set may_send = given.may_send or excluded.may_send,
       may_receive = given.may_receive or excluded.may_receive,
       may_peek = given.may_peek or excluded.may_peek,
-      may_manage = given.may_manage or excluded.may_manage;
-  perform trunkline._grant_functions(role_name);
+      may_manage = given.may_manage or excluded.may_manage,
+      may_send_indirect = given.may_send_indirect or excluded.may_send_indirect;
+  perform trunkline._grant_functions(role_name, privileges);
 end
 $$;
 
@@ -87,7 +90,7 @@ begin
     and given.queue_name_pattern = coalesce(revoke_queues.queue_name_pattern, given.queue_name_pattern);
   get diagnostics v_revoked = row_count;
   if v_revoked > 0 and to_regrole(quote_ident(role_name)) is not null then
-    perform trunkline._grant_functions(role_name);
+    perform trunkline._grant_functions(role_name, '{}');
   end if;
   return v_revoked;
 end
@@ -115,7 +118,8 @@ begin
         case when given.may_send then 'send' end,
         case when given.may_receive then 'receive' end,
         case when given.may_peek then 'peek' end,
-        case when given.may_manage then 'manage' end
+        case when given.may_manage then 'manage' end,
+        case when given.may_send_indirect then 'send_indirect' end
       ],
       null
     )

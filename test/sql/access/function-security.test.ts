@@ -31,9 +31,10 @@ describe('A function that everybody may call', () => {
       where function.pronamespace = 'trunkline'::regnamespace
         and (
           has_function_privilege('public', function.oid, 'execute')
-          or function.prosqlbody is null
+          -- A procedure that commits can have neither a search path nor the privileges of its owner.
+          or function.prokind = 'f' and function.prosqlbody is null
             and not coalesce('search_path=pg_catalog, pg_temp' = any (function.proconfig), false)
-          or function.proname not like '\\_%' and not function.prosecdef
+          or function.prokind = 'f' and function.proname not like '\\_%' and not function.prosecdef
           or function.proname like '\\_report\\_%' and not function.prosecdef
         )`,
     );

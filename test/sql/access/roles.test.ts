@@ -61,6 +61,8 @@ const messageFunctions = [
   'list_queues',
   'message_peek',
   'receive_message',
+  'run_maintenance',
+  'run_maintenance_step',
   'send_message',
   'send_message_batch',
 ];
@@ -78,6 +80,8 @@ describe('trunkline_admin', () => {
       'list_dead_letter_source_queues',
       'list_queue_tags',
       'list_queues',
+      'run_maintenance',
+      'run_maintenance_step',
     ];
     expect(await allowed('trunkline_admin')).toEqual({
       functions: all.filter((name) => !messageFunctions.includes(name) || shared.includes(name)),

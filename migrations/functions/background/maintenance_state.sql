@@ -1,0 +1,71 @@
+-- Returns the state of maintenance, which is all nulls before the first run.
+create or replace function trunkline._maintenance_state()
+returns trunkline.maintenance_state
+language plpgsql
+stable
+set search_path = pg_catalog, pg_temp
+as $$
+begin
+  return (select state from trunkline.maintenance_state as state order by state.version desc limit 1);
+end
+$$;
+
+-- Replaces the state. The caller holds the maintenance lock.
+create or replace function trunkline._save_maintenance_state(p_state trunkline.maintenance_state)
+returns void
+language plpgsql
+set search_path = pg_catalog, pg_temp
+as $$
+begin
+  delete from trunkline.maintenance_state as state where state.version = p_state.version;
+  p_state.version := coalesce(p_state.version, 0) + 1;
+  insert into trunkline.maintenance_state select (p_state).* on conflict do nothing;
+end
+$$;
+
+-- Returns whether nobody has run maintenance recently: within two seconds while there is work, or else within a minute.
+-- Servers report at the same intervals and get a grace period, so that nobody duplicates their work.
+create or replace function trunkline._is_maintenance_due(
+  p_state trunkline.maintenance_state,
+  p_now timestamptz default null
+)
+returns boolean
+language plpgsql
+set search_path = pg_catalog, pg_temp
+as $$
+declare
+  v_age constant interval := coalesce(p_now, clock_timestamp()) - p_state.last_run_at;
+  v_grace constant interval := case when p_state.is_run_by_server then '4 seconds' else '0' end;
+begin
+  -- The age is negative after the clock was set back.
+  if v_age is null or v_age not between interval '0' and interval '1 minute' + v_grace then
+    return true;
+  end if;
+  return v_age >= interval '2 seconds' + v_grace and (
+    select work.is_in_use or work.has_unfinished_receives or work.has_move_tasks or work.has_preference_scans
+    from trunkline._look_for_work(p_now) as work
+  );
+end
+$$;
+
+-- Records that a server is doing maintenance, unless one did so within p_interval.
+create or replace function trunkline._record_server_maintenance(p_interval interval, p_now timestamptz default null)
+returns void
+language plpgsql
+set search_path = pg_catalog, pg_temp
+as $$
+declare
+  v_state trunkline.maintenance_state := trunkline._maintenance_state();
+  v_now constant timestamptz := coalesce(p_now, clock_timestamp());
+begin
+  if v_state.is_run_by_server and v_state.last_run_at between v_now - p_interval and v_now
+    or not pg_try_advisory_xact_lock(hashtext('trunkline'), hashtext('maintenance'))
+  then
+    return;
+  end if;
+  v_state := trunkline._maintenance_state();
+  v_state.last_run_at := v_now;
+  v_state.is_run_by_server := true;
+  perform trunkline._save_maintenance_state(v_state);
+end
+$$;
