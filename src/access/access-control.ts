@@ -17,6 +17,7 @@ export interface AccessControlOptions {
   /** The account of the root key, and of everybody where requests need no signature. */
   accountId: string;
   region: string;
+  isRegionExplicit: boolean;
   /** The operator's own key, which may do everything. */
   rootKey: { accessKeyId: string; secretAccessKey: string } | undefined;
   /** Whether requests need no signature as long as there is no key. */
@@ -139,8 +140,8 @@ export class KeyAccessControl implements AccessControl {
   }
 
   #describe({ sourceIp, isSecure, userAgent }: RequestOrigin, now: Date): Request {
-    const { region } = this.#options;
-    return { region, conditions: { sourceIp, isSecure, userAgent, now } };
+    const { region, isRegionExplicit } = this.#options;
+    return { region, isRegionExplicit, conditions: { sourceIp, isSecure, userAgent, now } };
   }
 
   async requireKnownKey(request: SignableRequest): Promise<void> {

@@ -3,11 +3,12 @@ import { type QueueAddress, queueArn } from '../sqs/queue-address.ts';
 import type { AccessKey, AccessKeys } from './access-keys.ts';
 import { accessDenied, decide } from './policy/decide.ts';
 import { compilePolicy, type Policy } from './policy/policy.ts';
-import type { AccessQuestion, Caller } from './policy/question.ts';
+import type { AccessQuestion, Caller, TagChange, Tags } from './policy/question.ts';
 
 /** What somebody wants to use: a queue with its attribute Policy, or an account, whose name is empty. */
 export interface Resource extends QueueAddress {
   policy?: string | undefined;
+  tags?: Tags | undefined;
 }
 
 /** Who sends a request, and what they may do. */
@@ -19,7 +20,7 @@ export interface Access {
   /** Undefined when nobody has signed the request, or nobody has to. */
   readonly accessKeyId: string | undefined;
   /** @throws {SqsError} unless the caller may do this */
-  require(action: string, resource: Resource): void;
+  require(action: string, resource: Resource, tagChange?: TagChange): void;
   /**
    * As {@link require}, by what the access key and the queue allow now. For requests that wait.
    *
@@ -71,6 +72,7 @@ export class AccessWithoutKeys extends FullAccess {
 
 export interface Request {
   region: string;
+  isRegionExplicit: boolean;
   /** What policies may make a condition of. */
   conditions: AccessQuestion['context'];
 }
@@ -107,9 +109,10 @@ export class KeyAccess implements Access {
     return this.#key.accessKeyId;
   }
 
-  require(action: string, resource: Resource): void {
+  require(action: string, resource: Resource, tagChange?: TagChange): void {
     const question = {
       ...aboutResource(action, resource, this.#request),
+      tagChange,
       caller: callerOf(this.#key),
       identityPolicy: this.#key.policy,
     };
@@ -186,10 +189,16 @@ function policyOf(resource: Resource): Policy | undefined {
   return policy;
 }
 
-function aboutResource(action: string, resource: Resource, { region, conditions }: Request) {
+function aboutResource(
+  action: string,
+  resource: Resource,
+  { region, isRegionExplicit, conditions }: Request,
+) {
   return {
     action,
     resourceArn: queueArn(resource, region),
+    isRegionExplicit,
+    resourceTags: resource.tags,
     resourcePolicy: policyOf(resource),
     context: conditions,
   };

@@ -1,13 +1,14 @@
 import type { StoredAccessKey } from '../db/access-key-store.ts';
 import { SqsError } from '../sqs/errors.ts';
-import { type QueueAddress, queueArn } from '../sqs/queue-address.ts';
-import { callerOf } from './access.ts';
+import { queueArn } from '../sqs/queue-address.ts';
+import { callerOf, type Resource } from './access.ts';
 import type { RequestOrigin } from './access-control.ts';
 import { matchingActions, requireSqsAction } from './policy/actions.ts';
 import { accessDenied, type Decision, decide } from './policy/decide.ts';
 import { compilePolicy, type Policy, type PolicyKind } from './policy/policy.ts';
 import { PolicyError } from './policy/policy-error.ts';
 import type { AccessQuestion } from './policy/question.ts';
+import { findWarnings } from './policy/warnings.ts';
 
 /** A request that somebody might send. */
 export interface PossibleRequest {
@@ -15,10 +16,11 @@ export interface PossibleRequest {
   accessKeyId: string | undefined;
   key: StoredAccessKey | undefined;
   action: string;
-  queue: QueueAddress;
+  queue: Resource;
   /** The attribute Policy of the queue. */
   queuePolicy: string | undefined;
   region: string;
+  isRegionExplicit: boolean;
   origin: RequestOrigin;
 }
 
@@ -28,8 +30,10 @@ export interface PossibleRequest {
  * @throws {SqsError} InvalidParameterValue for an access key that cannot be used, or an action that does not exist
  * @throws {PolicyError} for a policy that cannot be evaluated
  */
-export function explainAccess(request: PossibleRequest): Decision & { explanation: string } {
-  const { accessKeyId, key, queuePolicy, region, origin } = request;
+export function explainAccess(
+  request: PossibleRequest,
+): Decision & { explanation: string; warnings: string[] } {
+  const { accessKeyId, key, queue, queuePolicy, region, isRegionExplicit, origin } = request;
   const action = requireAction(request.action);
   if (accessKeyId !== undefined && !key?.isEnabled) {
     throw new SqsError(
@@ -38,24 +42,34 @@ export function explainAccess(request: PossibleRequest): Decision & { explanatio
     );
   }
   // All queues of an account are listed, so what a policy allows for some of them does not count.
-  const name = action === 'ListQueues' ? '' : request.queue.name;
+  const name = action === 'ListQueues' ? '' : queue.name;
   const question: AccessQuestion = {
     caller: key && callerOf(key),
     action,
-    resourceArn: queueArn({ ...request.queue, name }, region),
+    resourceArn: queueArn({ ...queue, name }, region),
+    isRegionExplicit,
+    resourceTags: name === '' ? undefined : queue.tags,
     identityPolicy: key && requirePolicy(key.policy, 'identity'),
     resourcePolicy:
       queuePolicy === undefined || name === '' ? undefined : requirePolicy(queuePolicy, 'resource'),
     context: { ...origin, now: new Date() },
   };
   const decision = decide(question);
-  return { ...decision, explanation: describe(question, decision) };
+  const { identityPolicy, resourcePolicy } = question;
+  const scope = { region, isRegionExplicit };
+  const warnings = [
+    ...(identityPolicy ? findWarnings(identityPolicy, 'the access key', scope) : []),
+    ...(resourcePolicy ? findWarnings(resourcePolicy, 'the queue', { ...scope, queue }) : []),
+  ].map(({ text }) => text);
+  return { ...decision, explanation: describe(question, decision), warnings };
 }
 
 function requirePolicy(document: string, kind: PolicyKind): Policy {
   const policy = compilePolicy(document, kind);
   if (policy.problem !== undefined) {
-    throw new PolicyError(`The policy cannot be evaluated: ${policy.problem}`);
+    throw new PolicyError(
+      `The policy cannot be evaluated: ${policy.problem} A stored policy like this denies every request.`,
+    );
   }
   return policy;
 }

@@ -1,5 +1,6 @@
 import type { Check, CheckedDatabase, Finding } from './finding.ts';
 import { checkMaintenance } from './maintenance.ts';
+import { checkPolicies } from './policies.ts';
 import {
   checkAutovacuum,
   checkClock,
@@ -34,6 +35,7 @@ const schemaChecks: readonly Check[] = [
   checkStoredSettings,
   checkRoles,
   checkAccessKeys,
+  checkPolicies,
 ];
 
 /** Finds out what is wrong with a database. */

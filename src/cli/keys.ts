@@ -125,6 +125,11 @@ export function keysCommands(parser: Argv<{ json: boolean }>) {
         withAccessDatabase(async ({ keys }) => {
           requireKey(await keys.delete(id, last), id);
           report(json, { accessKeyId: id }, `The access key ${id} is deleted.`);
+          if (!(await keys.hasAny())) {
+            remark(
+              'That was the last access key. A server without a root key now accepts unsigned requests if it listens on loopback or has TRUNKLINE_ALLOW_ANONYMOUS set.',
+            );
+          }
         }),
     )
     .command(

@@ -1,5 +1,6 @@
 import { isIP } from 'node:net';
 import type { Argv } from 'yargs';
+import type { Resource } from '../access/access.ts';
 import { explainAccess } from '../access/explain-access.ts';
 import { typedDatabase } from '../db/database.ts';
 import { QueueStore } from '../db/queue-store.ts';
@@ -10,8 +11,8 @@ import { withEachDatabase } from './command-database.ts';
 import { CommandError } from './command-error.ts';
 import { remark, report } from './output.ts';
 
-/** Returns undefined, and says so, when there is no such queue. */
-async function findPolicy(queue: QueueAddress): Promise<string | undefined> {
+/** Returns just the address, and says so, when there is no such queue. */
+async function findQueue(queue: QueueAddress): Promise<Resource> {
   const found = await withEachDatabase(({ pool }) =>
     new QueueStore(new StatementRunner(pool), typedDatabase(pool)).findQueue(queue),
   );
@@ -19,7 +20,7 @@ async function findPolicy(queue: QueueAddress): Promise<string | undefined> {
   if (queueFound === undefined) {
     remark(`The account ${queue.accountId} has no queue ${queue.name}, and so no policy of one.`);
   }
-  return queueFound?.policy;
+  return queueFound ?? queue;
 }
 
 /** The commands about policies. */
@@ -59,22 +60,30 @@ export function policyCommands(parser: Argv<{ json: boolean }>) {
             accountId: account ?? key?.accountId ?? config.accountId,
             name: queue,
           };
-          const { isAllowed, policy, statement, explanation } = explainAccess({
+          const found = await findQueue(address);
+          const { isAllowed, policy, statement, explanation, warnings } = explainAccess({
             accessKeyId,
             key,
             action,
-            queue: address,
-            queuePolicy: await findPolicy(address),
+            queue: found,
+            queuePolicy: found.policy,
             region: config.region,
+            isRegionExplicit: config.isRegionExplicit,
             origin: { sourceIp: ip, isSecure: tls, userAgent: undefined },
           });
+          const print = (result: object, text: string): void =>
+            report(
+              json,
+              { ...result, ...(warnings.length > 0 && { warnings }) },
+              [text, ...warnings].join('\n'),
+            );
           const { isOpenWithoutKeys, rootKey } = config.access;
           if (isOpenWithoutKeys && rootKey === undefined && !(await keys.hasAny())) {
             const reason = 'no request needs a signature as long as there is no access key';
-            report(json, { isAllowed: true }, `Allowed, because ${reason}.`);
+            print({ isAllowed: true }, `Allowed, because ${reason}.`);
             return;
           }
-          report(json, { isAllowed, policy, statement: statement?.label }, explanation);
+          print({ isAllowed, policy, statement: statement?.label }, explanation);
         }),
     )
     .demandCommand(1, 'One of its commands is missing.');

@@ -40,16 +40,17 @@ export function addOperatorCalls(app: ConsoleApp, calls: ConsoleCalls): void {
       const use = { name, actions: ['SetQueueAttributes'] };
       return await withQueue(calls, request, use, async (queue, { config, keys }) => {
         const key = accessKeyId === null ? undefined : await keys.find(accessKeyId);
-        const { isAllowed, explanation } = explainAccess({
+        const { isAllowed, explanation, warnings } = explainAccess({
           accessKeyId: accessKeyId ?? undefined,
           key: key?.accountId === access.accountId ? key : undefined,
           action,
           queue,
           queuePolicy: policy ?? queue.policy,
           region: config.region,
+          isRegionExplicit: config.isRegionExplicit,
           origin: originOf(request),
         });
-        return { isAllowed, explanation };
+        return { isAllowed, explanation: [explanation, ...warnings].join('\n') };
       }).catch((error: unknown) => {
         throw error instanceof PolicyError
           ? new SqsError('InvalidAttributeValue', error.message)

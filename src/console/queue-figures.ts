@@ -29,6 +29,7 @@ interface Row
   queuePolicy: string | null;
   deadLetterName: string | null;
   deadLetterPolicy: string | null;
+  deadLetterTags: Record<string, string> | null;
 }
 
 /** All who ask within this time share one query. */
@@ -155,6 +156,7 @@ export class QueueFigureReader {
       `select
         queue_name as name,
         policy as "queuePolicy",
+        (select tags from trunkline.queues where account_id = $1 and name = queue_name) as tags,
         is_fifo as "isFifo",
         visible::double precision,
         in_flight::double precision as "inFlight",
@@ -164,6 +166,7 @@ export class QueueFigureReader {
         out_per_minute as "outPerMinute",
         dead_letter_queue_name as "deadLetterName",
         dead_letter_policy as "deadLetterPolicy",
+        (select tags from trunkline.queues where account_id = $1 and name = dead_letter_queue_name) as "deadLetterTags",
         dead_letters_waiting::double precision as "deadLettersWaiting",
         noisy_groups::double precision as "noisyGroups",
         left_to_move::double precision as "leftToMove"
@@ -186,7 +189,12 @@ export class QueueFigureReader {
         deadLetterQueue:
           row.deadLetterName === null
             ? undefined
-            : { accountId, name: row.deadLetterName, policy: row.deadLetterPolicy ?? undefined },
+            : {
+                accountId,
+                name: row.deadLetterName,
+                policy: row.deadLetterPolicy ?? undefined,
+                tags: row.deadLetterTags ?? undefined,
+              },
         lastHour: [...(this.#lastHours.get(keyOf(row.name)) ?? []).slice(1), row.visible],
       }),
     );

@@ -1,4 +1,5 @@
 import type { QueryResultRow } from 'pg';
+import { inAwsPartition } from '../sqs/queue-address.ts';
 import { QueueChanges } from './queue-changes.ts';
 import type { StatementRunner } from './statement.ts';
 
@@ -12,6 +13,11 @@ export interface MessageMoveTask extends QueryResultRow {
   toMove: string;
   failureReason: string | null;
   startedAtMs: number;
+}
+
+/** PostgreSQL cannot receive a null character, so such an ARN is replaced by another malformed one. */
+function toParameter(arn: string | undefined): string | undefined {
+  return arn?.includes('\0') ? '' : arn && inAwsPartition(arn);
 }
 
 /** Tasks that move the messages of dead-letter queues. The database checks the parameters, which may be absent. */
@@ -35,8 +41,8 @@ export class MessageMoveTasks {
     const { sourceArn, destinationArn, maxMessagesPerSecond } = request;
     return String(
       await this.#changes.run(sourceArn ?? '', '_start_message_move_task($1, $2, $3, $4)', [
-        sourceArn,
-        destinationArn,
+        toParameter(sourceArn),
+        toParameter(destinationArn),
         maxMessagesPerSecond,
         this.#region,
       ]),
@@ -56,7 +62,7 @@ export class MessageMoveTasks {
         failure_reason as "failureReason",
         floor(1000 * extract(epoch from started_at))::double precision as "startedAtMs"
       from trunkline._list_message_move_tasks($1, $2, $3)`,
-      [sourceArn, maxResults, this.#region],
+      [toParameter(sourceArn), maxResults, this.#region],
     );
   }
 

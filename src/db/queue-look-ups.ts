@@ -15,6 +15,7 @@ export interface Queue extends QueueAddress {
   hasContentBasedDeduplication: boolean;
   /** The attribute Policy. */
   policy: string | undefined;
+  tags: Record<string, string>;
   maximumMessageSizeBytes: number;
   delayLimitSeconds: number;
   visibilityTimeoutLimitSeconds: number;
@@ -35,6 +36,7 @@ interface QueueRow extends QueryResultRow {
   receive_wait_seconds: number;
   content_based_deduplication: boolean;
   policy: string | null;
+  tags: Record<string, string>;
   maximum_message_size_bytes: number;
   delay_limit_seconds: number;
   visibility_timeout_limit_seconds: number;
@@ -76,6 +78,7 @@ export class QueueLookUps {
         queue.receive_wait_seconds,
         queue.content_based_deduplication,
         queue.policy,
+        queue.tags,
         queue.maximum_message_size_bytes,
         trunkline._delay_limit(queue.message_retention_seconds) as delay_limit_seconds,
         settings.visibility_timeout_limit_seconds,
@@ -110,6 +113,7 @@ function toQueue({ accountId, name }: QueueAddress, row: QueueRow): Queue {
     receiveWaitSeconds: row.receive_wait_seconds,
     hasContentBasedDeduplication: row.content_based_deduplication,
     policy: row.policy ?? undefined,
+    tags: row.tags,
     maximumMessageSizeBytes: row.maximum_message_size_bytes,
     delayLimitSeconds: row.delay_limit_seconds,
     visibilityTimeoutLimitSeconds: row.visibility_timeout_limit_seconds,

@@ -149,13 +149,18 @@ function differences(
 
 /** An empty attribute is an absent one, and policies may be written in several ways. */
 function isSameAttribute(value: string, other = ''): boolean {
-  return value === other || isDeepStrictEqual(parseObject(value), parseObject(other));
+  const parsed = parseObject(value);
+  // A redrive policy whose members are all null is stored as no policy.
+  const isUnset = other === '' && value.includes('null') && isDeepStrictEqual(parsed, {});
+  return value === other || isUnset || isDeepStrictEqual(parsed, parseObject(other));
 }
 
 /** Returns something that equals nothing else for a text that is no object in JSON. */
 function parseObject(text: string): unknown {
   try {
-    const value = JSON.parse(text, (_name, part) => (typeof part === 'number' ? `${part}` : part));
+    const value = JSON.parse(text, (_name, part) =>
+      typeof part === 'number' ? `${part}` : (part ?? undefined),
+    );
     return typeof value === 'object' ? value : Symbol(text);
   } catch {
     return Symbol(text);

@@ -10,9 +10,12 @@ export const createQueue = defineOperation({
   async run(context, { QueueName, Attributes: attributes = {}, tags = {} }) {
     requireStorableAttributes(attributes);
     const address = { accountId: context.access.accountId, name: requireQueueName(QueueName) };
-    context.access.require('CreateQueue', address);
-    if (Object.keys(tags).length > 0) {
-      context.access.require('TagQueue', address);
+    const tagChange = { keys: Object.keys(tags), tags };
+    // As on AWS, a new queue's tags also count as its resource tags.
+    const queue = { ...address, tags };
+    context.access.require('CreateQueue', queue, tagChange);
+    if (tagChange.keys.length > 0) {
+      context.access.require('TagQueue', queue, tagChange);
     }
     await context.databases.createQueue(address, {
       attributes,

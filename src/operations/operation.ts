@@ -1,4 +1,5 @@
 import type { Access } from '../access/access.ts';
+import type { TagChange } from '../access/policy/question.ts';
 import type { Databases } from '../databases/databases.ts';
 import type { LocatedQueue } from '../databases/queue-database.ts';
 import { SqsError } from '../sqs/errors.ts';
@@ -80,6 +81,8 @@ export function defineOperation<Input extends TSchema, Output extends TSchema>(
  */
 export function defineQueueOperation<Input extends TSchema, Output extends TSchema>(
   definition: ActionShapes<Input, Output> & {
+    /** For policies with conditions on the tags in a request. */
+    tagChange?(input: Static<Input>): TagChange;
     answerFromKnown?(
       context: RequestContext,
       known: LocatedQueue,
@@ -101,7 +104,7 @@ export function defineQueueOperation<Input extends TSchema, Output extends TSche
       const address = queueAddress(context, input);
       const enter = (queue: LocatedQueue) => {
         context.queue = queue;
-        context.access.require(permission, queue);
+        context.access.require(permission, queue, definition.tagChange?.(input));
       };
       const known = definition.answerFromKnown && context.queues.findKnown(address);
       if (known !== undefined) {

@@ -5,8 +5,9 @@ import { defineQueueOperation } from './operation.ts';
 export const tagQueue = defineQueueOperation({
   action: 'TagQueue',
   shapes,
-  async run(_context, queue, { Tags: tags = {} }) {
-    await queue.home.store.tagQueue(queue.id, storableTags(tags));
+  tagChange: ({ Tags: tags = {} }) => ({ keys: Object.keys(tags), tags }),
+  async run(context, queue, { Tags: tags = {} }) {
+    await context.queues.change(queue, (store) => store.tagQueue(queue.id, storableTags(tags)));
     return {};
   },
 });

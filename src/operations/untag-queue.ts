@@ -5,8 +5,11 @@ import { defineQueueOperation } from './operation.ts';
 export const untagQueue = defineQueueOperation({
   action: 'UntagQueue',
   shapes,
-  async run(_context, queue, { TagKeys: keys = [] }) {
-    await queue.home.store.untagQueue(queue.id, storableTagKeys(keys));
+  tagChange: ({ TagKeys: keys = [] }) => ({ keys }),
+  async run(context, queue, { TagKeys: keys = [] }) {
+    await context.queues.change(queue, (store) =>
+      store.untagQueue(queue.id, storableTagKeys(keys)),
+    );
     return {};
   },
 });

@@ -36,9 +36,15 @@ export function queueArn({ accountId, name }: QueueAddress, region: string): str
   return `arn:aws:sqs:${region}:${accountId}:${name}`;
 }
 
+/** Clients in China or GovCloud write their own partition, such as `aws-cn`, along with their region. */
+export function inAwsPartition(arn: string): string {
+  return arn.replace(/^arn:aws-[a-z-]+:/, 'arn:aws:');
+}
+
 /** Returns undefined for what is not the ARN of a queue. Its region is not checked. */
 export function addressFromArn(arn: string): QueueAddress | undefined {
-  const [, accountId, name] = /^arn:aws:sqs:[^:]*:(\d{12}):([^:]+)$/.exec(arn) ?? [];
+  const [, accountId, name] =
+    /^arn:aws:sqs:[^:]*:(\d{12}):([^:]+)$/.exec(inAwsPartition(arn)) ?? [];
   return accountId !== undefined && name !== undefined ? { accountId, name } : undefined;
 }
 

@@ -1,5 +1,5 @@
--- Returns the queue that a parameter names by its ARN. Raises TQ013 when there is no ARN, and TQ016 when there is no
--- such queue.
+-- Returns the queue that a parameter names by its ARN. Raises TQ013 when there is no ARN, TQ012 when it is malformed,
+-- and TQ016 when there is no such queue.
 create or replace function trunkline._queue_of_arn(p_arn text, p_parameter text, p_region text)
 returns trunkline.queues
 language plpgsql
@@ -11,12 +11,21 @@ declare
 begin
   if p_arn is null then
     raise exception 'The request must contain the parameter %.', p_parameter using errcode = 'TQ013';
+  elsif not trunkline._is_queue_arn(p_arn) then
+    raise exception 'You must use this format to specify the %: arn:<partition>:<service>:<region>:<account-id>:<resource-id>',
+      p_parameter
+      using errcode = 'TQ012';
+  elsif not trunkline._is_in_region(p_arn, p_region) then
+    raise exception 'The resource that you specified for the % parameter doesn''t exist. TRUNKLINE_REGION is %.',
+      p_parameter, p_region
+      using errcode = 'TQ016';
   end if;
   select * into v_queue
   from trunkline.queues as queue
   where queue.account_id = split_part(p_arn, ':', 5)
     and queue.name = split_part(p_arn, ':', 6)
-    and p_arn = trunkline._queue_arn(queue.account_id, queue.name, p_region);
+    -- Servers of 0.1.0 check no permissions for an ARN of another partition. Later ones rewrite the partition.
+    and split_part(p_arn, ':', 2) = 'aws';
   if not found then
     raise exception 'The resource that you specified for the % parameter doesn''t exist.', p_parameter
       using errcode = 'TQ016';

@@ -39,27 +39,34 @@ set search_path = pg_catalog, pg_temp
 as $$
 declare
   v_region constant text := (select settings.region from trunkline.settings);
-  v_queue_arn constant text := trunkline._queue_arn((p_queue).account_id, (p_queue).name, v_region);
   v_target trunkline.queues;
   v_allow jsonb;
+  v_is_listed_in_region boolean;
   v_reason text;
 begin
   select * into v_target
   from trunkline.queues
   where account_id = (p_queue).account_id and name = split_part(p_target_arn, ':', 6);
   v_allow := v_target.redrive_allow_policy::jsonb;
+  -- Null if the target does not list the queue in any region.
+  select bool_or(trunkline._is_in_region(source.arn, v_region)) into v_is_listed_in_region
+  from unnest(trunkline._texts(v_allow -> 'sourceQueueArns')) as source (arn)
+  where trunkline._is_queue_arn(source.arn)
+    and split_part(source.arn, ':', 5) = (p_queue).account_id
+    and split_part(source.arn, ':', 6) = (p_queue).name;
   v_reason := case
-    when split_part(p_target_arn, ':', 4) <> v_region
-      then 'Dead-letter target must be in same region as the source.'
+    when not trunkline._is_in_region(p_target_arn, v_region)
+      then format('Dead-letter target must be in same region as the source. TRUNKLINE_REGION is %s.', v_region)
     when split_part(p_target_arn, ':', 5) <> (p_queue).account_id
       then 'Dead-letter target owner should be same as the source.'
     when v_target.id is null then 'Dead letter target does not exist.'
     when v_target.is_fifo <> (p_queue).is_fifo then 'Dead-letter queue must be same type of queue as the source..'
     when v_target.name <> (p_queue).name and (
         v_allow ->> 'redrivePermission' = 'denyAll'
-        or v_allow ->> 'redrivePermission' = 'byQueue' and not v_allow -> 'sourceQueueArns' ? v_queue_arn
+        or v_allow ->> 'redrivePermission' = 'byQueue' and v_is_listed_in_region is not true
       )
       then 'Queue does not have permission to use the specified dead-letter queue as its redrive target.'
+        || case when not v_is_listed_in_region then format(' TRUNKLINE_REGION is %s.', v_region) else '' end
   end;
   if v_reason is not null then
     raise exception 'Value % for parameter RedrivePolicy is invalid. Reason: %', p_redrive_policy, v_reason

@@ -79,7 +79,11 @@ begin
     where case
       -- Policies are kept as they were given, and may be written in several ways.
       when wanted.key in ('policy', 'redrive_allow_policy')
-        then (v_existing ->> wanted.key)::jsonb is distinct from (wanted.value #>> '{}')::jsonb
+        then jsonb_strip_nulls((v_existing ->> wanted.key)::jsonb)
+          is distinct from jsonb_strip_nulls((wanted.value #>> '{}')::jsonb)
+      -- Clients in different regions write different ARNs for the same queue.
+      when wanted.key = 'dead_letter_target_arn'
+        then split_part(v_existing ->> wanted.key, ':', 6) is distinct from split_part(wanted.value #>> '{}', ':', 6)
       else v_existing -> wanted.key is distinct from wanted.value
     end
   )

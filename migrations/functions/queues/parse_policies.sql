@@ -40,6 +40,20 @@ begin
 end
 $$;
 
+-- Returns whether a redrive attribute is empty, or an object with only null members, as templates write an unused one.
+create or replace function trunkline._is_unset(p_value text)
+returns boolean
+language plpgsql
+immutable
+set search_path = pg_catalog, pg_temp
+as $$
+declare
+  v_value constant jsonb := trunkline._json_value(p_value);
+begin
+  return p_value = '' or v_value <> '{}' and jsonb_strip_nulls(v_value) = '{}';
+end
+$$;
+
 -- Returns the columns of a RedrivePolicy attribute. Raises TQ012 when it is malformed. Whether its dead-letter queue
 -- exists is checked elsewhere. An empty text removes the policy.
 create or replace function trunkline._parse_redrive_policy(p_value text)
@@ -49,13 +63,13 @@ immutable
 set search_path = pg_catalog, pg_temp
 as $$
 declare
-  v_policy constant jsonb := trunkline._json_value(p_value);
+  v_policy constant jsonb := jsonb_strip_nulls(trunkline._json_value(p_value));
   v_member text;
   v_count constant text := v_policy ->> 'maxReceiveCount';
   v_arn constant text := v_policy ->> 'deadLetterTargetArn';
   v_reason text;
 begin
-  if p_value = '' then
+  if trunkline._is_unset(p_value) then
     return '{"dead_letter_target_arn": null, "max_receive_count": null}';
   elsif length(p_value) > 1024 then
     raise exception 'Invalid value for the parameter RedrivePolicy. Reason: Redrive policy has more than 1024 characters.'
@@ -103,12 +117,12 @@ immutable
 set search_path = pg_catalog, pg_temp
 as $$
 declare
-  v_policy constant jsonb := trunkline._json_value(p_value);
+  v_policy constant jsonb := jsonb_strip_nulls(trunkline._json_value(p_value));
   v_permission text := v_policy ->> 'redrivePermission';
   v_sources jsonb := v_policy -> 'sourceQueueArns';
   v_reason text;
 begin
-  if p_value = '' then
+  if trunkline._is_unset(p_value) then
     return '{"redrive_allow_policy": null}';
   end if;
   if jsonb_typeof(v_policy) <> 'object'
@@ -127,6 +141,8 @@ begin
       then 'When you specify the byQueue permission type, you must also specify one or more sourceQueueArns values.'
     when jsonb_array_length(v_sources) > 10
       then 'The maximum number of source queue ARNs you can specify is 10.'
+    when exists (select from jsonb_array_elements_text(v_sources) as arn where not trunkline._is_queue_arn(arn))
+      then 'Each of the sourceQueueArns must have the format arn:<partition>:sqs:<region>:<account-id>:<queue-name>.'
   end;
   if v_reason is not null then
     raise exception 'Value % for parameter RedriveAllowPolicy is invalid. Reason: Amazon SQS can''t create the redrive allow policy. %',

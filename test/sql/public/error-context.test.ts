@@ -250,7 +250,7 @@ const wrongCalls: Record<string, WrongCall[]> = {
     ['TQ013', { task_handle: null }],
     ['TQ012', { task_handle: 'x' }],
     ['TQ016', { task_handle: encode(unknownTask) }],
-    ['TQ016', { task_handle: encode({ ...unknownTask, sourceArn: 'x' }) }],
+    ['TQ016', { task_handle: encode({ ...unknownTask, sourceArn: `${unknownTask.sourceArn}x` }) }],
   ],
 };
 

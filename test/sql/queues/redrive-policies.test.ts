@@ -111,7 +111,7 @@ const wrong: [what: string, policy: string, reason: string, attributes?: Attribu
   [
     'a target in another region',
     policy('arn:aws:sqs:us-east-1:123456789012:target'),
-    'Dead-letter target must be in same region as the source.',
+    'Dead-letter target must be in same region as the source. TRUNKLINE_REGION is eu-central-1.',
   ],
   [
     'a target of another account',
@@ -148,6 +148,11 @@ const wrongAllowPolicies: [object, string][] = [
   [{ redrivePermission: 'byQueue', sourceQueueArns: arnOf('q') }, unsupportedFormat],
   [{ redrivePermission: 'byQueue', sourceQueueArns: [1] }, unsupportedFormat],
   refusedAllowPolicy({ redrivePermission: 'byQueue' }, sourcesMissing),
+  refusedAllowPolicy({ ...byQueue(0), sourceQueueArns: null }, sourcesMissing),
+  refusedAllowPolicy(
+    { ...byQueue(0), sourceQueueArns: ['orders'] },
+    'Each of the sourceQueueArns must have the format arn:<partition>:sqs:<region>:<account-id>:<queue-name>.',
+  ),
   refusedAllowPolicy(byQueue(0), sourcesMissing),
   refusedAllowPolicy(byQueue(11), 'The maximum number of source queue ARNs you can specify is 10.'),
   refusedAllowPolicy({ ...byQueue(1), redrivePermission: 'denyAll' }, sourcesUnwanted),
