@@ -8,7 +8,7 @@ const common = {
   isolate: false,
   // These only end a test that hangs, so they allow for a busy machine.
   testTimeout: 90_000,
-  hookTimeout: 120_000,
+  hookTimeout: 160_000,
   expect: { poll: { timeout: 20_000 } },
 };
 

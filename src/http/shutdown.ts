@@ -24,7 +24,7 @@ const transitMs = 100;
  * How long a client may take to send the rest of its request and read the answer. It is less than the time limit of a
  * shutdown, so that database connections are still closed in order.
  */
-const answerLimitMs = 6_000;
+export const answerLimitMs = 6_000;
 
 /**
  * Closes an app and its service in order. Waiting polls are answered empty, requests that have come are answered, their

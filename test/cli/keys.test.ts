@@ -6,6 +6,9 @@ import { type Credentials, jsonClient } from '../support/clients.ts';
 import { runCommand, useCompiledServer } from '../support/compiled-server.ts';
 import { useDatabase } from '../support/database.ts';
 import { openServer } from '../support/server.ts';
+import { useWaitingPolls } from '../support/server-events.ts';
+
+const { untilWaiting } = useWaitingPolls();
 
 /** `trunkline keys` and `trunkline policy`, beside servers that are in use. */
 
@@ -16,8 +19,8 @@ const [firstKey, secondKey] = [randomBytes(32), randomBytes(32)];
 /** Each test starts several processes. */
 vi.setConfig({ testTimeout: 120_000 });
 
-/** How soon a server notices what another process changed: its cache keeps a key for a moment. */
-const noticed = { timeout: 2_000, interval: 50 };
+/** A server caches keys for a moment, so it does not notice a change at once. */
+const noticed = { timeout: 20_000, interval: 50 };
 
 const clients: SqsClient[] = [];
 let server: Awaited<ReturnType<typeof openServer>>;
@@ -62,6 +65,7 @@ describe('trunkline keys', () => {
     expect(await runJson(...explained)).toEqual({ isAllowed: true });
     const { QueueUrl } = await anybody.createQueue({ QueueName: 'orders' });
     const waiting = refusal(anybody.receiveMessage({ QueueUrl, WaitTimeSeconds: 20 }));
+    await untilWaiting(QueueUrl);
     const key = await runJson('keys', 'create', 'ann');
     await vi.waitFor(async () => {
       expect((await refusal(anybody.listQueues({}))).code).toBe('InvalidClientTokenId');
@@ -90,13 +94,11 @@ describe('trunkline keys', () => {
     const keeper = clientOf(await runJson('keys', 'create', 'keeper'));
     const client = clientOf(key);
     const { QueueUrl } = await keeper.createQueue({ QueueName: 'waited-for' });
-    const poll = refusal(client.receiveMessage({ QueueUrl, WaitTimeSeconds: 20 }));
-    await client.sendMessage({
-      QueueUrl: `${server.url}/000000000000/waited-for`,
-      MessageBody: 'x',
-    });
-    await poll.catch(() => {});
+    await client.sendMessage({ QueueUrl, MessageBody: 'x' });
+    const { Messages } = await client.receiveMessage({ QueueUrl, VisibilityTimeout: 600 });
+    expect(Messages).toHaveLength(1);
     const waiting = refusal(client.receiveMessage({ QueueUrl, WaitTimeSeconds: 20 }));
+    await untilWaiting(QueueUrl);
     await run('keys', 'disable', key.accessKeyId);
     await vi.waitFor(async () => {
       expect((await refusal(client.getQueueUrl({ QueueName: 'waited-for' }))).code).toBe(

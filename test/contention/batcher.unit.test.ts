@@ -1,6 +1,5 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { DatabaseError } from 'pg';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { Batcher, type BatcherOptions } from '../../src/contention/batcher.ts';
 
 /** A statement that runs: its items, and how it ends. */
@@ -119,6 +118,10 @@ describe('The batcher', () => {
   });
 
   it('starts a second statement beside a slow one, up to the limit', async () => {
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] });
+    onTestFinished(() => {
+      vi.useRealTimers();
+    });
     const { batcher, statements } = open({ statementsPerKey: () => 2, slowAfterMs: 20 });
     void batcher.submit('queue', ['slow']);
     await endOfTurn();
@@ -126,9 +129,11 @@ describe('The batcher', () => {
     const third = batcher.submit('queue', ['c']);
     await endOfTurn();
     expect(statements).toHaveLength(1);
-    await expect.poll(() => statements.length).toBe(2);
+    await vi.advanceTimersByTimeAsync(20);
+    expect(statements).toHaveLength(2);
     const fourth = batcher.submit('queue', ['d']);
-    await sleep(60);
+    await endOfTurn();
+    await vi.advanceTimersByTimeAsync(60);
     expect(statements.map(({ items }) => items)).toEqual([['slow'], ['b', 'c']]);
     statements[1]?.succeed();
     expect(await Promise.all([second, third])).toEqual([['b done'], ['c done']]);

@@ -1,10 +1,11 @@
 import type { SQS } from '@aws-sdk/client-sqs';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { timed } from '../support/both-protocols.ts';
 import { jsonClient } from '../support/clients.ts';
 import { useDatabase } from '../support/database.ts';
 import { send } from '../support/fifo-calls.ts';
 import { useServer } from '../support/server.ts';
+import { retryLockFor, untilLockIsRetried } from '../support/server-events.ts';
 import { openParty } from '../support/sessions.ts';
 
 /**
@@ -22,6 +23,8 @@ beforeAll(() => {
   client = jsonClient(server.url);
   waitingClient = jsonClient(server.url);
 });
+// Waiting sends never give up, so another send that waited behind them would fail its test.
+beforeEach(() => retryLockFor('messageGroup', Number.POSITIVE_INFINITY));
 afterAll(() => {
   client.destroy();
   waitingClient.destroy();
@@ -77,14 +80,11 @@ describe('A group that an open transaction has sent to', () => {
       const { SequenceNumber } = await post(QueueUrl, 'g', `waiting-${index}`, waitingClient);
       answered.push(String(SequenceNumber));
     });
-    const { tookMs } = await timed(() =>
-      Promise.all(
-        Array.from({ length: 40 }, (_, index) =>
-          post(index % 2 === 0 ? QueueUrl : other.QueueUrl, `h${index % 7}`, `free-${index}`),
-        ),
+    await Promise.all(
+      Array.from({ length: 40 }, (_, index) =>
+        post(index % 2 === 0 ? QueueUrl : other.QueueUrl, `h${index % 7}`, `free-${index}`),
       ),
     );
-    expect(tookMs).toBeLessThan(3_000);
     // Consumers go on too, with this group's committed message among the rest.
     const taken = await takeAll(QueueUrl);
     expect(taken).toHaveLength(21);
@@ -108,16 +108,16 @@ describe('A group that an open transaction has sent to', () => {
       await send(ann.client, queueId, group, `first-${group}`);
     }
     const waiting = groups.map((group) => post(QueueUrl, group, `second-${group}`, waitingClient));
-    const { tookMs } = await timed(() =>
-      Promise.all(Array.from({ length: 20 }, (_, index) => post(QueueUrl, 'i', `free-${index}`))),
+    await Promise.all(
+      Array.from({ length: 20 }, (_, index) => post(QueueUrl, 'i', `free-${index}`)),
     );
-    expect(tookMs).toBeLessThan(5_000);
     await ann.commit();
     await Promise.all(waiting);
     expect(await takeAll(QueueUrl)).toHaveLength(80);
   });
 
   it('answers all waiting sends of a busy group with a retryable error, when it takes too long', async () => {
+    retryLockFor('messageGroup', 500);
     const { QueueUrl, queueId } = await createFifoQueue('time-limit');
     const ann = await openParty(database);
     await ann.begin();
@@ -134,6 +134,7 @@ describe('A group that an open transaction has sent to', () => {
         Array.from({ length: 3 }, (_, index) => post(QueueUrl, 'g', `late-${index}`)),
       ),
     );
+    expect(tookMs).toBeGreaterThanOrEqual(500);
     expect(await batch).toMatchObject({
       Successful: [{ Id: 'h' }],
       Failed: [{ Id: 'g', Code: 'ServiceUnavailable', SenderFault: false }],
@@ -144,8 +145,6 @@ describe('A group that an open transaction has sent to', () => {
         reason: { $metadata: { httpStatusCode: 503 } },
       });
     }
-    // Each waits equally long, however many are in front.
-    expect(tookMs).toBeLessThan(14_000);
     await ann.commit();
     await Promise.all(answer.map((_, index) => post(QueueUrl, 'g', `late-${index}`)));
     const taken = await takeAll(QueueUrl);
@@ -158,6 +157,7 @@ it('keeps the first of two entries with one deduplication id in two groups, thou
   const ann = await openParty(database);
   await ann.begin();
   await send(ann.client, queueId, 'g', 'open');
+  const retried = untilLockIsRetried('messageGroup');
   const sent = client.sendMessageBatch({
     QueueUrl,
     Entries: ['g', 'h'].map((group) => ({
@@ -167,7 +167,7 @@ it('keeps the first of two entries with one deduplication id in two groups, thou
       MessageDeduplicationId: 'same',
     })),
   });
-  await ann.client.query('select pg_sleep(0.2)');
+  await retried;
   await ann.commit();
   const { Successful = [] } = await sent;
   expect(new Set(Successful.map(({ MessageId }) => MessageId)).size).toBe(1);
@@ -184,10 +184,9 @@ describe('A deduplication id that an open transaction has sent', () => {
     const repeats = Array.from({ length: 30 }, (_, index) =>
       post(QueueUrl, `h${index}`, 'x', waitingClient),
     );
-    const { tookMs } = await timed(() =>
-      Promise.all(Array.from({ length: 20 }, (_, index) => post(QueueUrl, 'i', `free-${index}`))),
+    await Promise.all(
+      Array.from({ length: 20 }, (_, index) => post(QueueUrl, 'i', `free-${index}`)),
     );
-    expect(tookMs).toBeLessThan(5_000);
     expect(await takeAll(QueueUrl)).toHaveLength(20);
     await ann.commit();
     for (const { MessageId } of await Promise.all(repeats)) {

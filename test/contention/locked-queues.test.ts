@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { jsonClient } from '../support/clients.ts';
 import { useDatabase } from '../support/database.ts';
 import { useServer } from '../support/server.ts';
+import { retryLockFor, untilLockIsRetried } from '../support/server-events.ts';
 import { openSession } from '../support/sessions.ts';
 
 const database = useDatabase();
@@ -85,20 +86,19 @@ describe('A queue that an open transaction has changed', () => {
     const application = await openSession(database);
     await application.query('begin');
     await application.query(`select trunkline.purge_queue('held')`);
+    retryLockFor('queue', Number.POSITIVE_INFINITY);
     const settings = Array.from({ length: 30 }, () =>
       sqs.setQueueAttributes({ QueueUrl: held, Attributes: { DelaySeconds: '1' } }),
     );
     const outcomes = Promise.allSettled(settings);
-    const startedAtMs = performance.now();
+    await untilLockIsRetried('queue');
     for (let number = 0; number < 10; number += 1) {
       await sqs.sendMessage({ QueueUrl: other, MessageBody: 'x' });
     }
-    const sentWithinMs = performance.now() - startedAtMs;
-    for (const outcome of await outcomes) {
-      expect(outcome).toMatchObject({ status: 'rejected', reason: retryable });
-    }
-    expect(sentWithinMs).toBeLessThan(1_000);
     await application.query('rollback');
+    for (const outcome of await outcomes) {
+      expect(outcome).toMatchObject({ status: 'fulfilled' });
+    }
     sqs.destroy();
   });
 
@@ -108,9 +108,10 @@ describe('A queue that an open transaction has changed', () => {
     const application = await openSession(database);
     await application.query('begin');
     await application.query(`select trunkline.purge_queue('purged')`);
+    retryLockFor('queue', Number.POSITIVE_INFINITY);
     const setting = sqs.setQueueAttributes({ QueueUrl, Attributes: { DelaySeconds: '1' } });
     const set = expect(setting).resolves.toBeDefined();
-    await application.query('select pg_sleep(0.05)');
+    await untilLockIsRetried('queue');
     await application.query('commit');
     await set;
     sqs.destroy();

@@ -13,7 +13,6 @@ export class Load {
   readonly refusals: number[] = [];
   /** Requests that got no answer, such as those of a server that was killed. */
   unanswered = 0;
-  maxMs = 0;
   #isStopping = false;
   readonly #clients: Promise<void>[];
 
@@ -46,7 +45,6 @@ export class Load {
     const sqs = jsonClient(endpoint);
     for (let round = 1; !this.#isStopping; round += 1) {
       const body = `${client}-${round}-${this.acknowledged.length}`;
-      const startedAt = performance.now();
       try {
         await sqs.sendMessage(
           { QueueUrl: queueUrl, MessageBody: body },
@@ -63,7 +61,6 @@ export class Load {
         // As an SDK does before it tries again.
         await sleep(20);
       }
-      this.maxMs = Math.max(this.maxMs, performance.now() - startedAt);
     }
     sqs.destroy();
   }

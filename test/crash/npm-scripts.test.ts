@@ -13,7 +13,7 @@ import { listProcesses } from '../support/processes.ts';
 const repository = resolve(import.meta.dirname, '../..');
 const compiled = useCompiledServer();
 
-const startsWithinMs = 25_000;
+const startsWithinMs = 60_000;
 
 vi.setConfig({ testTimeout: 3 * startsWithinMs });
 
@@ -51,7 +51,7 @@ function runNpm(directory: string, scripts: string[], environment: Record<string
   };
   onTestFinished(async () => {
     signalGroup('SIGTERM');
-    await vi.waitFor(() => expect(signalGroup(0)).toBe(false), 15_000);
+    await vi.waitFor(() => expect(signalGroup(0)).toBe(false), 60_000);
   });
   return {
     child,
@@ -128,6 +128,6 @@ it('leaves nothing running after npm start got SIGTERM while it compiled', async
     );
   await vi.waitFor(async () => expect(await isCompiling()).toBe(true), startsWithinMs);
   await npm.end('SIGTERM');
-  await vi.waitFor(() => expect(npm.isAnyLeft()).toBe(false), 5_000);
+  await vi.waitFor(() => expect(npm.isAnyLeft()).toBe(false), 60_000);
   expect(npm.output()).not.toContain('listens on');
 });

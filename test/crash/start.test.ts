@@ -69,7 +69,7 @@ it('fails and says so when its embedded PostgreSQL was killed and does not start
   const server = await startServerProcess(compiled, { TRUNKLINE_DATA_DIR: directory });
   await appendFile(join(directory, 'postgresql', 'postgresql.conf'), 'no_such_setting = 1\n');
   process.kill(await readPostmasterPid(directory), 'SIGKILL');
-  await vi.waitFor(() => expect(server.output()).toContain('does not start again'), 10_000);
+  await vi.waitFor(() => expect(server.output()).toContain('does not start again'), 60_000);
   expect(await server.kill('SIGCONT')).toBe(1);
 });
 

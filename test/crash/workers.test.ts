@@ -1,10 +1,10 @@
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
+import { request } from 'node:http';
 import { connect, createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from 'pg';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { jsonClient } from '../support/clients.ts';
@@ -15,16 +15,15 @@ import {
   useCompiledServer,
 } from '../support/compiled-server.ts';
 import { useDatabase } from '../support/database.ts';
-
 import { listProcesses } from '../support/processes.ts';
+import { until } from '../support/server-events.ts';
 import { Load, missingFrom, receiveEverything } from './load.ts';
 
 const database = useDatabase();
 const compiled = useCompiledServer();
 
 /** Far longer than it takes on an idle machine. */
-const replacedWithinMs = 40_000;
-const endsWithinMs = 10_000;
+const patienceMs = 40_000;
 
 function startWithWorkers(count: number, settings: Record<string, string> = {}) {
   const environment = { DATABASE_URL: database.url, TRUNKLINE_WORKERS: `${count}`, ...settings };
@@ -51,7 +50,7 @@ async function openQueue(server: ServerProcess, name: string) {
   const sqs = jsonClient(server.url);
   onTestFinished(() => sqs.destroy());
   const { QueueUrl: url = '' } = await sqs.createQueue({ QueueName: name });
-  return { sqs, url };
+  return { url };
 }
 
 /** Keeps sends in hand until it is released. */
@@ -62,6 +61,35 @@ async function lockMessages(connectionString: string): Promise<{ release(): Prom
   await client.query('begin');
   await client.query('lock table trunkline.messages in access exclusive mode');
   return { release: () => client.end() };
+}
+
+/** Resolves when a worker has accepted the request, which it shows by an interim response. */
+async function startRequest(server: ServerProcess, action: string, input: object) {
+  const sent = request(server.url, {
+    method: 'POST',
+    agent: false,
+    headers: { 'x-amz-target': `AmazonSQS.${action}`, expect: '100-continue' },
+  });
+  const status = once(sent, 'response').then(
+    ([response]) => response.resume().statusCode,
+    () => 'disconnected',
+  );
+  sent.end(JSON.stringify(input));
+  await once(sent, 'continue');
+  return { status };
+}
+
+async function untilPortIsClosed(server: ServerProcess): Promise<void> {
+  const { hostname, port } = new URL(server.url);
+  await until(async () => {
+    const socket = connect(Number(port), hostname);
+    const isRefused = await once(socket, 'connect').then(
+      () => false,
+      () => true,
+    );
+    socket.destroy();
+    return isRefused;
+  });
 }
 
 /** Asks on this connection, and so the process that has it. */
@@ -121,7 +149,7 @@ it('goes on when a worker is killed, loses nothing acknowledged, and replaces it
     const pids = await workerPids(server);
     expect(pids).toHaveLength(2);
     expect(pids).not.toContain(killed);
-  }, replacedWithinMs);
+  }, patienceMs);
   expect(server.output()).toContain(`Server process ${killed} ended (SIGKILL)`);
   await load.stop();
   expect(load.refusals).toEqual([]);
@@ -134,9 +162,9 @@ it('listens on the same port again after all workers were killed', async () => {
     process.kill(pid, 'SIGKILL');
   }
   await vi.waitFor(async () => {
-    const signal = AbortSignal.timeout(500);
+    const signal = AbortSignal.timeout(3_000);
     expect((await fetch(`${server.url}/health`, { signal })).status).toBe(200);
-  }, replacedWithinMs);
+  }, patienceMs);
 });
 
 it('replaces a worker that got a signal, after the worker has finished', async () => {
@@ -146,7 +174,7 @@ it('replaces a worker that got a signal, after the worker has finished', async (
   await vi.waitFor(async () => {
     expect(server.output()).toContain(`Server process ${ended} ended (exit code 0)`);
     expect(await workerPids(server)).toHaveLength(2);
-  }, replacedWithinMs);
+  }, patienceMs);
 });
 
 it.each([
@@ -154,15 +182,12 @@ it.each([
   { signal: 'SIGINT', reach: 'all processes, as Ctrl-C' },
 ] as const)('finishes its requests and ends after $signal at $reach', async ({ signal, reach }) => {
   const server = await startWithWorkers(2);
-  const { sqs, url } = await openQueue(server, `ended-by-${signal}`);
-  const poll = () => sqs.receiveMessage({ QueueUrl: url, WaitTimeSeconds: 20 });
-  const polls = Promise.all(Array.from({ length: 8 }, poll));
-
+  const { url } = await openQueue(server, `ended-by-${signal}`);
+  const startEight = (action: string, input: object) =>
+    Promise.all(Array.from({ length: 8 }, () => startRequest(server, action, input)));
+  const polls = await startEight('ReceiveMessage', { QueueUrl: url, WaitTimeSeconds: 20 });
   const lock = await lockMessages(database.url);
-  const sends = Promise.all(
-    Array.from({ length: 8 }, () => sqs.sendMessage({ QueueUrl: url, MessageBody: 'in hand' })),
-  );
-  await sleep(500);
+  const sends = await startEight('SendMessage', { QueueUrl: url, MessageBody: 'in hand' });
   const workers = await workerPids(server);
   const killed = server.kill(signal);
   if (reach !== 'the first process') {
@@ -170,25 +195,24 @@ it.each([
       process.kill(pid, signal);
     }
   }
-  await sleep(500);
+  await untilPortIsClosed(server);
   await lock.release();
 
   expect(await killed).toBe(0);
   expect(await serverPids()).toEqual([]);
-  expect(await sends).toHaveLength(8);
-  expect(await polls).toHaveLength(8);
+  for (const { status } of [...polls, ...sends]) {
+    expect(await status).toBe(200);
+  }
   expect(server.output()).not.toContain('ended (');
 });
 
 it('leaves no worker when the first process is killed', async () => {
   const server = await startWithWorkers(2);
-  const { sqs, url } = await openQueue(server, 'left-behind');
-  const poll = sqs.receiveMessage({ QueueUrl: url, WaitTimeSeconds: 20 });
-  poll.catch(() => {});
-  await sleep(200);
+  const { url } = await openQueue(server, 'left-behind');
+  const poll = await startRequest(server, 'ReceiveMessage', { QueueUrl: url, WaitTimeSeconds: 20 });
   await server.kill('SIGKILL');
-  await vi.waitFor(async () => expect(await serverPids()).toEqual([]), endsWithinMs);
-  await expect(poll).rejects.toThrow();
+  await vi.waitFor(async () => expect(await serverPids()).toEqual([]), patienceMs);
+  expect(await poll.status).toBe('disconnected');
 });
 
 it('says once that the port is taken, and leaves no process', async () => {
@@ -231,17 +255,16 @@ it('shares an embedded PostgreSQL, and stops it after the workers', async () => 
   const dataDirectory = await mkdtemp(join(tmpdir(), 'trunkline-test-'));
   onTestFinished(() => rm(dataDirectory, { recursive: true, force: true }));
   const server = await startWithWorkers(2, { DATABASE_URL: '', TRUNKLINE_DATA_DIR: dataDirectory });
-  const { sqs, url } = await openQueue(server, 'embedded');
+  const { url } = await openQueue(server, 'embedded');
   const lock = await lockMessages(await readFile(join(dataDirectory, 'connection-url'), 'utf8'));
-  const sent = sqs.sendMessage({ QueueUrl: url, MessageBody: 'in hand' });
-  await sleep(300);
+  const sent = await startRequest(server, 'SendMessage', { QueueUrl: url, MessageBody: 'in hand' });
 
   const pidFile = join(dataDirectory, 'postgresql/postmaster.pid');
   expect(existsSync(pidFile)).toBe(true);
   const killed = server.kill('SIGTERM');
-  await sleep(300);
+  await untilPortIsClosed(server);
   await lock.release();
-  expect((await sent).MessageId).toBeDefined();
+  expect(await sent.status).toBe(200);
   expect(await killed).toBe(0);
   expect(existsSync(pidFile)).toBe(false);
   expect(await serverPids()).toEqual([]);

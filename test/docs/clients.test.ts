@@ -2,6 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { expect, it } from 'vitest';
 import { useDatabase } from '../support/database.ts';
+import { prerequisite } from '../support/prerequisites.ts';
 import { isRunnable, startProgram } from '../support/programs.ts';
 import { useServer } from '../support/server.ts';
 
@@ -19,7 +20,7 @@ it.for([
   { language: 'js', command: 'node --input-type=module --eval', needs: ['node', '--version'] },
 ] as const)('The program in $language', async ({ language, command, needs }, { skip }) => {
   const [program, ...arguments_] = needs;
-  skip(!isRunnable(program, ...arguments_), 'not installed');
+  skip(!prerequisite(needs.join(' '), isRunnable(program, ...arguments_)));
   const environment = firstBlock('sh').replace('http://127.0.0.1:9324', server.url);
   const { ended, output } = startProgram('sh', [
     '-c',

@@ -2,6 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { useDatabase } from '../support/database.ts';
+import { prerequisite } from '../support/prerequisites.ts';
 import { isRunnable, startProgram } from '../support/programs.ts';
 
 /** The programs of drivers.md, as they stand there, with each driver that is installed. */
@@ -47,9 +48,9 @@ const runnable: Runnable[] = [
 
 describe.each(runnable)('The program for $driver', ({ driver, command, flags }) => {
   const database = useDatabase();
-  const reason = command === undefined ? ' (skipped: not installed)' : '';
+  const isInstalled = prerequisite(driver, command !== undefined);
 
-  it.skipIf(command === undefined)(`sends, acknowledges and shows an error${reason}`, async () => {
+  it.runIf(isInstalled)('sends, acknowledges and shows an error', async () => {
     const setup = /^```sql\n(.*?)^```$/ms.exec(page)?.[1] ?? '';
     await database.pool.query(setup);
     const program = startProgram(command ?? '', [...flags, programOf(driver)], {

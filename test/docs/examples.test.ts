@@ -2,6 +2,7 @@ import { join, resolve } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { Trunkline } from '../../src/client/index.ts';
 import { useDatabase } from '../support/database.ts';
+import { prerequisite } from '../support/prerequisites.ts';
 import { isRunnable, startProgram, useCompiledPackage } from '../support/programs.ts';
 
 const database = useDatabase();
@@ -101,10 +102,11 @@ describe('The example exactly-once-worker', () => {
   }, 60_000);
 });
 
-const missing = ['python3', 'psql'].filter((program) => !isRunnable(program, '--version'));
-const reason = missing.length > 0 ? ` (skipped: ${missing.join(' and ')} not installed)` : '';
+const areInstalled = ['python3', 'psql'].every((program) =>
+  prerequisite(program, isRunnable(program, '--version')),
+);
 
-describe.skipIf(missing.length > 0)(`The example in Python${reason}`, () => {
+describe.runIf(areInstalled)('The example in Python', () => {
   const program = resolve(import.meta.dirname, '../../examples/python/orders.py');
 
   it('places orders and confirms them', async () => {

@@ -5,6 +5,7 @@ import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { useDatabase } from '../support/database.ts';
+import { prerequisite } from '../support/prerequisites.ts';
 import { isRunnable } from '../support/programs.ts';
 import { useServer } from '../support/server.ts';
 
@@ -12,8 +13,7 @@ const readme = resolve(import.meta.dirname, '../../README.md');
 const documentedEndpoint = 'http://127.0.0.1:9324';
 const endOfBlock = '--- end of block ---';
 
-const hasAwsCli = isRunnable('aws', '--version');
-const title = `the tour in README.md${hasAwsCli ? '' : ' (skipped: the AWS CLI is not installed)'}`;
+const hasAwsCli = prerequisite('the AWS CLI', isRunnable('aws', '--version'));
 
 /** The shell blocks of the chapter, in order. */
 async function readTour(): Promise<string[]> {
@@ -46,7 +46,7 @@ async function runBlocks(blocks: string[], endpoint: string, directory: string):
   return stdout.split(`${endOfBlock}\n`);
 }
 
-describe.skipIf(!hasAwsCli)(title, () => {
+describe.skipIf(!hasAwsCli)('the tour in README.md', () => {
   const server = useServer(useDatabase());
   let directory: string;
   let event: unknown;

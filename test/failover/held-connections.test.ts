@@ -36,7 +36,7 @@ it('runs maintenance and waiting polls while requests hold all connections', asy
         );
         return left.rows.length;
       },
-      { timeout: 8_000 },
+      { timeout: 60_000 },
     )
     .toBe(0);
   await holder.query('rollback');

@@ -1,9 +1,11 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it, onTestFinished } from 'vitest';
 import { useDatabase } from '../support/database.ts';
 import { useDatabaseProxy } from '../support/database-proxy.ts';
 import { call, createQueue, receive, send } from '../support/plain-requests.ts';
 import { openServer } from '../support/server.ts';
+import { useWaitingPolls, watchRequests } from '../support/server-events.ts';
+
+const { untilWaiting } = useWaitingPolls();
 
 /** A database that goes away without closing connections, as when its host fails or a firewall forgets them. */
 
@@ -12,10 +14,6 @@ const proxy = useDatabaseProxy(database);
 
 /** Shorter than in production, where it is twenty times as much. */
 const statementTimeoutMs = 500;
-/** Until a lost statement is given up, and until a connection that is idle is closed, with time to spare. */
-const recoversWithinMs = 9_000;
-/** Maintenance may take twelve times as long as a request. */
-const maintenanceRecoversWithinMs = 25_000;
 
 async function openProxiedServer() {
   const server = await openServer(proxy.url, {
@@ -54,31 +52,27 @@ it('works again soon after new connections reach the database, and is unhealthy 
   );
   expect(await health(server.url)).toBe(503);
   expect((await lost).map(({ status }) => status)).toEqual([503, 503]);
+  const requests = watchRequests();
   const waiting = call(server.url, 'SendMessage', { QueueUrl: queueUrl, MessageBody: 'waiting' });
-  await sleep(100);
+  await requests.untilArrived();
 
   proxy.forNewConnections = 'forwards';
-  const startedAtMs = performance.now();
   await waiting;
   for (const QueueUrl of queueUrls) {
     await expect
-      .poll(() => call(server.url, 'SendMessage', { QueueUrl, MessageBody: 'later' }), {
-        timeout: recoversWithinMs,
-      })
+      .poll(() => call(server.url, 'SendMessage', { QueueUrl, MessageBody: 'later' }))
       .toMatchObject({ status: 200 });
   }
-  expect(performance.now() - startedAtMs).toBeLessThan(recoversWithinMs);
   expect(await health(server.url)).toBe(200);
-  await expect.poll(unfoldedDeltas, { timeout: maintenanceRecoversWithinMs }).toBe(0);
-}, 60_000);
+  await expect.poll(unfoldedDeltas).toBe(0);
+});
 
 it('returns messages of SQL transactions to waiting polls over new connections', async () => {
   const server = await openProxiedServer();
   const queueUrl = await createQueue(server.url, 'polled');
   const lost = call(server.url, 'ReceiveMessage', { QueueUrl: queueUrl, WaitTimeSeconds: 20 });
-  await sleep(400);
+  await untilWaiting(queueUrl);
   proxy.swallowPresent();
-  const startedAtMs = performance.now();
   await database.pool.query(`select trunkline.send_message('polled', 'hello')`);
   // It is given its turn by a new connection. If it takes an old one for itself, the next poll gets the message.
   const { status, output } = await lost;
@@ -87,5 +81,4 @@ it('returns messages of SQL transactions to waiting polls over new connections',
       ? await receive(server.url, queueUrl, { WaitTimeSeconds: 20 })
       : output['Messages'];
   expect(messages).toMatchObject([{ Body: 'hello' }]);
-  expect(performance.now() - startedAtMs).toBeLessThan(recoversWithinMs);
-}, 60_000);
+});

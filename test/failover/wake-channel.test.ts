@@ -30,7 +30,7 @@ it.each([true, false])(
           there.notify('7');
           return woken;
         },
-        { timeout: 10_000, interval: 500 },
+        { timeout: 60_000, interval: 500 },
       )
       .toContain('7');
   },

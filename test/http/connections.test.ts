@@ -69,7 +69,7 @@ it('closes the connection of a client that does not read, and makes its messages
     return rows[0]?.count;
   };
   await expect.poll(countInFlight).toBe(10);
-  await expect.poll(countInFlight, { timeout: 10_000 }).toBe(0);
+  await expect.poll(countInFlight, { timeout: 60_000 }).toBe(0);
   expect(await receive(url, queueUrl)).toHaveLength(1);
 });
 

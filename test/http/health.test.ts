@@ -64,7 +64,7 @@ itWithOneDatabase(
     await holder.query('lock table trunkline.messages in access exclusive mode');
     const received = receive(server.url, queueUrl);
     await expect
-      .poll(async () => (await fetch(`${server.url}/health`)).json(), { timeout: 6_000 })
+      .poll(async () => (await fetch(`${server.url}/health`)).json(), { timeout: 60_000 })
       .toEqual({
         status: 'unavailable',
         reason: expect.stringMatching(/^The database has not answered a request for \d s\.$/),

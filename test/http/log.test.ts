@@ -34,9 +34,11 @@ it('logs nothing about clients that hang up within a request', async () => {
   for (let time = 0; time < 10; time += 1) {
     const socket = connect(Number(port), hostname);
     await once(socket, 'connect');
-    socket.write('POST / HTTP/1.1\r\nHost: here\r\nContent-Length: 100\r\n\r\nhalf of');
-    // Not before the server has begun to read.
-    await new Promise((resume) => setTimeout(resume, 20));
+    socket.write(
+      'POST / HTTP/1.1\r\nHost: here\r\nContent-Length: 100\r\nExpect: 100-continue\r\n\r\nhalf of',
+    );
+    // The interim response shows that the server has begun to read.
+    await once(socket, 'data');
     socket.destroy();
   }
   await fetch(`${server.url}/health`);
@@ -98,13 +100,13 @@ it('logs once that the wake channel is down, by which setting, and that it is up
     DATABASE_URL: database.url,
     TRUNKLINE_DIRECT_DATABASE_URL: direct.href,
   });
-  await vi.waitFor(() => expect(attemptsAtMs.length).toBe(3), 10_000);
+  await vi.waitFor(() => expect(attemptsAtMs.length).toBe(3), 60_000);
   const [first = 0, second = 0, third = 0] = attemptsAtMs;
   expect(third - second).toBeGreaterThan((second - first) * 1.5);
   isOpen = true;
   await vi.waitFor(
     () => expect(server.output()).toContain('The wake channel is up again.'),
-    10_000,
+    60_000,
   );
   await server.kill('SIGTERM');
   expect(countOf(server.output(), 'The wake channel is down')).toBe(1);

@@ -10,6 +10,9 @@ import { useDatabase } from '../support/database.ts';
 import { createQueue, receive } from '../support/plain-requests.ts';
 import { jsonError, send, sendForm, sendJson, xmlError } from '../support/protocol-requests.ts';
 import { openServer } from '../support/server.ts';
+import { useWaitingPolls } from '../support/server-events.ts';
+
+const { untilWaiting } = useWaitingPolls();
 
 const database = useDatabase();
 
@@ -71,20 +74,21 @@ describe('Requests of an address', () => {
     const queueUrl = await createQueue(url, 'polled');
     const hangUp = new AbortController();
     const polls = await Promise.all([
-      receive(url, queueUrl, { WaitTimeSeconds: 2 }),
+      receive(url, queueUrl, { WaitTimeSeconds: 20 }),
       // Its client hangs up.
       receive(url, queueUrl, { WaitTimeSeconds: 20 }, hangUp.signal).catch(() => 'ended'),
       (async () => {
         const status = async () => (await sendJson(url, 'ListQueues')).status;
-        await expect.poll(status).toBe(403);
+        await untilWaiting(queueUrl, 2);
         const refused = await sendJson(url, 'ListQueues');
         hangUp.abort();
-        await expect.poll(status, { timeout: 1_500 }).toBe(200);
+        await expect.poll(status).toBe(200);
+        await sendJson(url, 'SendMessage', { QueueUrl: queueUrl, MessageBody: 'x' });
         return jsonError(refused);
       })(),
     ]);
     expect(polls).toEqual([
-      [],
+      [expect.objectContaining({ Body: 'x' })],
       'ended',
       {
         type: 'com.amazonaws.sqs#RequestThrottled',

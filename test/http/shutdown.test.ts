@@ -1,20 +1,26 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { promisify } from 'node:util';
 import type { SQS } from '@aws-sdk/client-sqs';
-import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { answerLimitMs } from '../../src/http/shutdown.ts';
 import type { Server } from '../../src/server.ts';
 import { jsonClient } from '../support/clients.ts';
 import { useDatabase } from '../support/database.ts';
+import { untilStatementsWait } from '../support/locks.ts';
 import { send } from '../support/plain-requests.ts';
 import { openServer } from '../support/server.ts';
+import { holdTimers, until, useWaitingPolls } from '../support/server-events.ts';
+
+const { untilWaiting } = useWaitingPolls();
 
 const database = useDatabase();
 
-/** Time for requests that were just sent to have reached the database, or to wait. */
-const quietAfterMs = 400;
-const closesWithinMs = 2_000;
+/** The time limit of a shutdown is held back, so a server that waits for it fails the test. */
+let timeLimits: (() => void)[];
+beforeEach(() => {
+  timeLimits = holdTimers(answerLimitMs);
+});
 
 /** A server and a client of it that keeps its connections, as SDKs do. */
 async function openBoth(queueName: string): Promise<{ server: Server; sqs: SQS; url: string }> {
@@ -31,11 +37,8 @@ async function openBoth(queueName: string): Promise<{ server: Server; sqs: SQS; 
 }
 
 async function expectClosed(closing: Promise<void>): Promise<void> {
-  const isInTime = await Promise.race([
-    closing.then(() => true),
-    sleep(closesWithinMs, false, { ref: false }),
-  ]);
-  expect(isInTime, `The server is closed within ${closesWithinMs} ms.`).toBe(true);
+  await expect(closing).resolves.toBeUndefined();
+  expect(timeLimits).toHaveLength(1);
 }
 
 function httpRequest(action: string, input: object): string {
@@ -49,13 +52,7 @@ describe('A server that closes', () => {
     const polls = Promise.all(
       Array.from({ length: 20 }, () => sqs.receiveMessage({ QueueUrl: url, WaitTimeSeconds: 20 })),
     );
-    await vi.waitFor(async () => {
-      const connections = await promisify(
-        server.app.server.getConnections.bind(server.app.server),
-      )();
-      expect(connections).toBeGreaterThanOrEqual(20);
-    }, 20_000);
-    await sleep(quietAfterMs);
+    await untilWaiting(url, 20);
     const closing = server.close();
     const answers = await polls;
     expect(answers.map(({ Messages }) => Messages)).toEqual(answers.map(() => undefined));
@@ -70,7 +67,7 @@ describe('A server that closes', () => {
       socket.destroy();
     });
     socket.write(httpRequest('ReceiveMessage', { QueueUrl: url, WaitTimeSeconds: 20 }));
-    await sleep(quietAfterMs);
+    await untilWaiting(url);
     const closing = server.close();
     const [answer] = await once(socket, 'data');
     expect(String(answer).toLowerCase()).toContain('\r\nconnection: close\r\n');
@@ -83,9 +80,9 @@ describe('A server that closes', () => {
     await blocker.query('begin');
     await blocker.query('lock table trunkline.messages in access exclusive mode');
     const sent = sqs.sendMessage({ QueueUrl: url, MessageBody: 'sent' });
-    await sleep(quietAfterMs);
+    await untilStatementsWait(database.pool, '_send_');
     const closing = server.close();
-    await sleep(quietAfterMs);
+    await until(() => !server.app.server.listening);
     await expect(send(server.url, url, 'late')).rejects.toThrow('ECONNREFUSED');
     await blocker.query('commit');
     blocker.release();
@@ -112,8 +109,7 @@ describe('A server that closes', () => {
     onTestFinished(() => {
       socket.destroy();
     });
-    await once(socket, 'connect');
-    await sleep(50);
+    await once(server.app.server, 'connection');
     await expectClosed(server.close());
   });
 
@@ -129,7 +125,7 @@ describe('A server that closes', () => {
     const poll = httpRequest('ReceiveMessage', { QueueUrl: url, WaitTimeSeconds: 20 });
     const describe = httpRequest('GetQueueAttributes', { QueueUrl: url });
     socket.write(poll + describe + describe);
-    await sleep(quietAfterMs);
+    await untilWaiting(url);
     await expectClosed(server.close());
     await ended;
     expect(answered.split('HTTP/1.1 200 OK').length - 1).toBe(3);
@@ -144,9 +140,9 @@ describe('A server that closes', () => {
       silent.destroy();
     });
     pipelining.write(poll + poll);
-    await sleep(quietAfterMs);
+    await untilWaiting(url, 2);
     pipelining.destroy();
-    await sleep(quietAfterMs);
+    await untilWaiting(url, 0);
     await expectClosed(server.close());
   });
 
@@ -184,12 +180,15 @@ describe('A server that closes', () => {
     onTestFinished(() => {
       socket.destroy();
     });
-    socket.on('error', () => {});
+    socket.on('error', () => {}).resume();
     socket.write('POST / HTTP/1.1\r\nHost: here\r\nContent-Length: 100\r\n\r\nhalf of');
-    await sleep(quietAfterMs);
-    const startedAt = performance.now();
-    await server.close();
-    expect(performance.now() - startedAt).toBeGreaterThan(3_000);
-    expect(performance.now() - startedAt).toBeLessThan(8_000);
+    await once(server.app.server, 'request');
+    const closing = server.close();
+    await until(() => timeLimits.length > 0);
+    // Past the moment at which idle connections are closed.
+    await sleep(200);
+    expect(socket.readableEnded).toBe(false);
+    timeLimits[0]?.();
+    await expectClosed(closing);
   });
 });

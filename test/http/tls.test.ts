@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { connect } from 'node:tls';
 import { SQS } from '@aws-sdk/client-sqs';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { answerLimitMs } from '../../src/http/shutdown.ts';
 import { encryptionKey, policyOf, rootKey, TestKeys } from '../access/access-keys.ts';
 import { refusal } from '../support/both-protocols.ts';
 import { createCertificate, writeCertificate } from '../support/certificates.ts';
@@ -17,6 +18,7 @@ import {
 } from '../support/compiled-server.ts';
 import { useDatabase } from '../support/database.ts';
 import { openServer } from '../support/server.ts';
+import { holdTimers } from '../support/server-events.ts';
 
 const database = useDatabase();
 
@@ -72,9 +74,9 @@ describe('A server with a certificate', () => {
     const { hostname, port } = new URL(server.url);
     const socket = connectTcp(Number(port), hostname);
     await once(socket, 'connect');
-    const startedAt = performance.now();
+    const timeLimits = holdTimers(answerLimitMs);
     await server.close();
-    expect(performance.now() - startedAt).toBeLessThan(2_000);
+    expect(timeLimits).toHaveLength(1);
   });
 
   it('closes the connection of a client that speaks plain HTTP', async () => {

@@ -1,16 +1,15 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { PoolClient } from 'pg';
 import { afterAll, afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { jsonClient } from '../support/clients.ts';
 import { useDatabase } from '../support/database.ts';
+import { untilStatementsWait } from '../support/locks.ts';
 import { inMainDatabase } from '../support/other-databases.ts';
 import { call } from '../support/plain-requests.ts';
 import { useServer } from '../support/server.ts';
+import { until, watchRequests } from '../support/server-events.ts';
 
 const database = useDatabase();
 const server = useServer(database);
-
-const quietAfterMs = 200;
 
 describe('While statements are under way', () => {
   let sqs: ReturnType<typeof jsonClient>;
@@ -58,21 +57,22 @@ describe('While statements are under way', () => {
       await sqs.sendMessage({ QueueUrl, MessageBody });
     }
     await block();
+    const requests = watchRequests();
     const hangUp = new AbortController();
     const call = { QueueUrl, VisibilityTimeout: 600 };
     const answers = [1, 2, 3, 4, 5].map((number) =>
       sqs.receiveMessage(call, number === 3 ? { abortSignal: hangUp.signal } : {}),
     );
     const settled = Promise.allSettled(answers);
-    await sleep(quietAfterMs);
+    await requests.untilArrived(5);
     hangUp.abort();
-    await sleep(quietAfterMs);
+    await requests.untilHangUp();
     await unblock();
     const received = (await settled).flatMap((answer) =>
       answer.status === 'fulfilled' ? (answer.value.Messages ?? []).map(({ Body }) => Body) : [],
     );
     expect(received).toHaveLength(4);
-    const { Messages = [] } = await sqs.receiveMessage({ ...call, WaitTimeSeconds: 5 });
+    const { Messages = [] } = await sqs.receiveMessage({ ...call, WaitTimeSeconds: 20 });
     received.push(...Messages.map(({ Body }) => Body));
     expect(received.toSorted()).toEqual(['1', '2', '3', '4', '5']);
   });
@@ -80,6 +80,7 @@ describe('While statements are under way', () => {
   it('lets others send when a sender hangs up', async () => {
     const QueueUrl = await createQueue('senders');
     await block();
+    const requests = watchRequests();
     const hangUp = new AbortController();
     const sent = Promise.allSettled(
       ['1', '2', '3'].map((MessageBody) =>
@@ -89,9 +90,9 @@ describe('While statements are under way', () => {
         ),
       ),
     );
-    await sleep(quietAfterMs);
+    await requests.untilArrived(3);
     hangUp.abort();
-    await sleep(quietAfterMs);
+    await requests.untilHangUp();
     await unblock();
     expect((await sent).map(({ status }) => status)).toEqual([
       'fulfilled',
@@ -117,11 +118,12 @@ describe('While statements are under way', () => {
       });
     }
     await block();
+    const requests = watchRequests();
     const most = [7, 1, 3, 10, 2, 4, 10, 5, 1, 6];
     const answers = most.map((MaxNumberOfMessages) =>
       sqs.receiveMessage({ QueueUrl, MaxNumberOfMessages }),
     );
-    await sleep(quietAfterMs);
+    await requests.untilArrived(most.length);
     await unblock();
     const together = await Promise.all(answers);
     // Two statements ran at the same time. One may have locked a group that it then did not need.
@@ -149,19 +151,22 @@ describe('While statements are under way', () => {
     });
     await sqs.sendMessage({ QueueUrl, MessageBody: 'once', MessageGroupId: 'group' });
     const attempt = { QueueUrl, ReceiveRequestAttemptId: 'attempt', VisibilityTimeout: 600 };
-    // Such a receive waits for a tenth of a second only, and has received nothing then.
-    do {
-      await block();
-      const hangUp = new AbortController();
-      const gone = sqs.receiveMessage(attempt, { abortSignal: hangUp.signal });
-      const isGone = expect(gone).rejects.toThrow();
-      await sleep(40);
-      hangUp.abort();
-      await isGone;
-      await sleep(20);
-      await unblock();
-      await sleep(quietAfterMs);
-    } while (!(await isReceived(attempt.ReceiveRequestAttemptId)));
+    // A trigger holds the receive, which would give up on a table lock after a tenth of a second.
+    await blocker.query(`select pg_advisory_lock(1);
+      create function hold() returns trigger language plpgsql set lock_timeout = 0
+      as 'begin perform pg_advisory_xact_lock(1); return null; end';
+      create trigger hold after insert on trunkline.receive_attempts execute function hold()`);
+    const requests = watchRequests();
+    const hangUp = new AbortController();
+    const isGone = expect(
+      sqs.receiveMessage(attempt, { abortSignal: hangUp.signal }),
+    ).rejects.toThrow();
+    await untilStatementsWait(database.pool);
+    hangUp.abort();
+    await isGone;
+    await requests.untilHangUp();
+    await blocker.query('select pg_advisory_unlock(1)');
+    await until(() => isReceived(attempt.ReceiveRequestAttemptId));
     expect((await sqs.receiveMessage({ QueueUrl })).Messages).toBeUndefined();
     const { Messages = [] } = await sqs.receiveMessage(attempt);
     expect(Messages.map(({ Body }) => Body)).toEqual(['once']);
@@ -184,7 +189,7 @@ describe('While statements are under way', () => {
       }
       return answer.status;
     });
-    await expect.poll(() => refusals.length, { timeout: 10_000 }).toBeGreaterThan(10);
+    await expect.poll(() => refusals.length).toBeGreaterThan(10);
     await unblock();
     const statuses = await Promise.all(batches);
     expect(refusals).toEqual(

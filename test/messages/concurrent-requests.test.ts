@@ -1,8 +1,8 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import { jsonClient } from '../support/clients.ts';
 import { useDatabase } from '../support/database.ts';
 import { useServer } from '../support/server.ts';
+import { watchRequests } from '../support/server-events.ts';
 
 const database = useDatabase();
 const server = useServer(database);
@@ -90,10 +90,11 @@ describe('Many requests at once', () => {
     await application.query(
       `select trunkline.send_message('busy.fifo', 'from the application', message_group_id => 'busy')`,
     );
+    const requests = watchRequests();
     const waiting = Array.from({ length: 20 }, (_, index) =>
       sqs.sendMessage({ QueueUrl, MessageGroupId: 'busy', MessageBody: `waiting ${index}` }),
     );
-    await sleep(200);
+    await requests.untilArrived(20);
     const others = await Promise.all(
       Array.from({ length: 20 }, (_, index) =>
         sqs.sendMessage({

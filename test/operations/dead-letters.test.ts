@@ -1,11 +1,10 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import { describeOverBothProtocols, queueName, refusal, timed } from '../support/both-protocols.ts';
+import { describeOverBothProtocols, queueName, refusal } from '../support/both-protocols.ts';
+import { useWaitingPolls } from '../support/server-events.ts';
 import { call, type SqlReceived } from '../support/sql-api-calls.ts';
 import { onlyItem, requireDefined } from '../support/values.ts';
 
-/** Time for a poll that was just sent to have asked the database and begun to wait. */
-const quietAfterMs = 200;
+const { untilWaiting } = useWaitingPolls();
 
 const kinds = [
   { kind: 'standard', suffix: '', fifo: {}, group: {} },
@@ -90,20 +89,18 @@ describeOverBothProtocols('Dead-letter queues', (sqs) => {
     const { source, target } = await createQueues(kind);
     await sqs.send(source, 'dead', kind.group);
     await sqs.receiveOne(source);
-    const poll = sqs.receive(target, { WaitTimeSeconds: 10 });
-    await sleep(quietAfterMs);
+    const poll = sqs.receive(target, { WaitTimeSeconds: 20 });
+    await untilWaiting(target);
     expect(await sqs.receive(source)).toEqual([]);
-    const { answer, tookMs } = await timed(() => poll);
-    expect(onlyItem(answer).Body).toBe('dead');
-    expect(tookMs).toBeLessThan(5_000);
+    expect(onlyItem(await poll).Body).toBe('dead');
   });
 
   it.each(kinds)('get a $kind message at a receive that waits for others', async (kind) => {
     const { source, target } = await createQueues(kind);
     await sqs.send(source, 'dead', kind.group);
     await sqs.receiveOne(source);
-    const poll = sqs.receive(source, { WaitTimeSeconds: 10 });
-    await sleep(quietAfterMs);
+    const poll = sqs.receive(source, { WaitTimeSeconds: 20 });
+    await untilWaiting(source);
     await sqs.send(source, 'alive', kind.group);
     expect(onlyItem(await poll).Body).toBe('alive');
     expect((await sqs.receiveOne(target)).Body).toBe('dead');

@@ -21,7 +21,7 @@ describeOverBothProtocols('A standard queue with message groups', (sqs) => {
         const { noisy_groups } = await backlogOf(sqs.database.pool, queueName(queueUrl));
         expect(noisy_groups).toBe(1);
       },
-      { timeout: 15_000, interval: 50 },
+      { timeout: 60_000, interval: 50 },
     );
     await sqs.send(queueUrl, 'quiet, sent after', { MessageGroupId: 'quiet' });
     await sqs.send(queueUrl, 'without a group');
@@ -34,7 +34,7 @@ describeOverBothProtocols('A standard queue with message groups', (sqs) => {
         const quiet = bodies.filter((body) => body !== 'noisy').sort();
         expect(quiet).toEqual(['quiet, sent after', 'quiet, sent before', 'without a group']);
       },
-      { timeout: 5_000, interval: 10 },
+      { timeout: 60_000, interval: 10 },
     );
     expect(bodies.length).toBeLessThan(10);
 

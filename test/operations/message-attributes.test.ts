@@ -1,11 +1,6 @@
 import type { MessageAttributeValue } from '@aws-sdk/client-sqs';
 import { beforeAll, expect, it } from 'vitest';
-import {
-  describeOverBothProtocols,
-  type Refusal,
-  refusal,
-  timed,
-} from '../support/both-protocols.ts';
+import { describeOverBothProtocols, type Refusal, refusal } from '../support/both-protocols.ts';
 
 const text = (StringValue: string, DataType = 'String') => ({ DataType, StringValue });
 const number = (StringValue: string) => text(StringValue, 'Number');
@@ -237,11 +232,9 @@ describeOverBothProtocols('Message attributes', (sqs) => {
   );
 
   it('refuses a long text that is not a number at once', async () => {
-    const { answer, tookMs } = await timed(() =>
-      refusalOf({ a: number(`${'1'.repeat(100_000)}x`) }),
-    );
+    // A pattern that backtracks over this many digits would run for many minutes.
+    const answer = await refusalOf({ a: number(`${'1'.repeat(1_000_000)}x`) });
     expect(answer).toMatchObject({ code: 'InvalidParameterValue', status: 400 });
-    expect(tookMs).toBeLessThan(2_000);
   });
 
   it('refuses a binary value that is longer than any message', async () => {

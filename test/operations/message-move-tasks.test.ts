@@ -1,13 +1,12 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { ListMessageMoveTasksResultEntry } from '@aws-sdk/client-sqs';
 import { expect, it, vi } from 'vitest';
-import { describeOverBothProtocols, refusal, timed } from '../support/both-protocols.ts';
+import { describeOverBothProtocols, refusal } from '../support/both-protocols.ts';
 import { inMainDatabase } from '../support/other-databases.ts';
+import { useWaitingPolls } from '../support/server-events.ts';
 import { call } from '../support/sql-api-calls.ts';
 import { onlyItem, requireDefined } from '../support/values.ts';
 
-/** Time for a poll that was just sent to have asked the database and begun to wait. */
-const quietAfterMs = 200;
+const { untilWaiting } = useWaitingPolls();
 
 describeOverBothProtocols('Message move tasks', (sqs) => {
   async function createQueues(attributes: Record<string, string> = {}, suffix = '', tags = {}) {
@@ -50,7 +49,7 @@ describeOverBothProtocols('Message move tasks', (sqs) => {
         expect(task.Status).not.toBe('RUNNING');
         return task;
       },
-      { timeout: 10_000, interval: 50 },
+      { timeout: 60_000, interval: 50 },
     );
   }
 
@@ -75,7 +74,8 @@ describeOverBothProtocols('Message move tasks', (sqs) => {
       ApproximateNumberOfMessagesToMove: 2,
       StartedTimestamp: expect.any(Number),
     });
-    expect(Math.abs(requireDefined(task.StartedTimestamp) - startedMs)).toBeLessThan(5_000);
+    expect(task.StartedTimestamp).toBeGreaterThanOrEqual(startedMs - 1_000);
+    expect(task.StartedTimestamp).toBeLessThanOrEqual(Date.now() + 1_000);
     const moved = await sqs.receive(destination, {
       MaxNumberOfMessages: 10,
       // They may be on their way to another database.
@@ -131,11 +131,9 @@ describeOverBothProtocols('Message move tasks', (sqs) => {
     const { origin, deadArn, destination, destinationArn } = await createQueues();
     await exhaust(origin, ['woken']);
     const poll = sqs.receive(destination, { WaitTimeSeconds: 15 });
-    await sleep(quietAfterMs);
+    await untilWaiting(destination);
     await sqs.client.startMessageMoveTask({ SourceArn: deadArn, DestinationArn: destinationArn });
-    const { answer, tookMs } = await timed(() => poll);
-    expect(onlyItem(answer).Body).toBe('woken');
-    expect(tookMs).toBeLessThan(5_000);
+    expect(onlyItem(await poll).Body).toBe('woken');
   });
 
   it('are cancelled, and say how many messages have moved', async () => {

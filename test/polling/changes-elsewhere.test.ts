@@ -4,7 +4,10 @@ import { useDatabase } from '../support/database.ts';
 import { useDatabaseProxy } from '../support/database-proxy.ts';
 import { call, receive, send } from '../support/plain-requests.ts';
 import { useServer } from '../support/server.ts';
+import { useWaitingPolls } from '../support/server-events.ts';
 import { requireDefined } from '../support/values.ts';
+
+const { timeoutsMs } = useWaitingPolls();
 
 const database = useDatabase();
 const proxy = useDatabaseProxy(database);
@@ -59,7 +62,7 @@ describe('A poll of a queue that was found empty', () => {
     poll.catch(() => {});
     // A due check names queues by their ids, and a look-up by their names.
     const id = await idOf(name);
-    await expect.poll(() => sent, { timeout: 10_000 }).toContain(`"${id}"`);
+    await expect.poll(() => sent).toContain(`"${id}"`);
     expect(sent).not.toContain(name);
     await send(other.url, queueUrl);
     expect(await poll).toHaveLength(1);
@@ -79,11 +82,11 @@ describe('A poll of a queue that was found empty', () => {
     // Nobody wakes polls for it, so only the due check can tell.
     await database.pool.query('select trunkline.set_queue_attributes($1, $2)', [
       name,
-      { ReceiveMessageWaitTimeSeconds: '1' },
+      { ReceiveMessageWaitTimeSeconds: '3' },
     ]);
-    const startedAtMs = performance.now();
     expect(await receive(server.url, queueUrl)).toEqual([]);
-    expect(performance.now() - startedAtMs).toBeLessThan(15_000);
+    // A wait for the former 20 seconds that ran out would be the last one.
+    expect(timeoutsMs(queueUrl).at(-1)).toBeLessThanOrEqual(3_000);
   });
 
   it('finds messages of a queue that was deleted and created again, twice', async () => {
@@ -103,7 +106,7 @@ describe('A poll of a queue that was found empty', () => {
       proxy.onSent = (text) => {
         sent += text;
       };
-      await expect.poll(() => sent, { timeout: 10_000 }).toContain(`"${id}"`);
+      await expect.poll(() => sent).toContain(`"${id}"`);
     }
     await send(other.url, queueUrl);
     expect(await poll).toHaveLength(1);

@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest';
 import { useDatabase } from '../support/database.ts';
+import { prerequisite } from '../support/prerequisites.ts';
 import { isRunnable, runWithAws } from '../support/programs.ts';
 import { requiresSignatures, useServer } from '../support/server.ts';
 
 const server = useServer(useDatabase(), requiresSignatures);
-const isInstalled = isRunnable('python3', '-c', 'import boto3');
-const reason = isInstalled ? '' : ' (skipped: python3 with boto3 is not installed)';
+const isInstalled = prerequisite('boto3', isRunnable('python3', '-c', 'import boto3'));
 
 const program = `
 import boto3, json
@@ -53,23 +53,20 @@ print(json.dumps({
 }))
 `;
 
-it.skipIf(!isInstalled)(
-  `boto3 sends, receives, changes and deletes messages${reason}`,
-  async () => {
-    const { status, output, errors } = await runWithAws(server.url, 'python3', ['-c', program]);
-    expect(errors).toBe('');
-    expect(status).toBe(0);
-    expect(JSON.parse(output)).toEqual({
-      successful: ['a', 'b'],
-      failed: ['c'],
-      bodies: ['first', 'second'],
-      attributesSurvive: true,
-      again: [['first', '2']],
-      deleted: ['again', 'second'],
-      notDeleted: ['ReceiptHandleIsInvalid'],
-      error: 'ReceiptHandleIsInvalid',
-      queues: ['python'],
-      empty: false,
-    });
-  },
-);
+it.skipIf(!isInstalled)('boto3 sends, receives, changes and deletes messages', async () => {
+  const { status, output, errors } = await runWithAws(server.url, 'python3', ['-c', program]);
+  expect(errors).toBe('');
+  expect(status).toBe(0);
+  expect(JSON.parse(output)).toEqual({
+    successful: ['a', 'b'],
+    failed: ['c'],
+    bodies: ['first', 'second'],
+    attributesSurvive: true,
+    again: [['first', '2']],
+    deleted: ['again', 'second'],
+    notDeleted: ['ReceiptHandleIsInvalid'],
+    error: 'ReceiptHandleIsInvalid',
+    queues: ['python'],
+    empty: false,
+  });
+});

@@ -17,7 +17,7 @@ export async function untilStatementsWait(
         );
         return rows.length;
       },
-      { timeout: 10_000, interval: 20 },
+      { timeout: 60_000, interval: 20 },
     )
     .toBeGreaterThanOrEqual(count);
 }

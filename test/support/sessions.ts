@@ -63,7 +63,7 @@ export async function openParty(database: TestDatabase): Promise<Session> {
             );
             return blockers[0]?.count;
           },
-          { timeout: 5_000, interval: 10 },
+          { timeout: 60_000, interval: 10 },
         )
         .toBeGreaterThan(0);
     },

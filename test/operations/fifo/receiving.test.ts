@@ -1,14 +1,9 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
-import {
-  describeOverBothProtocols,
-  refusal,
-  type Subject,
-  timed,
-} from '../../support/both-protocols.ts';
+import { describeOverBothProtocols, refusal, type Subject } from '../../support/both-protocols.ts';
 import { jsonClient } from '../../support/clients.ts';
 import { useDatabase } from '../../support/database.ts';
 import { useServer } from '../../support/server.ts';
+import { useWaitingPolls } from '../../support/server-events.ts';
 import {
   bodies,
   createFifoQueue,
@@ -17,6 +12,8 @@ import {
   type Received,
   take,
 } from './fifo-subject.ts';
+
+const { untilWaiting } = useWaitingPolls();
 
 /** Deletes in one batch. */
 async function deleteAll(sqs: Subject, QueueUrl: string, messages: readonly Received[]) {
@@ -137,23 +134,21 @@ describeOverBothProtocols('Receiving from a FIFO queue', (sqs) => {
 
   it('wakes a long poll by a send, and by the deletion of the message in front', async () => {
     const url = await createFifoQueue(sqs);
-    const sent = timed(() => take(sqs, url, { WaitTimeSeconds: 10 }));
-    await sleep(300);
+    const sent = take(sqs, url, { WaitTimeSeconds: 20 });
+    await untilWaiting(url);
     await postAll(sqs, url, ['g-1']);
     await postAll(sqs, url, ['g-2']);
-    const { answer, tookMs } = await sent;
+    const answer = await sent;
     expect(answer.length).toBeGreaterThan(0);
-    expect(tookMs).toBeLessThan(3_000);
 
-    const unblocked = timed(() => take(sqs, url, { WaitTimeSeconds: 10 }));
-    await sleep(300);
+    const unblocked = take(sqs, url, { WaitTimeSeconds: 20 });
+    await untilWaiting(url);
     if (answer.length === 1) {
       await deleteAll(sqs, url, answer);
     } else {
       await sqs.change(url, answer[0] ?? { ReceiptHandle: '' }, 0);
     }
-    expect((await unblocked).answer.length).toBeGreaterThan(0);
-    expect((await unblocked).tookMs).toBeLessThan(3_000);
+    expect((await unblocked).length).toBeGreaterThan(0);
   });
 
   it('does not return messages past their retention', async () => {

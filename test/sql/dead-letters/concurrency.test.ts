@@ -245,7 +245,7 @@ describe.each(kinds)('A $name queue', { timeout: 60_000 }, (kind) => {
         await expect
           .poll(async () => (await storedIn(pool, current)).length, {
             interval: 1,
-            timeout: 10_000,
+            timeout: 60_000,
           })
           .toBeGreaterThan(0);
         const { rows } = await pool.query<{ id: string }>(
@@ -270,7 +270,7 @@ describe.each(kinds)('A $name queue', { timeout: 60_000 }, (kind) => {
     let deletedAt = new Date(0);
     let receivedBefore = 0;
     const { bodies, all } = await keepMoving(kind, source, async (received) => {
-      const options = { interval: 5, timeout: 10_000 };
+      const options = { interval: 5, timeout: 60_000 };
       await expect
         .poll(async () => (await storedIn(pool, target)).length, options)
         .toBeGreaterThan(50);

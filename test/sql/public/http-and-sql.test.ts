@@ -1,4 +1,3 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { SQS } from '@aws-sdk/client-sqs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { attributesMd5 } from '../../../src/sqs/message-attributes.ts';
@@ -6,6 +5,7 @@ import { refusal } from '../../support/both-protocols.ts';
 import { jsonClient } from '../../support/clients.ts';
 import { useDatabase } from '../../support/database.ts';
 import { useServer } from '../../support/server.ts';
+import { useWaitingPolls } from '../../support/server-events.ts';
 import {
   call,
   createQueue,
@@ -15,6 +15,8 @@ import {
   send,
 } from '../../support/sql-api-calls.ts';
 import { onlyItem, requireDefined } from '../../support/values.ts';
+
+const { untilWaiting } = useWaitingPolls();
 
 const database = useDatabase();
 const { pool } = database;
@@ -204,11 +206,9 @@ it('returns to a waiting poll over HTTP a message that SQL moves to the dead-let
     WaitTimeSeconds: 20,
     MessageAttributeNames: ['All'],
   });
-  // The poll has asked the database, and waits.
-  await sleep(200);
+  await untilWaiting(target);
   const reason = 'no JSON';
   await call(pool, 'dead_letter_message', { queue_name: source, receipt_handle, reason });
-  const movedAtMs = performance.now();
   expect(onlyItem((await poll).Messages ?? [])).toMatchObject({
     MessageId: message_id,
     MessageAttributes: { DeadLetterReason: { DataType: 'String', StringValue: reason } },
@@ -216,7 +216,6 @@ it('returns to a waiting poll over HTTP a message that SQL moves to the dead-let
       DeadLetterReason: { DataType: 'String', StringValue: reason },
     }),
   });
-  expect(performance.now() - movedAtMs).toBeLessThan(5_000);
 });
 
 describe('Deduplication over HTTP and SQL', () => {

@@ -2,6 +2,7 @@ import { Client } from 'pg';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { migrate } from '../../../src/db/migrate.ts';
 import { useDatabase } from '../../support/database.ts';
+import { prerequisite } from '../../support/prerequisites.ts';
 import { type Connection, openSession } from '../../support/sessions.ts';
 import { call, createQueue, receiveOne, send } from '../../support/sql-api-calls.ts';
 import { reasonAgainstReplica, startReplicatedPostgres } from './replicated-postgres.ts';
@@ -87,7 +88,7 @@ describe('Every report', () => {
 
   it('works on a streaming replica', async (context) => {
     const reason = reasonAgainstReplica();
-    context.skip(reason !== undefined, reason);
+    context.skip(!prerequisite('the PostgreSQL server package', reason === undefined), reason);
     const postgres = await startReplicatedPostgres();
     onTestFinished(() => postgres.stop());
     await migrate(postgres.primaryUrl);

@@ -128,19 +128,13 @@ describe('Many receivers', () => {
   });
 });
 
-it('receives one message without a plan compiled to machine code, in milliseconds', async () => {
-  const queueId = await createQueue(pool);
-  await send(pool, queueId, numbered(20));
-  const session = await openSession(database);
-  const durationsMs: number[] = [];
-  for (let round = 0; round < 20; round += 1) {
-    const startedAt = performance.now();
-    await receiveOne(session, queueId);
-    durationsMs.push(performance.now() - startedAt);
-  }
-  durationsMs.sort((a, b) => a - b);
-  // Compiling takes a hundred, the rest less than one.
-  expect(durationsMs[5]).toBeLessThan(20);
+it('receives with JIT compilation turned off', async () => {
+  const { rows } = await pool.query(
+    `select proname, 'jit=off' = any (proconfig) as is_off
+    from pg_proc
+    where proname in ('_receive_messages', '_receive_fifo_messages')`,
+  );
+  expect(rows).toMatchObject([{ is_off: true }, { is_off: true }]);
 });
 
 it('leaves messages visible and uncounted when the receive is rolled back', async () => {
