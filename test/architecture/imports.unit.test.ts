@@ -21,7 +21,7 @@ const mayImport: Record<string, readonly string[]> = {
   metrics: ['db', '.'],
   http: ['input', 'sqs', 'protocol', 'db', 'operations', 'access', 'metrics'],
   client: ['sqs', 'db'],
-  plugin: ['sqs', 'databases', 'http', 'client', 'access', '.'],
+  plugin: ['sqs', 'db', 'databases', 'http', 'client', 'access', '.'],
   console: [
     'sqs',
     'protocol',

@@ -345,6 +345,8 @@ it('covers every function that an application calls', async () => {
       and not starts_with(function.proname, '_')
       -- They raise nothing to the owner. What they raise to others is tested with the grants.
       and function.proname not in ('list_queues', 'list_queue_grants', 'revoke_queues')
+      -- No argument of these can be wrong.
+      and function.proname not in ('run_maintenance', 'run_maintenance_step')
     order by name`,
   );
   const tried = new Set(Object.keys(wrongCalls).map((name) => name.split(' ')[0]));
