@@ -25,8 +25,8 @@ export function connectionString({ password, port }: Connection, database = data
 
 const fileName = 'connection-url';
 
-function connectionFile({ connectionPath }: DataDirectory): string {
-  return join(connectionPath, fileName);
+export function connectionFile(directory: string): string {
+  return join(directory, fileName);
 }
 
 /**
@@ -35,15 +35,15 @@ function connectionFile({ connectionPath }: DataDirectory): string {
  * @param directory as in TRUNKLINE_DATA_DIR
  */
 export async function readConnectionString(directory: string): Promise<string | undefined> {
-  const content = await readFile(join(directory, fileName), 'utf8').catch(() => undefined);
+  const content = await readFile(connectionFile(directory), 'utf8').catch(() => undefined);
   return content?.trim();
 }
 
-/** Returns the port of the last start, so that the connection string stays the same, or any port at first. */
-export async function lastPort(dataDirectory: DataDirectory): Promise<number> {
-  const content = await readFile(connectionFile(dataDirectory), 'utf8').catch(() => '');
-  const port = /@127\.0\.0\.1:(\d+)\//.exec(content)?.[1];
-  return port === undefined ? anyPort() : Number(port);
+/** Returns the connection of the last startup. Storage format 1 wrote port 0 until the database had started once. */
+export async function readConnection(directory: string): Promise<Connection | undefined> {
+  const content = (await readConnectionString(directory)) ?? '';
+  const [, password, port] = /:(\w+)@127\.0\.0\.1:([1-9]\d*)\//.exec(content) ?? [];
+  return password === undefined ? undefined : { password, port: Number(port) };
 }
 
 export function anyPort(): number {
@@ -55,7 +55,7 @@ export async function writeConnectionFile(
   connection: Connection,
 ): Promise<void> {
   const content = `${connectionString(connection)}\n`;
-  const { account } = dataDirectory;
+  const { account, connectionPath } = dataDirectory;
   // Every start writes it again, and a sync would flush what else has been written.
-  await writePrivateFile(connectionFile(dataDirectory), content, { account, mustSync: false });
+  await writePrivateFile(connectionFile(connectionPath), content, { account, mustSync: false });
 }

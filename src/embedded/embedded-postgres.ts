@@ -1,19 +1,20 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client, DatabaseError } from 'pg';
+import { chooseCluster } from './choose-cluster.ts';
 import { type Cluster, databaseName, openCluster, passwordFile } from './cluster.ts';
 import {
   anyPort,
   type Connection,
   connectionString,
-  lastPort,
+  readConnection,
   writeConnectionFile,
 } from './connection-file.ts';
-import { openDataDirectory } from './data-directory.ts';
 import { EmbeddedPostgresError, explainError } from './embedded-postgres-error.ts';
 import { keepRunning } from './keep-running.ts';
 import { untilUnused } from './other-server.ts';
 import { logFile, type PostgresServer, StartFailure, startServer } from './postgres-server.ts';
-import { findPackage, findPrograms } from './programs.ts';
+import { findPackage } from './programs.ts';
+import { quote } from './run-program.ts';
 
 const maxAttempts = 20;
 
@@ -71,11 +72,17 @@ export async function startEmbeddedPostgres(
 
 async function start(options: EmbeddedPostgresOptions): Promise<EmbeddedPostgres> {
   const { log, settings = {}, signal = new AbortController().signal } = options;
-  const dataDirectory = await openDataDirectory(options.dataDirectory, log);
-  const cluster = { ...dataDirectory, programs: await findPrograms(dataDirectory.account, log) };
-  await untilUnused(cluster);
-  const password = await openCluster(cluster, { mustSync: settings['fsync'] !== 'off', log });
-  const { connection, server } = await startOnPort(cluster, await lastPort(cluster), {
+  const cluster = await chooseCluster(options.dataDirectory, log, signal);
+  // Storage format 1 kept the connection file beside a relocated database.
+  const last =
+    (await readConnection(cluster.connectionPath)) ?? (await readConnection(cluster.path));
+  const password = await openCluster(cluster, {
+    lastPassword: last?.password,
+    mustSync: settings['fsync'] !== 'off',
+    log,
+    signal,
+  });
+  const { connection, server } = await startOnPort(cluster, last?.port ?? anyPort(), {
     password,
     settings,
     mayChoosePort: true,
@@ -182,7 +189,7 @@ function explainLoginFailure(error: unknown, cluster: Cluster): unknown {
     return error;
   }
   return new EmbeddedPostgresError(
-    `PostgreSQL has started and does not let Trunkline in: ${error.message}. The password of its user ${databaseName} has to be the one in ${passwordFile(cluster)}.`,
+    `PostgreSQL has started and does not let Trunkline in: ${error.message}. The password of its user ${databaseName} has to be the one in ${passwordFile(cluster)}. To have the next startup reset it, run:\n  rm ${quote(passwordFile(cluster))}`,
     { cause: error },
   );
 }

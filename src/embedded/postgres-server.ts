@@ -3,7 +3,8 @@ import { once } from 'node:events';
 import { readFile, rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type Cluster, clusterName } from './cluster.ts';
-import { runProgram, spawnOptions } from './run-program.ts';
+import { writePrivateFile } from './private-file.ts';
+import { quote, runProgram, spawnOptions } from './run-program.ts';
 
 /**
  * Starts PostgreSQL, prints its process id, and stops it at the end of standard input: when Trunkline closes it or is
@@ -49,7 +50,10 @@ export async function startServer(
 ): Promise<PostgresServer> {
   const { path, programs, account } = cluster;
   await rename(logFile(cluster), `${logFile(cluster)}.old`).catch(() => {});
+  // The account may not be allowed to create files in the directory.
+  await writePrivateFile(logFile(cluster), '', { account, mustSync: false });
   const all = { ...settings, cluster_name: `${ownerPrefix}${process.pid}` };
+  // pg_ctl passes its options through a shell.
   const options = Object.entries(all).map(([name, value]) => `-c ${name}=${quote(value)}`);
   signal.throwIfAborted();
   const guard = spawn('/bin/sh', ['-c', script, 'sh', programs, options.join(' ')], {
@@ -132,11 +136,6 @@ function controlServer({ programs, path, account }: Cluster, action: string, ...
     [action, `--pgdata=${clusterName}`, ...options],
     spawnOptions(account, path),
   );
-}
-
-/** pg_ctl passes its options through a shell. */
-function quote(value: string): string {
-  return `'${value.replaceAll("'", `'\\''`)}'`;
 }
 
 async function readLogTail(cluster: Cluster, otherwise: string): Promise<string> {

@@ -2,8 +2,8 @@ import { existsSync, readFileSync } from 'node:fs';
 import { chmod, cp, mkdtemp, rename, rm } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
-import { openRootHome } from './data-directory.ts';
 import { EmbeddedPostgresError } from './embedded-postgres-error.ts';
+import { openRootHome } from './locations.ts';
 import { type Account, runProgram, spawnOptions } from './run-program.ts';
 
 /** Returns the directory of PostgreSQL's programs, which the account can run. */

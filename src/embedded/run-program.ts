@@ -3,6 +3,15 @@ import { type SpawnOptionsWithoutStdio, spawn } from 'node:child_process';
 /** The user that PostgreSQL's programs run as. Undefined: the one that Trunkline runs as. */
 export type Account = { uid: number; gid: number } | undefined;
 
+export function isRoot(): boolean {
+  return process.getuid?.() === 0;
+}
+
+/** Quotes a word for the shell. */
+export function quote(value: string): string {
+  return `'${value.replaceAll("'", `'\\''`)}'`;
+}
+
 /**
  * How PostgreSQL's programs are started: as the account, and with messages in English, since some are matched. They do
  * not get the PG* variables of the environment, which would change the port or the data directory.
@@ -22,9 +31,11 @@ export async function runProgram(
   program: string,
   programArguments: readonly string[],
   options: SpawnOptionsWithoutStdio,
+  input = '',
 ): Promise<{ hasSucceeded: boolean; output: string }> {
   const child = spawn(program, programArguments, options);
-  child.stdin.end();
+  // A program that exits before reading its input reports the reason itself.
+  child.stdin.on('error', () => {}).end(input);
   let output = '';
   for (const stream of [child.stdout, child.stderr]) {
     stream.setEncoding('utf8').on('data', (text: string) => {

@@ -1,11 +1,8 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import pg from 'pg';
-import { onTestFinished, vi } from 'vitest';
+import { onTestFinished } from 'vitest';
 import { type EmbeddedPostgres, startEmbeddedPostgres } from '../../src/embedded/index.ts';
-
-// A start takes half a second, and several times that on a busy machine.
-vi.setConfig({ testTimeout: 30_000 });
 
 interface TestPostgres extends EmbeddedPostgres {
   /** What it logged so far. */

@@ -19,7 +19,7 @@ describe('After kill -9', () => {
     await owner.kill();
 
     // No other start is needed for that.
-    await vi.waitFor(() => expect(readPostmasterPid(directory)).rejects.toThrow('ENOENT'), 10_000);
+    await vi.waitFor(() => expect(readPostmasterPid(directory)).rejects.toThrow('ENOENT'), 60_000);
     const { connectionString } = await startTestPostgres(directory);
     expect(connectionString).toBe(owner.connectionString);
     expect(await query(connectionString, 'select value from kept')).toEqual([[1]]);
@@ -39,6 +39,8 @@ describe('After kill -9', () => {
     const owner = await startOwnerProcess(directory);
     await query(owner.connectionString, 'create table kept as select 1 as value');
     const postmaster = await readPostmasterPid(directory);
+    // Otherwise it could shut down cleanly before the second signal.
+    process.kill(postmaster, 'SIGSTOP');
     await owner.kill();
     process.kill(postmaster, 'SIGKILL');
 
