@@ -1,0 +1,125 @@
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { temporaryDirectory } from '../embedded/temporary-directory.ts';
+import { runCommand, startServerProcess, useCompiledServer } from '../support/compiled-server.ts';
+import { useDatabase } from '../support/database.ts';
+import { useServer } from '../support/server.ts';
+import { expectReleasedFacts, flatten } from './releases.ts';
+
+const compiled = useCompiledServer();
+const [main, second] = [useDatabase(), useDatabase()];
+const copyTarget = useServer(useDatabase());
+
+/** Each test starts about 25 processes. */
+const timeout = 400_000;
+
+/** Returns the arguments and options of a command and its subcommands, with their types, defaults and choices. */
+async function describeCommand(command: string): Promise<string[]> {
+  const words = [...command.split(' ').slice(1), '--help'];
+  const { output } = await runCommand(compiled, words, { YARGS_DISABLE_WRAP: 'true' });
+  const positionals = output.split('\n')[0]?.match(/(?<=[<[])[\w-]+/g) ?? [];
+  const facts = [
+    command,
+    ...positionals.map((name, index) => `${command} argument ${index + 1} ${name}`),
+  ];
+  for (const [, names = '', rest = ''] of output.matchAll(
+    /^ +((?:-\w, )?-*[a-z-]+) {2}(.*\])$/gm,
+  )) {
+    const notes = [
+      ...(rest.match(/(?<=\[)(boolean|string|number|array|default: [^\]]*)(?=\])/g) ?? []),
+      ...(/\[choices: ([^\]]*)/.exec(rest)?.[1]?.split(', ') ?? []),
+      ...(rest.includes('[required]') ? [] : ['optional']),
+    ];
+    facts.push(
+      ...names.split(', ').flatMap((name) => notes.map((note) => `${command} ${name}: ${note}`)),
+    );
+  }
+  const subcommands = /^Commands:\n((?:.+\n)+)/m.exec(output)?.[1] ?? '';
+  for (const subcommand of subcommands.match(new RegExp(`(?<=^  )${command} [a-z-]+`, 'gm')) ??
+    []) {
+    facts.push(...(await describeCommand(subcommand)));
+  }
+  return facts;
+}
+
+it('keeps the commands and their options', { timeout }, async () => {
+  const isRepeated = (fact: string): boolean => /^trunkline .+ --(help|version|json):/.test(fact);
+  expectReleasedFacts(
+    'commands.txt',
+    (await describeCommand('trunkline')).filter((fact) => !isRepeated(fact)),
+  );
+});
+
+it('keeps the fields that commands print with --json', { timeout }, async () => {
+  const facts: string[] = [];
+  let databases: Record<string, string> = { DATABASE_URL: main.url };
+  async function run(command: string, words: string[] = [], input = ''): Promise<string> {
+    const environment = {
+      ...databases,
+      TRUNKLINE_ENCRYPTION_KEY: Buffer.alloc(32, 1).toString('base64'),
+      AWS_ACCESS_KEY_ID: 'test',
+      AWS_SECRET_ACCESS_KEY: 'test',
+      AWS_EC2_METADATA_DISABLED: 'true',
+    };
+    const { output, errors } = await runCommand(
+      compiled,
+      [...command.split(' '), ...words, '--json'],
+      environment,
+      input,
+    );
+    expect(output, `${command}: ${errors}`).not.toBe('');
+    facts.push(...flatten(`${command} `, JSON.parse(output)));
+    return output;
+  }
+
+  const file = join(await temporaryDirectory(), 'queues.json');
+  const RedrivePolicy = { deadLetterTargetArn: 'failed', maxReceiveCount: 1 };
+  const queues = { orders: { attributes: { RedrivePolicy } }, failed: {}, 'events.fifo': {} };
+  await main.pool.query(`select trunkline.create_queue('orders')`);
+  await writeFile(file, JSON.stringify({ queues }));
+  await run('migrate');
+  await run('migrate --dry-run');
+  await run('apply', [file]);
+  await run(
+    'send',
+    'events.fifo body --group g --deduplication-id 1 --attribute source=shop'.split(' '),
+  );
+  await run('queues');
+  await run('peek', ['events.fifo']);
+  await run('import', ['events.fifo'], await run('export', ['events.fifo']));
+  await run('purge', ['orders', '--yes']);
+  await run('doctor');
+
+  const server = await startServerProcess(compiled, databases);
+  const endpoints = ['--from', server.url, '--to', copyTarget.url];
+  await run('redrive', ['failed']);
+  await run('copy', endpoints);
+  await run('copy --move-messages', [...endpoints, '--queues', 'events.fifo']);
+  await server.kill('SIGTERM');
+
+  const { accessKeyId } = JSON.parse(await run('keys create', ['shop']));
+  await run('keys set-policy', [accessKeyId, '--allow', 'send', '--queues', 'orders']);
+  await run('policy explain', [
+    '--key',
+    accessKeyId,
+    '--action',
+    'SendMessage',
+    '--queue',
+    'orders',
+  ]);
+  await run('keys list');
+  await run('keys reencrypt');
+  for (const action of ['rotate', 'disable', 'enable', 'delete']) {
+    await run(`keys ${action}`, [accessKeyId]);
+  }
+
+  databases = { TRUNKLINE_DATABASES: `main=${main.url} second=${second.url}` };
+  await main.pool.query(`select trunkline.create_queue('queue-' || generate_series(1, 10))`);
+  await run('migrate');
+  await run('queues');
+  await run('queues spread --dry-run', ['--to', 'second']);
+  await run('queues forward', ['orders', '--from', 'second']);
+  await run('queues move', ['events.fifo', '--to', 'second']);
+  expectReleasedFacts('json-output.txt', facts);
+});

@@ -1,0 +1,147 @@
+import { execFile } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { expect, it } from 'vitest';
+import { readConfig } from '../../src/config.ts';
+import { packageDirectory } from '../../src/package-directory.ts';
+import { secretFileNames } from '../../src/secret-files.ts';
+import { startServerProcess, useCompiledServer } from '../support/compiled-server.ts';
+import { useDatabase } from '../support/database.ts';
+import { createQueue, receive, send } from '../support/plain-requests.ts';
+import { expectReleasedFacts, flatten, releasesDirectory } from './releases.ts';
+
+const database = useDatabase();
+const compiled = useCompiledServer();
+
+function read(file: string): string {
+  return readFileSync(join(packageDirectory, file), 'utf8');
+}
+
+it('keeps the signatures and defaults of SQL functions, and the column order of views', async () => {
+  const { rows } = await database.pool.query<{ fact: string }>(
+    `select format('%s returns %s', proname, pg_get_function_result(oid)) as fact
+    from pg_proc
+    where pronamespace = 'trunkline'::regnamespace and not starts_with(proname, '_')
+    union
+    select format('%s argument %s %s %s', routine_name, ordinal_position, parameter_name, parameter.udt_name)
+      || coalesce(': default ' || parameter_default, '')
+    from information_schema.routines
+    join information_schema.parameters as parameter using (specific_schema, specific_name)
+    where specific_schema = 'trunkline' and not starts_with(routine_name, '_') and parameter_mode = 'IN'
+    union
+    select format('%s column %s %s %s', table_name, ordinal_position, column_name, udt_name)
+    from information_schema.views
+    join information_schema.columns using (table_schema, table_name)
+    where table_schema = 'trunkline'`,
+  );
+  expectReleasedFacts(
+    'sql.txt',
+    rows.map(({ fact }) => fact),
+  );
+});
+
+it('keeps the types of the library', async () => {
+  const compiler = join(packageDirectory, 'node_modules/typescript/bin/tsc');
+  const errors = await promisify(execFile)(process.execPath, [
+    compiler,
+    '--project',
+    releasesDirectory,
+  ]).then(
+    () => '',
+    (error: Error & { stdout: string }) => error.stdout || error.message,
+  );
+  expect(errors).toBe('');
+});
+
+it('keeps the entry points of the packages', () => {
+  const facts = ['package.json', 'library/package.json'].flatMap((file) => {
+    const { name, bin = {}, exports } = JSON.parse(read(file));
+    return flatten(name, { bin, exports });
+  });
+  expectReleasedFacts('packages.txt', facts);
+});
+
+/** A setting is read if a value changes the configuration or is rejected. */
+function isRead(name: string): boolean {
+  const outcome = (environment: NodeJS.ProcessEnv): string =>
+    JSON.stringify({ ...readConfig(environment), unknownSettings: [] });
+  try {
+    return outcome({ [name]: '?' }) !== outcome({});
+  } catch {
+    return true;
+  }
+}
+
+it('keeps the settings', () => {
+  const documented = read('README.md').match(/(?<=^\| `)[A-Z_]+(?=` \|)/gm) ?? [];
+  expect(isRead('TRUNKLINE_NO_SUCH_SETTING')).toBe(false);
+  expectReleasedFacts('settings.txt', [...documented, ...secretFileNames].filter(isRead));
+});
+
+async function describeRoute(port: string, origin: string, path: string): Promise<string[]> {
+  const response = await fetch(origin + path, { redirect: 'manual' });
+  const type = response.headers.get('content-type')?.split(';')[0] ?? 'empty';
+  const text = await response.text();
+  const route = `${port} GET ${path}`;
+  return [
+    `${route}: ${response.status} ${type}`,
+    ...(type === 'application/json' ? flatten(route, JSON.parse(text)) : []),
+  ];
+}
+
+type Operation = Record<'requestBody' | 'responses', unknown> & {
+  parameters?: { name: string; schema: unknown }[];
+};
+
+/** Returns the routes of the console's API, with the types of their parameters and fields. */
+function describeApi(paths: Record<string, Record<string, Operation>>): string[] {
+  return Object.entries(paths).flatMap(([path, methods]) =>
+    Object.entries(methods).flatMap(([method, { parameters = [], requestBody, responses }]) => {
+      const route = `admin ${method.toUpperCase()} ${path}`;
+      const named = Object.fromEntries(parameters.map(({ name, schema }) => [name, schema]));
+      const fields = flatten(`${route} `, { parameters: named, requestBody, responses }, String)
+        .filter((fact) => /\.(type|enum)(\[\])?: (?!object|array)/.test(fact))
+        .map((fact) =>
+          fact.replaceAll(
+            /\.(content\.application\/json\.schema|properties|anyOf\[\]|type(\[\])?(?=:))/g,
+            '',
+          ),
+        );
+      return [route, ...fields];
+    }),
+  );
+}
+
+it('keeps the routes and metrics', async () => {
+  const server = await startServerProcess(compiled, {
+    DATABASE_URL: database.url,
+    TRUNKLINE_ADMIN_PORT: '0',
+  });
+  const findAdmin = (): string => /(http:\S+)\/console\//.exec(server.output())?.[1] ?? '';
+  await expect.poll(findAdmin).not.toBe('');
+  const admin = findAdmin();
+  await send(server.url, await createQueue(server.url, 'orders'));
+  await receive(server.url, 'orders');
+
+  const routes = await Promise.all([
+    ...['/health', '/?Action=ListQueues', '/000000000000/orders?Action=ListQueueTags'].map((path) =>
+      describeRoute('sqs', server.url, path),
+    ),
+    ...['/health/live', '/health/ready', '/metrics', '/console', '/console/'].map((path) =>
+      describeRoute('admin', admin, path),
+    ),
+  ]);
+  const api = JSON.parse(await (await fetch(`${admin}/console/api/openapi.json`)).text());
+  expectReleasedFacts('routes.txt', [...routes.flat(), ...describeApi(api.paths)]);
+
+  const metrics = await (await fetch(`${admin}/metrics`)).text();
+  const labels = [...metrics.matchAll(/^(trunkline_\w+)\{(.*)\}/gm)].flatMap(
+    ([, name, pairs = '']) =>
+      (pairs.match(/\w+(?==")/g) ?? []).map((label) => `${name} label ${label}`),
+  );
+  expectReleasedFacts('metrics.txt', [
+    ...(metrics.match(/(?<=^# TYPE )trunkline_.*/gm) ?? []),
+    ...labels,
+  ]);
+});
