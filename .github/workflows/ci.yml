@@ -4,6 +4,7 @@ on:
   push:
     branches: [main]
   pull_request:
+  workflow_call:
 
 permissions:
   contents: read
@@ -40,6 +41,8 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
+          # The upgrade tests build earlier releases.
+          fetch-depth: 0
       - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
         with:
           node-version: ${{ matrix.node }}
@@ -51,9 +54,29 @@ jobs:
         run: |
           docker exec "$CONTAINER" psql --username postgres --quiet \
             --command 'alter system set max_connections = 300' \
+            --command 'alter system set max_prepared_transactions = 10' \
             --command 'alter system set fsync = off' \
             --command 'alter system set synchronous_commit = off' \
             --command 'alter system set full_page_writes = off'
           docker restart "$CONTAINER"
           timeout 60 sh -c 'until docker exec "$CONTAINER" pg_isready --username postgres --host localhost; do sleep 1; done'
+      - run: .ci/run
+
+  testcontainers:
+    name: PostgreSQL from Testcontainers
+    runs-on: ubuntu-24.04
+    timeout-minutes: 40
+    env:
+      # Fails instead of falling back to the embedded PostgreSQL.
+      REQUIRE_CONTAINER: "true"
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+          # The upgrade tests build earlier releases.
+          fetch-depth: 0
+      - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
+        with:
+          node-version: 24
+          cache: npm
       - run: .ci/run

@@ -8,7 +8,11 @@ permissions:
   contents: read
 
 jobs:
+  test:
+    uses: ./.github/workflows/ci.yml
+
   publish:
+    needs: test
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     permissions:
@@ -26,8 +30,6 @@ jobs:
         run: test "$GITHUB_REF_NAME" = "v$(node --print 'require("./package.json").version')"
       - run: npm ci
       - run: npm audit --omit=dev
-      - run: npm run check
-      - run: npm run check:package
       # For the first release only: a package that does not exist yet has no trusted publisher.
       - name: Use the token, if there is one
         run: |

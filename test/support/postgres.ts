@@ -39,7 +39,10 @@ const settings = {
 async function startContainer(): Promise<Postgres | undefined> {
   try {
     await getContainerRuntimeClient();
-  } catch {
+  } catch (error) {
+    if (process.env.REQUIRE_CONTAINER === 'true') {
+      throw error;
+    }
     return undefined;
   }
   // An engine that is there but cannot start the container is a failure: falling back without a word would
@@ -107,7 +110,7 @@ export default async function setup(project: TestProject): Promise<() => Promise
   return async () => {
     try {
       const { rows: left } = await administration.query<{ datname: string }>(
-        `select datname from pg_database where datname like 'trunkline_test_${process.pid}_%'`,
+        `select datname from pg_database where datname like 'trunkline_test_${project.name}_${process.pid}\\_%'`,
       );
       await administration.query(`drop database ${templateName} with (force)`);
       for (const { datname } of left) {
