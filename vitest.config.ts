@@ -6,6 +6,7 @@ import { defineConfig } from 'vitest/config';
 const common = {
   // The files of a worker share the modules that they import, which saves a fifth of the time.
   isolate: false,
+  setupFiles: './test/support/seed.ts',
   // These only end a test that hangs, so they allow for a busy machine.
   testTimeout: 90_000,
   hookTimeout: 160_000,
@@ -13,6 +14,9 @@ const common = {
 };
 
 const withDatabase = { ...common, globalSetup: './test/support/postgres.ts' };
+
+/** Tests that `npm test` runs briefly and `npm run test:full` at length. */
+const scalingTests = ['test/sql/*/{model,history}.test.ts', 'test/fuzz/*.test.ts'];
 
 export default defineConfig({
   test: {
@@ -30,7 +34,14 @@ export default defineConfig({
           exclude: ['test/**/*.{unit,cost,long}.test.ts'],
         },
       },
-      { test: { ...withDatabase, name: 'long', include: ['test/**/*.long.test.ts'] } },
+      {
+        test: {
+          ...withDatabase,
+          name: 'long',
+          include: ['test/**/*.long.test.ts', ...scalingTests],
+          env: { TEST_FULL: 'true' },
+        },
+      },
       {
         test: {
           ...withDatabase,

@@ -1,8 +1,9 @@
 import fc, { type IAsyncProperty } from 'fast-check';
 import { it } from 'vitest';
+import { runLength } from '../support/run-length.ts';
 
 /** Cases of a usual test run. */
-const usualCases = 400;
+const usualCases = runLength({ quick: 60, full: 400 });
 
 /** From `npm run fuzz`. */
 const minutes = Number(process.env['FUZZ_MINUTES'] ?? 0);
@@ -16,7 +17,11 @@ export function fuzz<Case>(name: string, property: () => IAsyncProperty<Case>): 
       fc.assert(
         property(),
         minutes > 0
-          ? { numRuns: Number.MAX_SAFE_INTEGER, interruptAfterTimeLimit: milliseconds }
+          ? {
+              numRuns: Number.MAX_SAFE_INTEGER,
+              interruptAfterTimeLimit: milliseconds,
+              seed: Date.now(),
+            }
           : { numRuns: usualCases, seed: 1 },
       ),
     milliseconds + 120_000,

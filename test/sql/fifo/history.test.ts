@@ -17,6 +17,7 @@ import {
   type Sent,
   sendAll,
 } from '../../support/fifo-calls.ts';
+import { runLength } from '../../support/run-length.ts';
 import type { Connection } from '../../support/sessions.ts';
 import { countMessages } from '../../support/standard-calls.ts';
 import { findFaults, type History } from './history-checker.ts';
@@ -31,7 +32,9 @@ import { findFaults, type History } from './history-checker.ts';
 const database = useDatabase();
 const { pool } = database;
 
-const seconds = Number(process.env['TRUNKLINE_HISTORY_SECONDS'] ?? 15);
+const seconds = Number(
+  process.env['TRUNKLINE_HISTORY_SECONDS'] ?? runLength({ quick: 4, full: 15 }),
+);
 const senders = 16;
 const receivers = 16;
 const groups = 50;

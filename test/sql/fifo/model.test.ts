@@ -25,6 +25,7 @@ import {
   setDelay,
 } from '../../support/fifo-calls.ts';
 import { runTask, startTask } from '../../support/move-tasks.ts';
+import { runLength } from '../../support/run-length.ts';
 import { countMessages, deleteQueue, purgeQueue } from '../../support/standard-calls.ts';
 import { type Entry, FifoQueueModel, type ModelSettings } from './model.ts';
 
@@ -563,14 +564,14 @@ async function judge(
         await (elsewhere?.delete(now) ?? deleteQueue(others, real.deadLetterQueueId, now));
       }
     }),
-    { numRuns: 1_000 },
+    { numRuns: runLength({ quick: 150, full: 1_000 }) },
   );
 }
 
-it('does what the model of a FIFO queue does', { timeout: 120_000 }, () =>
+it('does what the model of a FIFO queue does', { timeout: 300_000 }, () =>
   judge(false, fc.commands([...commands, ...tasks], size), 20_000),
 );
 
-it('does so with a dead-letter queue in another database', { timeout: 120_000 }, () =>
+it('does so with a dead-letter queue in another database', { timeout: 300_000 }, () =>
   judge(true, fc.commands([...commands, transfers, transfers], size), 5_000),
 );

@@ -13,6 +13,7 @@ import { useDatabase } from '../../support/database.ts';
 import { deadLetter, setPolicy, storedIn } from '../../support/dead-letters.ts';
 import { DeadLettersElsewhere, longestRetention } from '../../support/dead-letters-elsewhere.ts';
 import { runTask, startTask } from '../../support/move-tasks.ts';
+import { runLength } from '../../support/run-length.ts';
 import type { Connection } from '../../support/sessions.ts';
 import {
   changeVisibility,
@@ -499,10 +500,14 @@ async function judge(
 /** The commit horizon never goes back, so each run begins where the one before ended. */
 let clockMs = Date.UTC(2030, 0);
 
-it('does what the model of a standard queue does', { timeout: 120_000 }, () =>
-  judge(false, fc.commands([...commands, ...tasks], size), 200),
+it('does what the model of a standard queue does', { timeout: 300_000 }, () =>
+  judge(false, fc.commands([...commands, ...tasks], size), runLength({ quick: 25, full: 200 })),
 );
 
-it('does so with a dead-letter queue in another database', { timeout: 120_000 }, () =>
-  judge(true, fc.commands([...commands, transfers, transfers], size), 60),
+it('does so with a dead-letter queue in another database', { timeout: 300_000 }, () =>
+  judge(
+    true,
+    fc.commands([...commands, transfers, transfers], size),
+    runLength({ quick: 10, full: 60 }),
+  ),
 );
