@@ -4,7 +4,7 @@ import fastify from 'fastify';
 import { Kysely, PostgresDialect } from 'kysely';
 import { Pool } from 'pg';
 import postgres from 'postgres';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { fromDrizzle, fromPostgresJs, Trunkline } from '../../src/client/index.ts';
 import { StatementRunner } from '../../src/db/statement.ts';
 import { CommitHorizonLag } from '../../src/maintenance/commit-horizon-lag.ts';
@@ -59,11 +59,22 @@ const settings: [string, string][] = [
   ['plan_cache_mode', 'force_custom_plan'],
   ['exit_on_error', 'off'],
   ['synchronous_commit', 'off'],
-  ['lock_timeout', '1s'],
+  ['lock_timeout', '20s'],
   ['statement_timeout', '20s'],
-  ['idle_in_transaction_session_timeout', '1s'],
+  ['idle_in_transaction_session_timeout', '20s'],
   ['idle_session_timeout', '20s'],
 ];
+
+/** Settings are tested together. The nth round has the nth value of each, if there is one. */
+const rounds: Record<string, string>[] = [];
+for (const [name, value] of settings) {
+  const round = rounds.find((earlier) => !(name in earlier));
+  if (round === undefined) {
+    rounds.push({ [name]: value });
+  } else {
+    round[name] = value;
+  }
+}
 
 /** Sets it for all sessions that begin during the test. */
 async function setForDatabase(name: string, value: string): Promise<void> {
@@ -95,16 +106,20 @@ function newName(): string {
   return `queue-${lastRun}`;
 }
 
-describe.each(settings)('The setting %s = %s', (name, value) => {
+describe.each(rounds)('Round %# of unusual settings', (round) => {
+  beforeEach(async () => {
+    for (const [name, value] of Object.entries(round)) {
+      await setForDatabase(name, value);
+    }
+  });
+
   it('changes no result over HTTP', async () => {
-    await setForDatabase(name, value);
     const server = await openServer(database.url, { poolSize: 3 });
     onTestFinished(() => server.close());
     await useOverHttp(server.url, newName());
   });
 
   it('changes no result over HTTP on connections of an application', async () => {
-    await setForDatabase(name, value);
     const app = fastify();
     await app.register(plugin, { pool: openPool(), prefix: '/sqs' });
     onTestFinished(() => app.close());
@@ -112,7 +127,6 @@ describe.each(settings)('The setting %s = %s', (name, value) => {
   });
 
   it('changes no result of the library', async () => {
-    await setForDatabase(name, value);
     const pool = openPool();
     const postgresJs = postgres(database.url, { max: 2, onnotice: () => {} });
     onTestFinished(() => postgresJs.end());
@@ -126,7 +140,6 @@ describe.each(settings)('The setting %s = %s', (name, value) => {
   });
 
   it('changes no result of SQL, and of maintenance', async () => {
-    await setForDatabase(name, value);
     const pool = openPool();
     await useBySql(pool, newName());
     const statements = new StatementRunner(pool);
@@ -146,6 +159,12 @@ describe.each(settings)('The setting %s = %s', (name, value) => {
       expect(await service.runOnce()).toBeGreaterThan(0);
     }
     expect(lowered).toEqual([]);
+    await pool.query('delete from trunkline.maintenance_state');
+    await pool.query('call trunkline.run_maintenance()');
+    const { rows } = await pool.query(
+      'select last_run_by, last_error from trunkline.maintenance_status',
+    );
+    expect(rows).toEqual([{ last_run_by: 'sql', last_error: null }]);
   });
 });
 

@@ -1,0 +1,70 @@
+import { expect, it } from 'vitest';
+import { migrate } from '../../../src/db/migrate.ts';
+import { useDatabase } from '../../support/database.ts';
+import { makeRelease } from '../../upgrades/made-up-release.ts';
+import { temporaryRole } from './temporary-role.ts';
+
+const database = useDatabase();
+const { pool } = database;
+
+/** The names of the schema and of its functions and views, as far as a role may use them. */
+async function usableBy(role: string): Promise<string[]> {
+  const { rows } = await pool.query<{ name: string }>(
+    `select proname as name from pg_proc
+    where pronamespace = 'trunkline'::regnamespace and has_function_privilege($1, oid, 'execute')
+    union
+    select relname from pg_class
+    where relnamespace = 'trunkline'::regnamespace and relkind = 'v' and has_table_privilege($1, oid, 'select')
+    union
+    select 'trunkline' where has_schema_privilege($1, 'trunkline', 'usage')
+    order by name`,
+    [role],
+  );
+  return rows.map(({ name }) => name);
+}
+
+it('restores a privilege only when that privilege is granted again', async () => {
+  const role = await temporaryRole(pool);
+  await pool.query(`
+    select trunkline.grant_queues('${role}', 'a', '{manage}');
+    revoke execute on function trunkline.purge_queue from ${role};
+    select trunkline.grant_queues('${role}', 'b', '{send}');
+    select trunkline.revoke_queues('${role}', 'b');
+  `);
+  expect(await usableBy(role)).not.toContain('purge_queue');
+  await pool.query(`select trunkline.grant_queues('${role}', 'a', '{manage}')`);
+  expect(await usableBy(role)).toContain('purge_queue');
+});
+
+it('keeps privileges revoked through a restart and an upgrade, and grants new functions', async () => {
+  const role = await temporaryRole(pool);
+  await pool.query(`
+    select trunkline.grant_queues('${role}', '*', '{manage}');
+    drop owned by ${role};
+    revoke usage on schema trunkline from trunkline_messages;
+    revoke select on trunkline.queue_history from trunkline_report;
+    revoke execute on function trunkline.purge_queue from trunkline_admin;
+  `);
+  const readAll = () =>
+    Promise.all(['trunkline_admin', 'trunkline_messages', 'trunkline_report', role].map(usableBy));
+  const [admin = [], ...others] = await readAll();
+
+  await migrate(database.url);
+  expect(await readAll()).toEqual([admin, ...others]);
+
+  const release = await makeRelease({ version: '99.0.0' }, async (files) => {
+    for (const name of ['purge_queue', 'delete_queue', 'pause_queue']) {
+      await files.write(
+        `functions/public/${name}.sql`,
+        `create or replace function trunkline.${name}(queue_name text, added integer default 0)
+        returns integer language sql return added;`,
+      );
+    }
+    await files.replace('functions/access/grant_functions.sql', [
+      `('purge_queue',`,
+      `('pause_queue', 'manage'), ('purge_queue',`,
+    ]);
+  });
+  await migrate(database.url, () => {}, { release });
+  expect(await readAll()).toEqual([[...admin, 'pause_queue'].sort(), ...others]);
+});
