@@ -30,7 +30,7 @@ async function runUntilNone(
   rows: string,
   run: () => Promise<unknown> = () => trunkline.runMaintenance(),
 ): Promise<void> {
-  await expect.poll(() => run().then(() => count(rows)), { timeout: 25_000 }).toBe(0);
+  await expect.poll(() => run().then(() => count(rows))).toBe(0);
 }
 
 beforeEach(async () => {
