@@ -196,7 +196,8 @@ function aboutResource(
 ) {
   return {
     action,
-    resourceArn: queueArn(resource, region),
+    // CreateQueue is authorized before its name is validated, and matching a huge one would be costly.
+    resourceArn: queueArn(resource, region).slice(0, 512),
     isRegionExplicit,
     resourceTags: resource.tags,
     resourcePolicy: policyOf(resource),

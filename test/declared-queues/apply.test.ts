@@ -78,6 +78,23 @@ it('changes nothing when the database refuses one of the queues, and names the l
   expect(await new Trunkline(pool).listQueues()).not.toContain('first');
 });
 
+it('applies policies with nulls and ARNs of another region only once', async () => {
+  const content = `queues:
+  regional:
+    attributes:
+      RedrivePolicy: { deadLetterTargetArn: 'arn:aws:sqs:eu-west-1:000000000000:regional-dead', maxReceiveCount: 5 }
+      Policy:
+        Version: 2012-10-17
+        Statement: { Effect: Deny, Principal: '*', Action: '*', Condition: { Null: { aws:username: true } } }
+  regional-dead:
+    attributes:
+      RedrivePolicy: { deadLetterTargetArn: null, maxReceiveCount: null }
+      RedriveAllowPolicy: { redrivePermission: allowAll, sourceQueueArns: null }
+`;
+  expect(await apply(content)).toHaveLength(2);
+  expect(await apply(content)).toEqual([]);
+});
+
 it('reads JSON', async () => {
   expect(await apply('{"queues": {"from-json": {"attributes": {"DelaySeconds": 5}}}}')).toEqual([
     '+ from-json\n    DelaySeconds: 5',

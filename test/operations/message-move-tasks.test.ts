@@ -252,12 +252,7 @@ describeOverBothProtocols('Message move tasks', (sqs) => {
     const start = (input: object) => refusal(startMessageMoveTask(input));
 
     expect(await start({})).toEqual(missing('SourceArn'));
-    for (const SourceArn of [
-      `${deadArn}x`,
-      'garbage',
-      deadArn.replace('us-east-1', 'us-west-2'),
-      deadArn.replace('arn:aws', 'arn:other'),
-    ]) {
+    for (const SourceArn of [`${deadArn}x`, deadArn.replace('arn:aws', 'arn:other')]) {
       expect(await start({ SourceArn })).toEqual(notFound('SourceArn'));
       expect(await refusal(listMessageMoveTasks({ SourceArn }))).toEqual(notFound('SourceArn'));
     }

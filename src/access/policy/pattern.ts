@@ -59,9 +59,9 @@ function occursAt(segment: string, text: string, start: number): boolean {
   return true;
 }
 
-/** Like `indexOf`. With `?`, it tries all positions at once, one bit each, so the segment is read only once. */
+/** Like `indexOf`. Unless that is cheap, it tries all positions at once, one bit each, in one pass. */
 function findSegment(segment: string, text: string, from: number): number {
-  if (!segment.includes(anyCharacter)) {
+  if (text.length <= 128 && !segment.includes(anyCharacter)) {
     return text.indexOf(segment, from);
   }
   const positions = characterPositions.memo(text);
@@ -69,8 +69,9 @@ function findSegment(segment: string, text: string, from: number): number {
   for (let index = 0; index < segment.length && ends !== 0n; index += 1) {
     ends = (ends & (positions.get(segment.charAt(index)) ?? 0n)) << 1n;
   }
-  const lowestBit = ends & -ends;
-  return ends === 0n ? -1 : lowestBit.toString(2).length - 1 - segment.length;
+  const lowestBit = (ends & -ends).toString(16);
+  const end = 4 * (lowestBit.length - 1) + Math.log2(Number(lowestBit[0]));
+  return ends === 0n ? -1 : end - segment.length;
 }
 
 /** Where each character occurs in a string, as a bit set. Cached because many patterns test the same string. */

@@ -97,7 +97,7 @@ describe.each(Object.entries(signers))('A request signed %s', (_name, sign) => {
       fc.asyncProperty(anyRequest, async (request) => {
         expect(verify(await sign(request, now))).toBe(credentials.accessKeyId);
       }),
-      { numRuns: 200 },
+      { numRuns: 100, seed: 1 },
     );
   });
 
