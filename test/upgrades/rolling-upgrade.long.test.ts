@@ -44,7 +44,9 @@ function watchHealth(): { stop(): Promise<string[]> } {
       await sleep(50);
     }
   }
-  const watches = servers.map(({ url }) => watch(url));
+  const watches = servers.map(({ url }) =>
+    watch(url).catch((error) => complaints.push(String(error))),
+  );
   return {
     async stop() {
       isWatching = false;
@@ -94,6 +96,7 @@ it('serves requests in the previous release while the next one changes the funct
     servers.map(({ url }) => url),
     database.pool,
   );
+  onTestFinished(() => traffic.stop());
   const health = watchHealth();
   await traffic.start();
   await traffic.progress(100);
@@ -103,7 +106,7 @@ it('serves requests in the previous release while the next one changes the funct
   const restarted = await openServer(database.url);
   onTestFinished(() => restarted.close());
   traffic.addServer(restarted.url);
-  await traffic.progress(100).catch((error) => traffic.failures.push(String(error)));
+  await traffic.progress(100);
   await traffic.finish();
   const complaints = await health.stop();
 
@@ -114,4 +117,4 @@ it('serves requests in the previous release while the next one changes the funct
   expect(await formerWrappers()).toEqual([]);
   // Each group in order.
   expect(bySender(traffic.fifo.received)).toEqual(bySender(traffic.fifo.sent));
-}, 90_000);
+}, 300_000);

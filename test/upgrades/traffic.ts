@@ -1,12 +1,20 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { SQS } from '@aws-sdk/client-sqs';
 import type { Pool } from 'pg';
+import { vi } from 'vitest';
+import type * as Library from '../../src/client/index.ts';
 import { jsonClient } from '../support/clients.ts';
 
 const receiversPerQueue = 2;
 const sendersPerQueue = 2;
 /** Between sends: with the machine busy to the brim, a test would say more of it than of the upgrade. */
-const pauseMs = 10;
+const pauseMs = 25;
+/** No message is redelivered because the machine is slow. */
+const visibilityTimeout = 900;
+
+const queueNames = ['traffic', 'traffic.fifo'];
+
+type Send = (request: Library.SendMessageRequest, round: number) => Promise<unknown>;
 
 interface Handled {
   /** Bodies, in the order in which each sender was told that they are stored. */
@@ -23,6 +31,9 @@ export class Traffic {
   readonly standard: Handled = { sent: [], received: [] };
   readonly fifo: Handled = { sent: [], received: [] };
   readonly failures: string[] = [];
+  /** Messages that the library's consumers have handled. */
+  consumedCount = 0;
+  readonly #consumers: { stop(): Promise<void> }[] = [];
   #isSending = true;
   #isReceiving = true;
   readonly #clients: SQS[];
@@ -43,42 +54,80 @@ export class Traffic {
       Attributes: { FifoQueue: 'true', ContentBasedDeduplication: 'true' },
     });
     for (let number = 1; number <= sendersPerQueue; number += 1) {
-      this.#senders.push(this.#send('traffic', number), this.#send('traffic.fifo', number));
+      this.#addSender(`${number}`, ({ queueName, messageBody, messageGroupId }, round) =>
+        this.#client(number + round).sendMessage({
+          QueueUrl: queueName,
+          MessageBody: messageBody,
+          MessageGroupId: messageGroupId,
+        }),
+      );
     }
     for (let number = 1; number <= receiversPerQueue; number += 1) {
       this.#receivers.push(this.#receive('traffic', number), this.#receive('traffic.fifo', number));
     }
-    this.#senders.push(this.#sendBySql('traffic'), this.#sendBySql('traffic.fifo'));
+    this.#addSender('sql', ({ queueName, messageBody, messageGroupId }) =>
+      this.#pool.query(
+        'select message_id from trunkline.send_message($1, $2, message_group_id => $3)',
+        [queueName, messageBody, messageGroupId],
+      ),
+    );
   }
 
   addServer(endpoint: string): void {
     this.#clients.push(jsonClient(endpoint));
   }
 
+  /** Adds a sender and a transactional consumer to each queue. */
+  addLibrary({ Trunkline, Consumer, DatabaseSource }: typeof Library): void {
+    const trunkline = new Trunkline(this.#pool);
+    this.#addSender('library', (request) => trunkline.sendMessage(request));
+    for (const queueName of queueNames) {
+      const consumer = new Consumer({
+        source: new DatabaseSource(trunkline, queueName),
+        visibilityTimeout,
+        transactionalHandler: async ({ body }) => {
+          this.#queue(queueName).received.push(body);
+          this.consumedCount += 1;
+        },
+      });
+      consumer.on('error', (error, { during }) => this.failures.push(`${during}: ${error}`));
+      consumer.on('failed', ({ body }, error) => this.failures.push(`handle ${body}: ${error}`));
+      consumer.start();
+      this.#consumers.push(consumer);
+    }
+  }
+
   /** Waits until this many more messages of each queue were received. */
   async progress(count: number): Promise<void> {
     const queues = [this.standard, this.fifo];
     const targets = queues.map(({ received }) => received.length + count);
-    const deadlineMs = performance.now() + 15_000;
-    while (queues.some(({ received }, index) => received.length < (targets[index] ?? 0))) {
-      if (performance.now() > deadlineMs) {
-        throw new Error(`No progress. Failures: ${this.failures.slice(0, 3).join('\n')}`);
-      }
-      await sleep(10);
-    }
+    await this.#until(() =>
+      queues.every(({ received }, index) => received.length >= (targets[index] ?? 0)),
+    );
+  }
+
+  /** A failure ends the wait, so that the test reports it instead of a timeout. */
+  async #until(isDone: () => boolean): Promise<void> {
+    await vi.waitUntil(() => isDone() || this.failures.length > 0, 120_000);
   }
 
   /** Stops the senders, lets the receivers take what is left, and stops them. */
   async finish(): Promise<void> {
     this.#isSending = false;
     await Promise.all(this.#senders);
-    const deadlineMs = performance.now() + 10_000;
-    const isLeft = ({ sent, received }: Handled) => new Set(received).size < sent.length;
-    while ((isLeft(this.standard) || isLeft(this.fifo)) && performance.now() < deadlineMs) {
-      await sleep(20);
-    }
+    const isDrained = ({ sent, received }: Handled) => new Set(received).size >= sent.length;
+    await this.#until(() => isDrained(this.standard) && isDrained(this.fifo));
+    await this.stop();
+  }
+
+  async stop(): Promise<void> {
+    this.#isSending = false;
     this.#isReceiving = false;
-    await Promise.all(this.#receivers);
+    await Promise.all([
+      ...this.#senders,
+      ...this.#receivers,
+      ...this.#consumers.map((consumer) => consumer.stop()),
+    ]);
     for (const client of this.#clients) {
       client.destroy();
     }
@@ -106,30 +155,17 @@ export class Traffic {
     }
   }
 
-  async #send(queueName: string, sender: number): Promise<void> {
-    for (let round = 0; this.#isSending; round += 1) {
-      const body = `${sender} ${round}`;
-      await this.#attempt(`send ${queueName}`, async () => {
-        await this.#client(sender + round).sendMessage({
-          QueueUrl: queueName,
-          MessageBody: body,
-          ...(queueName.endsWith('.fifo') && { MessageGroupId: `${sender}` }),
-        });
-        this.#queue(queueName).sent.push(body);
-      });
-      await sleep(pauseMs);
-    }
+  #addSender(sender: string, send: Send): void {
+    this.#senders.push(...queueNames.map((queueName) => this.#send(queueName, sender, send)));
   }
 
-  async #sendBySql(queueName: string): Promise<void> {
+  async #send(queueName: string, sender: string, send: Send): Promise<void> {
+    const messageGroupId = queueName.endsWith('.fifo') ? sender : undefined;
     for (let round = 0; this.#isSending; round += 1) {
-      const body = `sql ${round}`;
-      await this.#attempt(`SQL send ${queueName}`, async () => {
-        await this.#pool.query(
-          `select message_id from trunkline.send_message($1, $2, message_group_id => $3)`,
-          [queueName, body, queueName.endsWith('.fifo') ? 'sql' : null],
-        );
-        this.#queue(queueName).sent.push(body);
+      const messageBody = `${sender} ${round}`;
+      await this.#attempt(`send ${queueName} ${sender}`, async () => {
+        await send({ queueName, messageBody, messageGroupId }, round);
+        this.#queue(queueName).sent.push(messageBody);
       });
       await sleep(pauseMs);
     }
@@ -142,6 +178,7 @@ export class Traffic {
           QueueUrl: queueName,
           MaxNumberOfMessages: 10,
           WaitTimeSeconds: 1,
+          VisibilityTimeout: visibilityTimeout,
         });
         this.#queue(queueName).received.push(...Messages.map(({ Body }) => Body ?? ''));
         if (Messages.length > 0) {

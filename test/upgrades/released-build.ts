@@ -1,0 +1,46 @@
+import { execFile, spawnSync } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { symlink } from 'node:fs/promises';
+import { createRequire } from 'node:module';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { build } from 'vite';
+import type * as Library from '../../src/client/index.ts';
+import { packageDirectory } from '../../src/package-directory.ts';
+import { temporaryDirectory } from '../embedded/temporary-directory.ts';
+import type { CompiledServer } from '../support/compiled-server.ts';
+
+const run = promisify(execFile);
+
+/** False in a shallow clone or a copy of the sources. Any other failure of git is left to `buildCommit` to report. */
+export function isInHistory(commit: string): boolean {
+  const lookUp = ['rev-parse', '--verify', '--quiet', `${commit}^{commit}`];
+  return (
+    existsSync(join(packageDirectory, '.git')) &&
+    spawnSync('git', lookUp, { cwd: packageDirectory }).status !== 1
+  );
+}
+
+/** Bundles the server and the library of a commit for one test, against the dependencies installed now. */
+export async function buildCommit(
+  commit: string,
+): Promise<CompiledServer & { library: typeof Library }> {
+  const root = await temporaryDirectory();
+  const archive = join(root, 'sources.tar');
+  const paths = ['src', 'migrations', 'package.json', 'tsconfig.json'];
+  await run('git', ['archive', '--output', archive, commit, ...paths], { cwd: packageDirectory });
+  await run('tar', ['-xf', archive], { cwd: root });
+  await symlink(join(packageDirectory, 'node_modules'), join(root, 'node_modules'));
+  const input = { main: 'src/main.ts', command: 'src/cli/main.ts', library: 'src/client/index.ts' };
+  await build({
+    root,
+    configFile: false,
+    logLevel: 'error',
+    build: { ssr: true, target: 'node20', rolldownOptions: { input } },
+  });
+  return {
+    main: join(root, 'dist/main.js'),
+    command: join(root, 'dist/command.js'),
+    library: createRequire(import.meta.url)(join(root, 'dist/library.js')),
+  };
+}
