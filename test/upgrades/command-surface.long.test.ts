@@ -27,7 +27,8 @@ async function describeCommand(command: string): Promise<string[]> {
     /^ +((?:-\w, )?-*[a-z-]+) {2}(.*\])$/gm,
   )) {
     const notes = [
-      ...(rest.match(/(?<=\[)(boolean|string|number|array|default: [^\]]*)(?=\])/g) ?? []),
+      ...(rest.match(/(?<=\[)(boolean|string|number|array|default: \[\]|default: [^\]]*)(?=\])/g) ??
+        []),
       ...(/\[choices: ([^\]]*)/.exec(rest)?.[1]?.split(', ') ?? []),
       ...(rest.includes('[required]') ? [] : ['optional']),
     ];
