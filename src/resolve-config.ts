@@ -1,5 +1,6 @@
-import { Pool } from 'pg';
+import type { Pool } from 'pg';
 import type { Config, GivenConfig } from './config.ts';
+import { PostgresPool } from './db/postgres-client.ts';
 import { copySettings, readStoredSettings, storeSettings } from './db/stored-settings.ts';
 
 type Log = (message: string) => void;
@@ -36,7 +37,7 @@ async function withPool<Result>(
   connectionString: string,
   work: (pool: Pool) => Promise<Result>,
 ): Promise<Result> {
-  const pool = new Pool({
+  const pool = new PostgresPool({
     connectionString,
     max: 1,
     connectionTimeoutMillis: 5_000,

@@ -1,4 +1,4 @@
-import { Pool } from 'pg';
+import type { Pool } from 'pg';
 import { type Config, type GivenConfig, readConfig } from '../config.ts';
 import {
   type DatabaseSettings,
@@ -14,6 +14,7 @@ import {
 } from '../databases/queue-database.ts';
 import { ConnectionError, withDatabase } from '../db/connect.ts';
 import { reasonAgainstUse } from '../db/migrate.ts';
+import { PostgresPool } from '../db/postgres-client.ts';
 import { readStoredSettings } from '../db/stored-settings.ts';
 import { readConnectionString } from '../embedded/index.ts';
 import { queueDoesNotExist } from '../sqs/errors.ts';
@@ -190,7 +191,7 @@ async function readSettings(): Promise<{
 
 /** Returns a pool of one connection. */
 function createPool(connectionString: string): Pool {
-  const pool = new Pool({
+  const pool = new PostgresPool({
     connectionString,
     max: 1,
     connectionTimeoutMillis: 5_000,

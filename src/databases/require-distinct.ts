@@ -1,5 +1,6 @@
 import { randomInt } from 'node:crypto';
-import { Client } from 'pg';
+import type { Client } from 'pg';
+import { PostgresClient } from '../db/postgres-client.ts';
 import { ConfigError } from '../setting-values.ts';
 import type { DatabaseSettings } from './database-settings.ts';
 
@@ -7,7 +8,7 @@ const answerLimitMs = 5_000;
 
 /** Returns undefined for a database that is down. */
 async function connect(connectionString: string): Promise<Client | undefined> {
-  const client = new Client({
+  const client = new PostgresClient({
     connectionString,
     connectionTimeoutMillis: answerLimitMs,
     query_timeout: answerLimitMs,

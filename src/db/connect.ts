@@ -1,15 +1,17 @@
 import pRetry, { AbortError } from 'p-retry';
-import { Client, DatabaseError } from 'pg';
+import { DatabaseError } from 'pg';
+import { ConnectionError } from './connection-error.ts';
 import { describePlace } from './database-place.ts';
+import { PostgresClient } from './postgres-client.ts';
 import { isConnectionFailure } from './sqlstate.ts';
 
-/** The database cannot be used. The message says why and what to do. */
-export class ConnectionError extends Error {
-  override readonly name = 'ConnectionError';
-}
+export { ConnectionError };
 
 /** Explains a failure that waiting does not mend. Returns undefined for any other. */
 function explainFailure(error: unknown, where: string, urlSetting: string): string | undefined {
+  if (error instanceof ConnectionError) {
+    return `${error.message} The connection string is in ${urlSetting}.`;
+  }
   if (!(error instanceof DatabaseError)) {
     return undefined;
   }
@@ -19,6 +21,11 @@ function explainFailure(error: unknown, where: string, urlSetting: string): stri
       return `The database at ${where} refused the login: ${error.message}. Check the user and password in ${urlSetting}.`;
     case '3D000':
       return `The database at ${where} does not exist: ${error.message}. Create it (createdb) or correct ${urlSetting}.`;
+    case '22023':
+    case '42501':
+    case '42601':
+    case '42704':
+      return `The database at ${where} rejected the connection: ${error.message}. Check the role's privileges and the options in ${urlSetting}.`;
     case '53300':
       return `The database at ${where} has no connection left for this role: ${error.message}. Raise the limit, or lower TRUNKLINE_POOL_SIZE.`;
     default:
@@ -40,7 +47,7 @@ async function connectOnce(
   { connectionString, urlSetting }: DatabaseWait,
   where: string,
 ): Promise<void> {
-  const client = new Client({ connectionString, connectionTimeoutMillis: 5_000 });
+  const client = new PostgresClient({ connectionString, connectionTimeoutMillis: 5_000 });
   try {
     await client.connect();
   } catch (error) {

@@ -1,9 +1,24 @@
+import { isIPv6 } from 'node:net';
 import { DatabaseError, type Pool } from 'pg';
+import { parseConnectionString } from './connection-string.ts';
 
 /** Returns host and database only, since the user part and the parameters may hold a password. */
 export function describePlace(connectionString: string): string {
-  const { host, pathname } = new URL(connectionString);
-  return `${host || 'the local socket'}${pathname}`;
+  const {
+    hostaddr,
+    host = hostaddr ?? process.env.PGHOST ?? '',
+    port = '',
+    dbname,
+  } = parseConnectionString(connectionString);
+  const ports = port.split(',');
+  const addresses = host.split(',').map((name, index) => {
+    const shown = isIPv6(name) ? `[${name}]` : name || 'localhost';
+    return [shown, ports[index] ?? ports[0]].filter(Boolean).join(':');
+  });
+  // An unescaped slash in a password pushes the rest of the password into the database name.
+  return dbname === undefined || dbname.includes('@')
+    ? addresses.join()
+    : `${addresses.join()}/${dbname}`;
 }
 
 /** The error of a statement, with the database that it comes from. A server may have several. */

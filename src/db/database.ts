@@ -6,10 +6,11 @@ import {
   PostgresIntrospector,
   PostgresQueryCompiler,
 } from 'kysely';
-import { Pool } from 'pg';
+import type { Pool } from 'pg';
 import { withPlace } from './database-place.ts';
+import { PostgresPool } from './postgres-client.ts';
 import type { Database } from './schema.ts';
-import { takesSessionSettings, withSessionSettings } from './session-settings.ts';
+import { sessionOptions, takesSessionSettings } from './session-settings.ts';
 
 export interface DatabaseOptions {
   connectionString: string;
@@ -75,8 +76,9 @@ const keepAliveDelayMs = 10_000;
 export function openPools(options: DatabaseOptions): OpenPools {
   const { connectionString, name = 'trunkline', poolSize, statementTimeoutMs } = options;
   const open = (use: string, size: number, timeoutMs: number, waitMs: number): Pool => {
-    const pool = new Pool({
-      connectionString: withSessionSettings(connectionString, timeoutMs),
+    const pool = new PostgresPool({
+      connectionString,
+      options: sessionOptions(timeoutMs),
       max: size,
       idleTimeoutMillis: idleTimeoutMs,
       connectionTimeoutMillis: waitMs,
@@ -103,7 +105,7 @@ export function openPools(options: DatabaseOptions): OpenPools {
     async prepare() {
       if (!(await takesSessionSettings(connectionString))) {
         for (const { options: used } of [pools.requests, pools.polling, pools.maintenance]) {
-          used.connectionString = connectionString;
+          used.options = undefined;
         }
       }
     },

@@ -1,4 +1,5 @@
-import { Client, DatabaseError } from 'pg';
+import { DatabaseError } from 'pg';
+import { PostgresClient } from './postgres-client.ts';
 
 /**
  * Settings that a role or a database may have changed, with PostgreSQL's own defaults. A session gets them when it
@@ -24,15 +25,11 @@ const settings = {
   transform_null_equals: 'off',
 };
 
-/** Adds the settings behind those of the connection string. The last value of a setting wins. */
-export function withSessionSettings(connectionString: string, statementTimeoutMs: number): string {
-  const url = new URL(connectionString);
-  const given = url.searchParams.get('options');
-  const added = Object.entries({ ...settings, statement_timeout: statementTimeoutMs }).map(
-    ([name, value]) => `-c ${name}=${String(value).replaceAll(' ', '\\ ')}`,
-  );
-  url.searchParams.set('options', [...(given ? [given] : []), ...added].join(' '));
-  return url.href;
+/** Returns the settings as startup options. They follow those of the connection string, and so override them. */
+export function sessionOptions(statementTimeoutMs: number): string {
+  return Object.entries({ ...settings, statement_timeout: statementTimeoutMs })
+    .map(([name, value]) => `-c ${name}=${String(value).replaceAll(' ', '\\ ')}`)
+    .join(' ');
 }
 
 /**
@@ -43,8 +40,9 @@ const poolerRejections = new Set(['08P01', '0A000', '22023', '42704']);
 
 /** Returns whether sessions may begin with settings, which a connection pooler may reject. */
 export async function takesSessionSettings(connectionString: string): Promise<boolean> {
-  const client = new Client({
-    connectionString: withSessionSettings(connectionString, 0),
+  const client = new PostgresClient({
+    connectionString,
+    options: sessionOptions(0),
     connectionTimeoutMillis: 5_000,
     application_name: 'trunkline',
   });

@@ -2,6 +2,7 @@ import { DatabaseError } from 'pg';
 import { contentionError } from '../contention/contention.ts';
 import { errorCodes } from '../sqs/error-codes.ts';
 import { queueDoesNotExist, SqsError } from '../sqs/errors.ts';
+import { ConnectionError } from './connection-error.ts';
 import { toDatabaseFault } from './database-fault.ts';
 
 /** What a failure of the database means for the client of an action. */
@@ -24,7 +25,7 @@ function isOutage(error: DatabaseError): boolean {
 }
 
 const networkFailure =
-  /ECONN|EPIPE|ENOTFOUND|ETIMEDOUT|EAI_AGAIN|Connection terminated|timeout exceeded when trying to connect|timeout expired|Query read timeout|Client has encountered a connection error/;
+  /ECONN|EPIPE|ENOTFOUND|ETIMEDOUT|EAI_AGAIN|connect E[A-Z]+|match target_session_attrs|Connection terminated|timeout exceeded when trying to connect|timeout expired|Query read timeout|Client has encountered a connection error/;
 
 function isNetworkFailure(error: Error): boolean {
   return networkFailure.test(`${'code' in error ? error.code : ''} ${error.message}`);
@@ -59,7 +60,10 @@ export function toClientError(error: unknown): unknown {
       return new SqsError(code, error.message);
     }
   }
-  const isUnavailable = error instanceof DatabaseError ? isOutage(error) : isNetworkFailure(error);
+  const isUnavailable =
+    error instanceof DatabaseError
+      ? isOutage(error)
+      : error instanceof ConnectionError || isNetworkFailure(error);
   if (isUnavailable) {
     return new SqsError(
       'ServiceUnavailable',

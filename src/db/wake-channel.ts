@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto';
-import { Client } from 'pg';
+import type { Client } from 'pg';
+import { PostgresClient } from './postgres-client.ts';
 import type { QueueId } from './queue-store.ts';
 
 /**
@@ -65,7 +66,7 @@ export class WakeChannel {
 
   /** Connects, and connects again whenever the connection breaks. Resolves when the first try succeeded or failed. */
   async open(): Promise<void> {
-    const client = new Client({
+    const client = new PostgresClient({
       connectionString: this.#options.connectionString,
       application_name: 'trunkline wake channel',
       keepAlive: true,
