@@ -1,9 +1,11 @@
 import { execFileSync, spawnSync } from 'node:child_process';
-import { existsSync, readFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import { parse, parseAllDocuments } from 'yaml';
 import { readConfig } from '../../src/config.ts';
+import { prerequisite } from '../support/prerequisites.ts';
 import { isRunnable } from '../support/programs.ts';
 
 /** What deploy/ has for other programs is accepted by them, and gives the server settings that it knows. */
@@ -25,9 +27,9 @@ it('Docker Compose mounts files that exist, and Prometheus finds the admin port'
   ]);
 });
 
-const hasHelm = isRunnable('helm', 'version');
+const hasHelm = prerequisite('helm', isRunnable('helm', 'version'));
 
-it.skipIf(!hasHelm)(`The Helm chart${hasHelm ? '' : ' (skipped: helm is not installed)'}`, () => {
+it.runIf(hasHelm)('The Helm chart', () => {
   const switchedOn = [
     'image.repository=registry.example.com/trunkline',
     'secretName=trunkline',
@@ -58,6 +60,50 @@ it.skipIf(!hasHelm)(`The Helm chart${hasHelm ? '' : ' (skipped: helm is not inst
 
   const { stderr } = spawnSync('helm', ['template', 'shop', chart], { encoding: 'utf8' });
   expect(stderr).toContain('Set image.repository');
+});
+
+it.runIf(hasHelm).each([
+  { serviceAccount: { create: true }, accountName: 'shop-trunkline', queues: {} },
+  { serviceAccount: { name: 'existing' }, accountName: 'existing', queues: { orders: {} } },
+])('The Helm chart works as a subchart, with account $accountName', ({ accountName, ...given }) => {
+  const parent = mkdtempSync(join(tmpdir(), 'trunkline-chart-'));
+  onTestFinished(() => rmSync(parent, { recursive: true }));
+  cpSync(chart, join(parent, 'charts/trunkline'), { recursive: true });
+  const dependencies = [{ name: 'trunkline', version: '*', condition: 'trunkline.enabled' }];
+  writeFileSync(
+    join(parent, 'Chart.yaml'),
+    JSON.stringify({ apiVersion: 'v2', name: 'shop', version: '1.0.0', dependencies }),
+  );
+  const trunkline = {
+    ...given,
+    enabled: true,
+    image: { repository: 'registry.example.com/trunkline' },
+    extraEnv: [{ name: 'DATABASE_URL', valueFrom: { secretKeyRef: { name: 'pg', key: 'uri' } } }],
+    extraVolumes: [{ name: 'ca', secret: { secretName: 'pg-ca' } }],
+    extraVolumeMounts: [{ name: 'ca', mountPath: '/etc/postgres-ca' }],
+  };
+  const render = (values: object): string =>
+    execFileSync('helm', ['template', 'shop', parent, '--values', '-'], {
+      input: JSON.stringify({ trunkline: values }),
+      encoding: 'utf8',
+      stdio: 'pipe',
+    });
+
+  const objects = parseAllDocuments(render(trunkline)).map((document) => document.toJS());
+  expect(objects.find(({ kind }) => kind === 'Deployment').spec.template.spec).toMatchObject({
+    serviceAccountName: accountName,
+    volumes: expect.arrayContaining(trunkline.extraVolumes),
+    containers: [
+      {
+        env: expect.arrayContaining(trunkline.extraEnv),
+        volumeMounts: expect.arrayContaining(trunkline.extraVolumeMounts),
+      },
+    ],
+  });
+  expect(objects.find(({ kind }) => kind === 'ServiceAccount')?.metadata.name).toBe(
+    given.serviceAccount.create ? accountName : undefined,
+  );
+  expect(() => render({ ...trunkline, extraEnv: [] })).toThrow('Set secretName');
 });
 
 const hasSystemd = isRunnable('systemd-analyze', '--version');

@@ -13,6 +13,20 @@ secretName: ""
 # Other settings of the server, such as TRUNKLINE_POOL_SIZE: "20". Numbers and booleans need quotes.
 settings: {}
 
+# More environment variables, in Kubernetes' form. With DATABASE_URL here, secretName is optional.
+# - { name: DATABASE_URL, valueFrom: { secretKeyRef: { name: postgres-app, key: uri } } }
+extraEnv: []
+
+# Volumes and their mounts, for example for the database's certificate authority.
+extraVolumes: []
+extraVolumeMounts: []
+
+# Name an existing service account, or have the chart create one.
+serviceAccount:
+  create: false
+  name: ""
+  annotations: {}
+
 # Queues to create and change at each start, as in docs/command.md: { orders: { attributes: { VisibilityTimeout: 60 } } }
 queues: {}
 

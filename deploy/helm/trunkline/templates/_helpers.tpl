@@ -17,3 +17,7 @@ app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
 app.kubernetes.io/managed-by: {{ .Release.Service }}
 helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{- end -}}
+
+{{- define "trunkline.serviceAccountName" -}}
+{{- .Values.serviceAccount.name | default (ternary (include "trunkline.name" .) "" .Values.serviceAccount.create) -}}
+{{- end -}}

@@ -29,6 +29,9 @@ spec:
         {{- toYaml . | nindent 8 }}
         {{- end }}
     spec:
+      {{- with include "trunkline.serviceAccountName" . }}
+      serviceAccountName: {{ . | quote }}
+      {{- end }}
       automountServiceAccountToken: false
       enableServiceLinks: false
       {{- with .Values.imagePullSecrets }}
@@ -40,6 +43,7 @@ spec:
         # The user `node` of the image.
         runAsUser: 1000
         runAsGroup: 1000
+        fsGroup: 1000
         seccompProfile:
           type: RuntimeDefault
       # 5 s of preStop, and up to 10 s in which the server finishes the requests in hand.
@@ -48,9 +52,17 @@ spec:
         - name: trunkline
           image: "{{ required "Set image.repository to where you have pushed the image." .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
           imagePullPolicy: {{ .Values.image.pullPolicy }}
+          {{- $names := keys (.Values.settings | default dict) }}
+          {{- range .Values.extraEnv }}
+          {{- $names = append $names .name }}
+          {{- end }}
+          {{- if .Values.secretName }}
           envFrom:
             - secretRef:
-                name: {{ required "Set secretName to a Secret that has DATABASE_URL." .Values.secretName }}
+                name: {{ .Values.secretName }}
+          {{- else if not (regexMatch `\b(DATABASE_URL|TRUNKLINE_DATABASES)(_FILE)?\b` (join " " $names)) }}
+          {{- fail "Set secretName to a Secret that has DATABASE_URL, or add DATABASE_URL to extraEnv." }}
+          {{- end }}
           env:
             - name: TRUNKLINE_ADMIN_HOST
               value: 0.0.0.0
@@ -63,6 +75,9 @@ spec:
             {{- range $name, $value := .Values.settings }}
             - name: {{ $name }}
               value: {{ $value | quote }}
+            {{- end }}
+            {{- with .Values.extraEnv }}
+            {{- toYaml . | nindent 12 }}
             {{- end }}
           ports:
             - name: sqs
@@ -96,17 +111,27 @@ spec:
           resources:
             {{- toYaml . | nindent 12 }}
           {{- end }}
-          {{- if .Values.queues }}
+          {{- if or .Values.queues .Values.extraVolumeMounts }}
           volumeMounts:
+            {{- if .Values.queues }}
             - name: queues
               mountPath: /etc/trunkline
               readOnly: true
+            {{- end }}
+            {{- with .Values.extraVolumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
           {{- end }}
-      {{- if .Values.queues }}
+      {{- if or .Values.queues .Values.extraVolumes }}
       volumes:
+        {{- if .Values.queues }}
         - name: queues
           configMap:
             name: {{ include "trunkline.name" . }}-queues
+        {{- end }}
+        {{- with .Values.extraVolumes }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
       {{- end }}
       topologySpreadConstraints:
         - maxSkew: 1
