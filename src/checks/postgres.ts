@@ -69,35 +69,71 @@ const otherConnections = 3;
 /** Of the console, which only the first process has. */
 const consoleConnections = 3;
 
-export async function checkConnections({ pool, config }: CheckedDatabase): Promise<Finding[]> {
-  const about = 'connections';
-  const { rows } = await pool.query<{ available: number; used: number; processes: number }>(
-    `select
+interface ConnectionLimit {
+  name: string;
+  available: number;
+  used: number;
+  /** Those of `used` that are not Trunkline's in this database. */
+  others: number;
+  processes: number;
+}
+
+/** Returns the limits of the server, the role and the database. The last two do not apply to superusers. */
+const connectionLimitsQuery = `
+  with sessions as (
+    select
+      usename = session_user as is_of_role,
+      datname = current_database() as is_in_database,
+      application_name,
+      -- A name in the connection string replaces ours, for this session too.
+      datname = current_database()
+        and (application_name like 'trunkline%' or application_name = current_setting('application_name')) as is_ours
+    from pg_stat_activity
+    -- Without pg_read_all_stats, backend_type is null for other roles' sessions.
+    where coalesce(backend_type = 'client backend', datid is not null and usesysid is not null)
+  ),
+  limits (scope, name, available) as (
+    select 'server', 'max_connections',
       current_setting('max_connections')::integer
         - current_setting('superuser_reserved_connections')::integer
-        - coalesce(current_setting('reserved_connections', true)::integer, 0) as available,
-      count(*)::integer as used,
-      (count(*) filter (
-        where datname = current_database() and application_name = 'trunkline maintenance'
-      ))::integer as processes
-    from pg_stat_activity
-    where backend_type = 'client backend'`,
-  );
-  const { available = 0, used = 0, processes = 0 } = rows[0] ?? {};
+        - coalesce(current_setting('reserved_connections', true)::integer, 0)
+    union all
+    select 'role', format('the connection limit of role %I', rolname), rolconnlimit
+    from pg_roles
+    where rolname = session_user and rolconnlimit >= 0 and not rolsuper
+    union all
+    select 'database', format('the connection limit of database %I', datname), datconnlimit
+    from pg_database
+    where datname = current_database() and datconnlimit >= 0 and current_setting('is_superuser') = 'off'
+  )
+  select
+    name,
+    available,
+    count(*)::integer as used,
+    count(*) filter (where is_ours is not true)::integer as others,
+    count(*) filter (where is_in_database and application_name = 'trunkline maintenance')::integer as processes
+  from limits
+  join sessions on case scope when 'role' then is_of_role when 'database' then is_in_database else true end
+  group by scope, name, available
+  order by scope desc`;
+
+export async function checkConnections({ pool, config }: CheckedDatabase): Promise<Finding[]> {
+  const about = 'connections';
+  const { rows } = await pool.query<ConnectionLimit>(connectionLimitsQuery);
   const { workerCount, poolSize } = config;
-  const needed =
-    Math.max(workerCount, processes) * (poolSize + otherConnections) +
-    (config.admin !== undefined && config.console !== 'off' ? consoleConnections : 0);
-  const use = `${used} of ${available} are in use. Server processes: ${processes}. With pools of ${poolSize}, ${needed} may be needed.`;
-  return needed > available
-    ? [
-        {
+  return rows.map(({ name, available, used, others, processes }): Finding => {
+    const needed =
+      Math.max(workerCount, processes) * (poolSize + otherConnections) +
+      (config.admin !== undefined && config.console !== 'off' ? consoleConnections : 0);
+    const use = `${used} of ${available} are in use (${name}), ${others} by other clients. Server processes: ${processes}. With pools of ${poolSize}, ${needed} may be needed.`;
+    return needed + others > available
+      ? {
           level: 'problem',
           about,
-          text: `${use} Lower TRUNKLINE_POOL_SIZE or TRUNKLINE_WORKERS, or raise max_connections.`,
-        },
-      ]
-    : [{ level: 'ok', about, text: use }];
+          text: `${use} Lower TRUNKLINE_POOL_SIZE or TRUNKLINE_WORKERS, or raise ${name}.`,
+        }
+      : { level: 'ok', about, text: use };
+  });
 }
 
 /** Far more than NTP leaves, and far less than the 15 minutes for which a signature is valid. */

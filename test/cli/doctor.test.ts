@@ -122,6 +122,27 @@ describe('trunkline doctor', () => {
     ]);
   });
 
+  it("counts other roles' connections, and the limits of the role and the database", async () => {
+    const role = `limited_${randomBytes(4).toString('hex')}`;
+    const url = new URL(emptyDatabase.url);
+    [url.username, url.password] = [role, 'limited'];
+    const alterDatabase = `alter database ${url.pathname.slice(1)} connection limit`;
+    await emptyDatabase.pool.query(
+      `create role ${role} login password 'limited' connection limit 5; ${alterDatabase} 14`,
+    );
+    onTestFinished(async () => {
+      await emptyDatabase.pool.query(`drop role ${role}; ${alterDatabase} -1`);
+    });
+    for (const name of ['shop', 'billing']) {
+      await (await openSession(emptyDatabase)).query(`set application_name = ${name}`);
+    }
+    expect(about('connections', await examine({ DATABASE_URL: url.href }))).toMatchObject([
+      { text: expect.stringContaining('max_connections') },
+      { level: 'problem', text: expect.stringMatching(`of 5 .*limit of role ${role}`) },
+      { level: 'problem', text: expect.stringMatching(/of 14 .*database.* 2 by other clients/) },
+    ]);
+  });
+
   it('names the access keys that cannot be decrypted', async () => {
     const key = (bytes: Buffer) => ({ TRUNKLINE_ENCRYPTION_KEY: bytes.toString('base64') });
     const environment = { DATABASE_URL: database.url, ...key(randomBytes(32)) };
