@@ -1,5 +1,6 @@
 import { isIP } from 'node:net';
 import { EnvError, type ExactValidator, makeExactValidator, makeValidator } from 'envalid';
+import { connectionStringProblem } from './db/connection-string.ts';
 import { defaults } from './sqs/defaults.ts';
 import type { OperatorLimits } from './sqs/limits.ts';
 
@@ -91,10 +92,9 @@ export const addressRanges = makeValidator<string[]>((input) => {
   return ranges;
 });
 export const postgresUrl = makeValidator<string>((input) => {
-  if (!/^postgres(ql)?:\/\//.test(input) || !URL.canParse(input)) {
-    throw new EnvError(
-      'must be a URL such as postgresql://user:password@host:5432/database, in which special characters are escaped (# as %23)',
-    );
+  const problem = connectionStringProblem(input);
+  if (problem !== undefined) {
+    throw new EnvError(problem);
   }
   return input;
 });

@@ -1,5 +1,6 @@
 import Type from 'typebox';
 import Schema from 'typebox/schema';
+import { connectionStringProblem, withDefaultParameter } from '../db/connection-string.ts';
 import { describeForSetting } from '../input/input-error.ts';
 import { lineOf, parseYaml, toData, type YamlNode } from '../input/yaml.ts';
 import { ConfigError } from '../setting-values.ts';
@@ -16,7 +17,7 @@ export interface DatabaseSettings {
   queuePatterns: readonly string[];
 }
 
-const url = Type.String({ pattern: '^postgres(ql)?://[^ #]+$' });
+const url = Type.String({ pattern: '^postgres(ql)?://[^ ]+$' });
 const namePattern = /^[a-z][a-z0-9-]{0,62}$/;
 const shape = Type.Record(
   Type.String(),
@@ -101,14 +102,9 @@ export function databaseSettings(
 
 /** Adds PGOPTIONS to a URL without options. pg would ignore it, since the server adds options to its URLs. */
 function withOptions(databaseUrl: string, options: string | undefined): string {
-  if (options === undefined) {
-    return databaseUrl;
-  }
-  const url = new URL(databaseUrl);
-  if (!url.searchParams.has('options')) {
-    url.searchParams.set('options', options);
-  }
-  return url.href;
+  return options === undefined
+    ? databaseUrl
+    : withDefaultParameter(databaseUrl, 'options', options);
 }
 
 /**
@@ -143,10 +139,12 @@ function readDatabases(text: string, path: string | undefined): OfDatabases<Data
     throw wrong(`${[...keys, cause].join(': ')}. docs/databases.md has the form`, ...keys);
   }
   const all = Object.entries(databases);
-  if (
-    !all.every(([, given]) => URL.canParse(given.url) && URL.canParse(given.directUrl ?? given.url))
-  ) {
-    throw wrong('special characters in a URL must be escaped (@ as %40)');
+  for (const [name, given] of all) {
+    const problem =
+      connectionStringProblem(given.url) ?? connectionStringProblem(given.directUrl ?? given.url);
+    if (problem !== undefined) {
+      throw wrong(`${name}: ${problem}`, name);
+    }
   }
   const [main, ...others] = all.map(([name, given]) => ({
     name,

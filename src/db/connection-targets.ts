@@ -1,7 +1,8 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { join } from 'node:path';
 import { type ConnectionOptions, rootCertificates, type SecureVersion } from 'node:tls';
+import { readAsciiFile } from '../input/text.ts';
 import { ConnectionError } from './connection-error.ts';
 import { type ConnectionParameters, validated } from './connection-string.ts';
 
@@ -168,13 +169,15 @@ function readParameterFile(
   if (path === undefined) {
     return readOptionalFile(process.env.HOME && join(process.env.HOME, '.postgresql', defaultFile));
   }
+  if (path.includes('-----')) {
+    // A key pasted in place of its path must not reach the log.
+    throw new ConnectionError(`${name} must be the path of a file, not its contents`);
+  }
   let content: string;
   try {
-    content = readFileSync(path, 'utf8');
+    content = readAsciiFile(path);
   } catch (error) {
-    // A key pasted in place of its path must not reach the log.
-    const shown = path.includes('-----') ? '' : ` ${path}`;
-    throw new ConnectionError(`the ${name} file${shown} cannot be read (${Object(error).code})`);
+    throw new ConnectionError(`the ${name} file ${error instanceof Error ? error.message : error}`);
   }
   if (!content.includes('-----BEGIN')) {
     throw new ConnectionError(`the ${name} file ${path} is not in PEM format`);
@@ -184,7 +187,7 @@ function readParameterFile(
 
 function readOptionalFile(path: string | undefined): string | undefined {
   try {
-    return (path && readFileSync(path, 'utf8')) || undefined;
+    return (path && existsSync(path) && readAsciiFile(path)) || undefined;
   } catch {
     return undefined;
   }

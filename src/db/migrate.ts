@@ -2,7 +2,7 @@
 import '../package-directory.ts';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { runner } from 'node-pg-migrate';
-import { Client, type Pool } from 'pg';
+import type { Client, Pool } from 'pg';
 import { installFiles } from './file-installer.ts';
 import { convertFormat1, format1Notice, requireOldServersStopped } from './format-1.ts';
 import { isTooNewFor } from './installed-schema.ts';
@@ -15,6 +15,7 @@ import {
   transactionSettings,
 } from './migration-locks.ts';
 import { planMigration } from './migration-plan.ts';
+import { PostgresClient } from './postgres-client.ts';
 import { type Release, thisRelease } from './release.ts';
 import { reportMissingRoles } from './roles.ts';
 import { readMigrationNames } from './schema-files.ts';
@@ -142,7 +143,7 @@ async function bringUpToDate(
 }
 
 function createClient(connectionString: string, name: string, answerMs?: number): Client {
-  const client = new Client({
+  const client = new PostgresClient({
     connectionString,
     application_name: name,
     connectionTimeoutMillis: answerLimitMs,
