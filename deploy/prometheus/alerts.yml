@@ -62,9 +62,11 @@ groups:
         annotations:
           summary: "A snapshot is open for {{ $value | humanizeDuration }}, and the tables grow meanwhile. `trunkline doctor` names who has it."
 
-      # Messages in a dead-letter queue wait for somebody to look at them. Adapt the names to yours.
+      # Messages in a dead-letter queue wait for somebody to look at them.
       - alert: TrunklineMessagesWait
-        expr: max by (account, queue) (trunkline_queue_oldest_visible_age_seconds{queue!~".*(dead|dlq).*"}) > 900
+        expr: |
+          max by (account, queue) (trunkline_queue_oldest_visible_age_seconds) > 900
+            unless on (account, queue) trunkline_queue_dead_letter_info
         for: 5m
         labels:
           severity: warning
@@ -72,7 +74,9 @@ groups:
           summary: "A message in {{ $labels.queue }} has been visible for {{ $value | humanizeDuration }}, and nobody has received it."
 
       - alert: TrunklineHasDeadLetters
-        expr: max by (account, queue) (trunkline_queue_messages{queue=~".*(dead|dlq).*", state="visible"}) > 0
+        expr: |
+          max by (account, queue) (trunkline_queue_messages{state="visible"}) > 0
+            and on (account, queue) trunkline_queue_dead_letter_info
         for: 5m
         labels:
           severity: warning

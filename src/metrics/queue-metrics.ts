@@ -32,11 +32,43 @@ interface QueueFigures {
 /** A row for each queue, and one without a queue when there is none. */
 type Row = DatabaseFigures & (QueueFigures | { account_id: null });
 
+type QueueName = Pick<QueueFigures, 'account_id' | 'queue_name'>;
+
+/**
+ * Returns which of the reported queues are the target of a redrive policy. Forwarding queues are included, because a
+ * dead-letter queue in another database knows nothing of the policies in this one.
+ */
+function findDeadLetterQueues(
+  statements: StatementRunner,
+  rows: Row[],
+  maxQueues: number,
+): Promise<QueueName[]> {
+  const queues = rows.filter((row) => row.account_id !== null);
+  return statements.run<QueueName>(
+    `select account_id, queue_name
+    from (
+      select * from unnest($1::text[], $2::text[])
+      union
+      (select account_id, name from trunkline.queues where forwards_to is not null limit $3)
+    ) as target (account_id, queue_name)
+    cross join lateral (
+      select
+      from trunkline.queues as source
+      where source.account_id = target.account_id
+        and source.dead_letter_target_arn is not null
+        and split_part(source.dead_letter_target_arn, ':', 6) = target.queue_name
+      order by source.name collate "C" -- Keeps the planner on the index queues_dead_letter_target.
+      limit 1
+    ) as first_source`,
+    [queues.map((queue) => queue.account_id), queues.map((queue) => queue.queue_name), maxQueues],
+  );
+}
+
 const queueLabels = ['account', 'queue'] as const;
 
 /** The figures of the queues with most messages. They are in the database, so all servers have the same. */
 export class QueueMetrics {
-  readonly #rows: LRUCache<'rows', Row[]>;
+  readonly #rows: LRUCache<'rows', { rows: Row[]; deadLetterQueues: QueueName[] }>;
   readonly #registry = new Registry();
   readonly #databaseUp = this.#gauge(
     'trunkline_database_up',
@@ -59,6 +91,11 @@ export class QueueMetrics {
     'For how long the message that is visible longest has been visible; 0 when none is.',
     queueLabels,
   );
+  readonly #deadLetterInfo = this.#gauge(
+    'trunkline_queue_dead_letter_info',
+    'Has the value 1 for a queue that is the target of a redrive policy.',
+    queueLabels,
+  );
   readonly #sent = this.#counter('sent', 'Messages sent to a queue.', queueLabels);
   readonly #deleted = this.#counter('deleted', 'Messages deleted from a queue.', queueLabels);
   readonly #expired = this.#counter(
@@ -75,8 +112,8 @@ export class QueueMetrics {
     this.#rows = new LRUCache({
       max: 1,
       ttl: sharedForMs,
-      fetchMethod: () =>
-        statements.run<Row>(
+      fetchMethod: async () => {
+        const rows = await statements.run<Row>(
           `select account_id, queue_name, visible::double precision, in_flight::double precision,
             delayed::double precision, sent::double precision, deleted::double precision, expired::double precision,
             moved_in::double precision, moved_out::double precision,
@@ -96,25 +133,30 @@ export class QueueMetrics {
           ) as snapshots
           left join trunkline._queue_metrics($1) on true`,
           [maxQueues],
-        ),
+        );
+        return { rows, deadLetterQueues: await findDeadLetterQueues(statements, rows, maxQueues) };
+      },
     });
   }
 
   /** Leaves queues out when the database does not answer. */
   async collect(): Promise<Metric[]> {
     const late = sleep(limitMs, undefined, { ref: false });
-    const rows = await Promise.race([this.#rows.fetch('rows'), late]).catch(() => {});
+    const found = await Promise.race([this.#rows.fetch('rows'), late]).catch(() => {});
     this.#registry.resetMetrics();
-    this.#databaseUp.set(rows === undefined ? 0 : 1);
+    this.#databaseUp.set(found === undefined ? 0 : 1);
     // Gauges without labels are 0 after a reset, which would end an alert.
     this.#deadRows.remove();
     this.#oldestSnapshot.remove();
-    for (const row of rows ?? []) {
+    for (const row of found?.rows ?? []) {
       this.#deadRows.set(row.dead_rows);
       this.#oldestSnapshot.set(row.oldest_snapshot_seconds);
       if (row.account_id !== null) {
         this.#setQueue(row);
       }
+    }
+    for (const { account_id: account, queue_name: queue } of found?.deadLetterQueues ?? []) {
+      this.#deadLetterInfo.set({ account, queue }, 1);
     }
     return await this.#registry.getMetricsAsJSON();
   }
