@@ -1,8 +1,8 @@
-import { Pool } from 'pg';
 import type { Config } from './config.ts';
 import { databasesOf, mapDatabases } from './databases/database-settings.ts';
 import { Databases } from './databases/databases.ts';
 import { createQueueDatabase, type QueueDatabase } from './databases/queue-database.ts';
+import { PostgresPool } from './db/postgres-client.ts';
 import { isConnectionFailure } from './db/sqlstate.ts';
 import { applyQueues, attributeTexts, type QueueChange } from './declared-queues/apply.ts';
 import { type DeclaredQueue, readQueuesFile } from './declared-queues/queues-file.ts';
@@ -21,7 +21,7 @@ export async function applyQueuesFile(
 ): Promise<QueueChange[]> {
   const declared = readQueuesFile(path);
   const all = mapDatabases(databasesOf(config, connectionString), (settings) => {
-    const pool = new Pool({ connectionString: settings.url, max: 1 });
+    const pool = new PostgresPool({ connectionString: settings.url, max: 1 });
     // Without a listener the loss of an idle connection would end the process.
     pool.on('error', () => {});
     const pools = { requests: pool, polling: pool, maintenance: pool };

@@ -157,7 +157,7 @@ async function tryToStart(
       listen_addresses: '127.0.0.1',
       port: `${port}`,
       // None, because their paths may have only 107 bytes, and in the usual directory their names would collide.
-      unix_socket_directories: '',
+      unix_socket_directories: settings?.unix_socket_directories ?? '',
       // By default the tables that somebody makes would be in the schema `trunkline`, because the role has its name.
       search_path: 'public',
     };

@@ -69,13 +69,19 @@ const mayImport: Record<string, readonly string[]> = {
 const confined: { text: RegExp; allowedIn: readonly string[]; reason: string }[] = [
   {
     text: /process\.env\b/,
-    allowedIn: ['main.ts', 'cli/', 'embedded/'],
+    // libpq's PG* variables also apply to migrate(), which has no configuration.
+    allowedIn: ['main.ts', 'cli/', 'embedded/', 'db/connection-targets.ts', 'db/database-place.ts'],
     reason: 'settings are read once, by config.ts',
   },
   {
     text: /Date\.now\(|new Date\(\)/,
     allowedIn: ['access/', 'checks/', 'cli/'],
     reason: "the database's clock decides, except about signatures",
+  },
+  {
+    text: /\bnew (Client|Pool)\(/,
+    allowedIn: ['db/postgres-client.ts', 'embedded/'],
+    reason: "PostgresClient and PostgresPool read users' connection strings",
   },
   { text: /\bconsole\.[a-z]+\(/, allowedIn: [], reason: 'the server has a log' },
 ];

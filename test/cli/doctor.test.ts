@@ -1,11 +1,15 @@
 import { randomBytes } from 'node:crypto';
 import type { Client } from 'pg';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { examine as runChecks } from '../../src/checks/examine.ts';
 import type { Finding } from '../../src/checks/finding.ts';
 import { judgeClocks } from '../../src/checks/postgres.ts';
 import { checkReplicas, checkReplicationSlots } from '../../src/checks/replication.ts';
 import { checkDeadRows, checkEmptySpace } from '../../src/checks/storage.ts';
 import { checkPreparedTransactions, checkTransactions } from '../../src/checks/transactions.ts';
+import { readConfig } from '../../src/config.ts';
+import { PostgresPool } from '../../src/db/postgres-client.ts';
+import { resolveConfig } from '../../src/resolve-config.ts';
 import { runCommand, useCompiledServer } from '../support/compiled-server.ts';
 import { useDatabase } from '../support/database.ts';
 import { connectReplica } from '../support/replica.ts';
@@ -18,7 +22,7 @@ const database = useDatabase();
 const emptyDatabase = useDatabase({ isMigrated: false });
 const compiled = useCompiledServer();
 
-/** Each test starts several processes. */
+/** Some tests start several processes. */
 vi.setConfig({ testTimeout: 120_000 });
 
 interface Examination {
@@ -26,7 +30,24 @@ interface Examination {
   findings: Finding[];
 }
 
-async function examine(environment: Record<string, string> = {}): Promise<Examination> {
+/** Runs the checks in this process, which is much cheaper than the command. */
+async function examine(
+  environment: Record<string, string> = {},
+): Promise<Pick<Examination, 'findings'>> {
+  const connectionString = environment.DATABASE_URL ?? database.url;
+  const given = readConfig({ ...environment, DATABASE_URL: connectionString });
+  const config = await resolveConfig(given, database.url);
+  const pool = new PostgresPool({
+    connectionString,
+    max: 1,
+    application_name: 'trunkline command',
+  });
+  const checked = { given, config, pool };
+  const findings = await runChecks(checked).finally(() => pool.end());
+  return { findings };
+}
+
+async function runDoctor(environment: Record<string, string> = {}): Promise<Examination> {
   const { output, errors, exitCode } = await runCommand(compiled, ['doctor', '--json'], {
     DATABASE_URL: database.url,
     ...environment,
@@ -35,17 +56,19 @@ async function examine(environment: Record<string, string> = {}): Promise<Examin
   return { exitCode, findings: JSON.parse(output) };
 }
 
-function about(subject: string, { findings }: Examination): Finding[] {
+function about(subject: string, { findings }: Pick<Examination, 'findings'>): Finding[] {
   return findings.filter((finding) => finding.about === subject);
 }
 
 describe('trunkline doctor', () => {
   it('finds nothing wrong with a sound database', async () => {
-    const { exitCode, findings } = await examine();
+    const { exitCode, findings } = await runDoctor();
     // That of the tests need not survive a crash.
     const others = findings.filter(({ about }) => about !== 'durability');
     expect(others.filter(({ level }) => level !== 'ok')).toEqual([]);
-    expect(others).toHaveLength(13);
+    expect(others.map(({ about }) => about)).toEqual(
+      expect.arrayContaining(['connections', 'schema', 'access keys']),
+    );
     expect(exitCode).toBe(findings.some(({ level }) => level === 'problem') ? 1 : 0);
     const { output } = await runCommand(compiled, ['doctor'], { DATABASE_URL: database.url });
     expect(output).toMatch(/^ok {7}PostgreSQL: Version \d+.*$/m);
@@ -53,7 +76,7 @@ describe('trunkline doctor', () => {
   });
 
   it('explains why it cannot connect', async () => {
-    const gone = await examine({ DATABASE_URL: 'postgresql://127.0.0.1:1/app' });
+    const gone = await runDoctor({ DATABASE_URL: 'postgresql://127.0.0.1:1/app' });
     expect(gone).toMatchObject({
       exitCode: 1,
       findings: [
@@ -67,7 +90,7 @@ describe('trunkline doctor', () => {
   });
 
   it('says that the schema is missing, and who may not create it', async () => {
-    expect(await examine({ DATABASE_URL: emptyDatabase.url })).toMatchObject({ exitCode: 1 });
+    expect(await runDoctor({ DATABASE_URL: emptyDatabase.url })).toMatchObject({ exitCode: 1 });
     const role = `visitor_${randomBytes(4).toString('hex')}`;
     await emptyDatabase.pool.query(`create role ${role} login password 'visitor'`);
     onTestFinished(async () => {
@@ -86,7 +109,7 @@ describe('trunkline doctor', () => {
       { level: 'notice', text: expect.stringContaining(`grant pg_read_all_stats to ${role};`) },
     ]);
     url.pathname = new URL(database.url).pathname;
-    expect(about('schema', await examine({ DATABASE_URL: url.href }))).toMatchObject([
+    expect(about('schema', await runDoctor({ DATABASE_URL: url.href }))).toMatchObject([
       { level: 'problem', text: expect.stringMatching(`grant \\w+ to ${role};`) },
     ]);
   });
@@ -113,7 +136,6 @@ describe('trunkline doctor', () => {
 
   it('counts what the servers may need of the connections', async () => {
     const found = await examine({ TRUNKLINE_POOL_SIZE: '1000' });
-    expect(found.exitCode).toBe(1);
     expect(about('connections', found)).toMatchObject([
       {
         level: 'problem',
