@@ -62,7 +62,9 @@ const policy = fc
 
 fuzz('decides by every policy that the database accepts, and by no other', () =>
   fc.asyncProperty(policy, fc.constantFrom('identity', 'resource'), async (document, kind) => {
-    const isAccepted = await pool
+    // pool.query would reconnect after every error.
+    const client = await pool.connect();
+    const isAccepted = await client
       .query('select trunkline._check_policy($1, $2)', [document, kind === 'identity'])
       .then(
         () => true,
@@ -70,7 +72,8 @@ fuzz('decides by every policy that the database accepts, and by no other', () =>
           expect(['TQ011', 'TQ012']).toContain(code);
           return false;
         },
-      );
+      )
+      .finally(() => client.release());
     const compiled = compilePolicy(document, kind);
     expect({ document, isAccepted }).toEqual({
       document,
