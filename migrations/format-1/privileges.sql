@@ -30,8 +30,18 @@ begin
         on function.pronamespace = 'trunkline'::regnamespace and function.proname = needed.function_name
       where needed.function_name <> all (v_caller.function_names)
     loop
-      execute format('revoke execute on function %s from %I', v_function.signature, v_caller.role_name);
+      execute format('revoke execute on routine %s from %I', v_function.signature, v_caller.role_name);
     end loop;
+  end loop;
+
+  -- The views have kept their grants, but their readers also need the functions behind them.
+  for v_function in
+    select function.oid::regprocedure as signature, reader::regrole
+    from pg_proc as function
+    cross join unnest(current_setting('trunkline.format_1_readers')::oid[]) as reader
+    where function.pronamespace = 'trunkline'::regnamespace and starts_with(function.proname, '_report_')
+  loop
+    execute format('grant execute on function %s to %s', v_function.signature, v_function.reader);
   end loop;
 end
 $$;

@@ -46,7 +46,9 @@ async function readFolder(migrationsDirectory: string, folder: string): Promise<
   return await Promise.all(
     names.map(async (name) => {
       const text = await readFile(join(migrationsDirectory, folder, `${name}.sql`), 'utf8');
-      const made = text.matchAll(/^create or replace (?:function|view) trunkline\.(\w+)/gm);
+      const made = text.matchAll(
+        /^create or replace (?:function|procedure|view) trunkline\.(\w+)/gm,
+      );
       return {
         name: `${folder}/${name}`,
         text,

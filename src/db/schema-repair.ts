@@ -44,13 +44,21 @@ export async function detectMigrations(
 
 /** Returns SQL that records migrations as applied and inserts their initial rows, wherever these are missing. */
 export function repairSql(applied: readonly Script[]): string {
-  return applied
-    .flatMap(({ name, text }) => [
-      `insert into trunkline.schema_migrations (name, run_on) select ${escapeLiteral(name)}, now()
+  const history = applied.map(
+    ({
+      name,
+    }) => `insert into trunkline.schema_migrations (name, run_on) select ${escapeLiteral(name)}, now()
 where not exists (select from trunkline.schema_migrations where name = ${escapeLiteral(name)});\n`,
-      ...[...text.matchAll(/^insert into (trunkline\.\w+) default values/gm)].map(
-        ([, table]) => `insert into ${table} select where not exists (select from ${table});\n`,
-      ),
-    ])
-    .join('');
+  );
+  const sql = applied.map(({ text }) => text).join('\n');
+  const rows = [...sql.matchAll(/^insert into (trunkline\.\w+) default values;/gm)].map(
+    ([insert, table]) => {
+      // Later migrations fill in the columns that they add.
+      const updates = sql.match(new RegExp(`^update ${table}\\s[^;]+;`, 'gm')) ?? [];
+      return `do $$ begin if not exists (select from ${table}) then
+${[insert, ...updates].join('\n')}
+end if; end $$;\n`;
+    },
+  );
+  return [...history, ...rows].join('');
 }

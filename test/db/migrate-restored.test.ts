@@ -6,6 +6,7 @@ import { firstObjectOf } from '../../src/db/schema-repair.ts';
 import { useDatabase } from '../support/database.ts';
 import { describeSchema } from '../support/schema-description.ts';
 import { restoreFormat1 } from '../upgrades/format-1/fixture.ts';
+import { readFixture, restore } from '../upgrades/format-2/fixture.ts';
 
 /** These tests produce the state that a restore leaves directly, because the embedded PostgreSQL has no pg_dump. */
 
@@ -25,6 +26,7 @@ async function removeRows(): Promise<void> {
 
 it.each([
   ['format 1', restoreFormat1],
+  ['0.1.0', (target: string) => restore(target, readFixture(0).dumps.main)],
   ['this version', migrate],
 ])('repairs a schema-only dump of %s', async (_version, install) => {
   await install(url);
@@ -32,12 +34,33 @@ it.each([
   expect(await reasonAgainstUse(pool)).toContain('`trunkline migrate`');
   await migrate(url);
   expect(await reasonAgainstUse(pool)).toBeUndefined();
-  expect(await describeSchema(pool)).toEqual(await describeSchema(fresh.pool));
+  // Without the record of installed files, an obsolete function cannot be told from a user's own, so it stays.
+  const repaired = new Set(await describeSchema(pool));
+  expect((await describeSchema(fresh.pool)).filter((line) => !repaired.has(line))).toEqual([]);
+  const settings = 'table trunkline.settings';
+  expect((await pool.query(settings)).rows).toEqual((await fresh.pool.query(settings)).rows);
   await pool.query(`select trunkline.create_queue('q'); select trunkline.send_message('q', 'a')`);
   const { rows } = await pool.query(
     `select body from trunkline.receive_message('q'), trunkline.commit_horizon`,
   );
   expect(rows).toEqual([{ body: 'a' }]);
+});
+
+it('restores privileges after pg_restore --no-acl', async () => {
+  const executable = `select grantee, oid::regprocedure::text
+    from pg_proc, unnest('{public, trunkline_messages, trunkline_report}'::name[]) as grantee
+    where pronamespace = 'trunkline'::regnamespace and has_function_privilege(grantee, oid, 'execute')
+    order by 1, 2`;
+  await migrate(url);
+  await pool.query(
+    `update pg_proc set proacl = null where pronamespace = 'trunkline'::regnamespace;
+    update pg_class set relacl = null where relnamespace = 'trunkline'::regnamespace;
+    update pg_namespace set nspacl = null where nspname = 'trunkline'`,
+  );
+  await migrate(url);
+  const { rows } = await pool.query(executable);
+  expect(rows.filter(({ grantee }) => grantee === 'public')).toEqual([]);
+  expect(rows).toEqual((await fresh.pool.query(executable)).rows);
 });
 
 it('refuses an incomplete schema and names what is missing', async () => {

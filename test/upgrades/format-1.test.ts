@@ -77,6 +77,15 @@ describe('An upgraded format 1 database', () => {
     expect(await receive()).toEqual(['a2', 'a3', 'a4']);
   });
 
+  it('is not hindered by an invalid policy on a server without access keys', async () => {
+    const server = await openServer(database.url);
+    onTestFinished(() => server.close());
+    const response = await fetch(
+      `${server.url}/000000000000/odd-policy?Action=SendMessage&MessageBody=a`,
+    );
+    expect(response.status, await response.text()).toBe(200);
+  });
+
   it('serves its queues over HTTP, even those whose policy would be rejected today', async () => {
     const server = await openServer(database.url, requiresSignatures);
     const sqs = jsonClient(server.url);
@@ -173,6 +182,19 @@ describe('The upgrade from format 1', () => {
     ).toEqual([{ one: 1, _mine: 2, visible: '5' }]);
   });
 
+  it('grants nothing to a trunkline_app whose privileges were all revoked', async () => {
+    await restoreFormat1(url);
+    await pool.query('revoke all on all functions in schema trunkline from trunkline_app');
+    await migrate(url);
+    expect(
+      await select(
+        database,
+        `select proname from pg_proc
+        where pronamespace = 'trunkline'::regnamespace and has_function_privilege('trunkline_app', oid, 'execute')`,
+      ),
+    ).toEqual([]);
+  });
+
   it.each(['the owner', 'a superuser'])(
     'keeps ownership and privileges when %s runs it',
     async (runner) => {
@@ -186,7 +208,8 @@ describe('The upgrade from format 1', () => {
       grant trunkline_app to ${member};
       revoke execute on function trunkline.delete_queue from trunkline_app;
       grant usage on schema trunkline to ${sender};
-      grant execute on function trunkline.send_message to ${sender}`,
+      grant execute on function trunkline.send_message, trunkline._report_backlog to ${sender};
+      grant select on trunkline.queue_backlog to ${sender}`,
       );
       await migrate(runner === 'the owner' ? ownerUrl.href : url);
       await migrate(url);
@@ -201,6 +224,9 @@ describe('The upgrade from format 1', () => {
       const client = await connect('application');
       const callAs = (role: string, call: string) =>
         client.query(`set role ${role}; select trunkline.${call}`);
+      for (const reader of ['trunkline_report', sender]) {
+        await client.query(`set role ${reader}; table trunkline.queue_backlog`);
+      }
       await callAs(member, `create_queue('new')`);
       await callAs(sender, `send_message('new', 'a', delay => '0 seconds')`);
       await callAs(member, `receive_message('new')`);
