@@ -51,7 +51,7 @@ it('lets requests through while a migration waits for a long transaction, and go
 
   // Each round begins while the migration waits, so its request waits behind it.
   for (let round = 1; round <= 2; round += 1) {
-    await expect.poll(() => isWaiting('trunkline migration'), { timeout: 60_000 }).toBe(true);
+    await expect.poll(() => isWaiting('trunkline migration')).toBe(true);
     await sqs.sendMessage({ QueueUrl: 'busy', MessageBody: `${round}` });
   }
   await held.query('commit');
