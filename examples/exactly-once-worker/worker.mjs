@@ -3,16 +3,17 @@ import pg from 'pg';
 import { Consumer, DatabaseSource, Trunkline } from 'trunkline';
 
 /**
- * Books payments. The booking and the deletion of its message are one transaction: if the worker dies before
- * the commit, neither has happened and the message comes again; if it dies after, the message is gone.
+ * Books payments exactly once. The booking and the deletion of its message share a transaction: if the worker dies
+ * before the commit, both roll back and the message is retried.
  *
  *   DATABASE_URL=postgresql://… node worker.mjs
  */
 
 const queueName = 'payments';
-const concurrency = 5;
-// A transaction for each message at work, and room for receiving and heartbeats.
-const pool = new pg.Pool({ connectionString: process.env.DATABASE_URL, max: concurrency + 2 });
+const pool = new pg.Pool({
+  connectionString: process.env.DATABASE_URL,
+  connectionTimeoutMillis: 10_000,
+});
 // Without a listener, the process ends when the database closes an idle connection; the pool opens a new one.
 pool.on('error', (error) => process.stderr.write(`idle connection lost: ${error.message}\n`));
 const trunkline = new Trunkline(pool);
@@ -22,7 +23,9 @@ await trunkline.createQueue({ queueName });
 
 const consumer = new Consumer({
   source: new DatabaseSource(trunkline, queueName),
-  concurrency,
+  concurrency: 5,
+  handlerTimeoutMs: 60_000,
+  // Short, so that the messages of a killed worker are retried quickly.
   visibilityTimeout: 2,
   stopOnSignals: ['SIGTERM', 'SIGINT'],
   async transactionalHandler({ messageId, body }, client) {
@@ -37,7 +40,7 @@ const consumer = new Consumer({
 });
 consumer.on('deleted', ({ messageId }) => process.stdout.write(`booked ${messageId}\n`));
 consumer.on('failed', ({ messageId }, error, { retryInSeconds }) => {
-  process.stderr.write(`${messageId} failed, again in ${retryInSeconds} s: ${error.message}\n`);
+  process.stderr.write(`${messageId} failed, retrying in ${retryInSeconds} s: ${error.message}\n`);
 });
 consumer.on('error', (error, { during }) => {
   process.stderr.write(`${during}: ${error.message}\n`);

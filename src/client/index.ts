@@ -13,6 +13,8 @@ export type {
   TransactionalHandler,
 } from './consumer/options.ts';
 export type {
+  CallOptions,
+  MaintenanceRequest,
   MessageSource,
   ReceiveRequest,
   TransactionalSource,

@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { limits } from '../sqs/limits.ts';
+import { withoutForbiddenCharacters } from '../sqs/text.ts';
 import { call, callForRows, optionalText } from './call.ts';
 import {
   type DatabaseLike,
@@ -10,6 +11,7 @@ import {
 } from './database.ts';
 import { TrunklineError } from './error.ts';
 import type { Connection, Executor } from './executor.ts';
+import { databaseKey, isAutocommit } from './internals.ts';
 import { defaultMaximumPauseMs, pollUntilFound } from './long-poll.ts';
 import { type Message, type ReceivedRow, toMessage } from './message.ts';
 import { type SentRow, toEntriesJson, toSentMessage } from './message-to-send.ts';
@@ -58,6 +60,7 @@ export class Trunkline<Database extends DatabaseLike = DatabaseLike> extends Que
   constructor(database: Database, options: TrunklineOptions = {}) {
     super();
     this.#connection = toConnection(database);
+    Object.defineProperty(this, databaseKey, { value: database });
     this.#maximumPauseMs = options.maximumPauseMs ?? defaultMaximumPauseMs;
     this.#tracing = options.tracing;
   }
@@ -99,7 +102,7 @@ export class Trunkline<Database extends DatabaseLike = DatabaseLike> extends Que
   ): Promise<Message[]> {
     const { waitTimeSeconds = 0, signal } = request;
     requireBetween('waitTimeSeconds', waitTimeSeconds, 0, limits.receiveWaitSeconds.maximum);
-    if (waitTimeSeconds > 0 && transaction !== undefined) {
+    if (waitTimeSeconds > 0 && transaction !== undefined && !isAutocommit(transaction)) {
       throw new TrunklineError(
         'InvalidParameterValue',
         'waitTimeSeconds must be 0 in a transaction, which would be held open while waiting.',
@@ -187,7 +190,12 @@ export class Trunkline<Database extends DatabaseLike = DatabaseLike> extends Que
     { queueName, receiptHandle, reason }: DeadLetterMessageRequest,
     transaction?: TransactionLike,
   ): Promise<void> {
-    const values = [queueName, receiptHandle, reason];
+    // The SQL function does this too, but PostgreSQL rejects a NUL before the function is called.
+    const values = [
+      queueName,
+      receiptHandle,
+      typeof reason === 'string' ? withoutForbiddenCharacters(reason) : reason,
+    ];
     await call(this.executor(transaction), statements.deadLetterMessage, values);
   }
 

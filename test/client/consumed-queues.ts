@@ -10,6 +10,11 @@ import { jsonClient } from '../support/clients.ts';
 import { useDatabase } from '../support/database.ts';
 import { useServer } from '../support/server.ts';
 
+export const never = (): Promise<never> => new Promise(() => {});
+
+export const numbered = (length: number): string[] =>
+  Array.from({ length }, (_, index) => String(index));
+
 /** Queues of a test file, and the ways in which a consumer receives from them. */
 export function useConsumedQueues() {
   const database = useDatabase();
@@ -23,6 +28,16 @@ export function useConsumedQueues() {
     const queueName = `queue-${lastQueue}${attributes.FifoQueue ? '.fifo' : ''}`;
     await trunkline.createQueue({ queueName, attributes });
     return queueName;
+  }
+
+  async function openWithDeadLetterQueue(maxReceiveCount: number) {
+    const deadLetterQueue = await openQueue({ FifoQueue: true });
+    const deadLetterTargetArn = `arn:aws:sqs:us-east-1:000000000000:${deadLetterQueue}`;
+    const queueName = await openQueue({
+      FifoQueue: true,
+      RedrivePolicy: { deadLetterTargetArn, maxReceiveCount },
+    });
+    return { queueName, deadLetterQueue };
   }
 
   async function send(queueName: string, bodies: readonly string[], group?: string): Promise<void> {
@@ -59,5 +74,16 @@ export function useConsumedQueues() {
     { name: 'HTTP', open: openOverHttp },
   ];
 
-  return { database, trunkline, openQueue, send, counts, untilEmpty, sources, openOverHttp };
+  return {
+    database,
+    server,
+    trunkline,
+    openQueue,
+    openWithDeadLetterQueue,
+    send,
+    counts,
+    untilEmpty,
+    sources,
+    openOverHttp,
+  };
 }

@@ -1,7 +1,13 @@
+import { once } from 'node:events';
 import { describe, expect, it, vi } from 'vitest';
-import { Consumer, DatabaseSource, exponentialBackoff } from '../../src/client/index.ts';
-import { startConsumer } from '../support/consuming.ts';
-import { useConsumedQueues } from './consumed-queues.ts';
+import {
+  Consumer,
+  DatabaseSource,
+  exponentialBackoff,
+  TrunklineError,
+} from '../../src/client/index.ts';
+import { gate, startConsumer } from '../support/consuming.ts';
+import { never, useConsumedQueues } from './consumed-queues.ts';
 
 const { trunkline, openQueue, send, counts } = useConsumedQueues();
 
@@ -109,11 +115,84 @@ describe('A consumer', () => {
     expect(history).toEqual(['handled message', 'deleted message']);
   });
 
+  it('times out a receive, and still handles its messages if they arrive late', async () => {
+    const queueName = await openQueue();
+    await send(queueName, ['late']);
+    const messages = await trunkline.receiveMessages({ queueName, visibilityTimeout: 600 });
+    const source = new DatabaseSource(trunkline, queueName);
+    const respond = gate();
+    const receive = vi
+      .spyOn(source, 'receive')
+      .mockReturnValueOnce(respond.opened.then(() => messages));
+    const { errors, saw } = startConsumer({
+      source,
+      requestTimeoutMs: 200,
+      handler: async () => {},
+    });
+    await expect.poll(() => receive.mock.calls.length).toBeGreaterThan(1);
+    expect(errors[0]).toMatchObject({ name: 'TimeoutError' });
+    expect(receive.mock.calls[0]?.[0].signal.aborted).toBe(true);
+    respond.open();
+    await saw('handled late');
+  });
+
+  it.each(['ignores', 'resolves on'])(
+    'fails a handler that times out and %s its signal',
+    async (reaction) => {
+      const queueName = await openQueue();
+      await send(queueName, ['slow']);
+      const { consumer, history } = startConsumer({
+        source: new DatabaseSource(trunkline, queueName),
+        concurrency: 1,
+        handlerTimeoutMs: 20,
+        async handler({ receiveCount }, { signal }) {
+          if (receiveCount === 1) {
+            await (reaction === 'ignores' ? never() : once(signal, 'abort'));
+          }
+        },
+      });
+      const failures: unknown[] = [];
+      consumer.on('failed', (_message, error) => failures.push(error));
+      await expect.poll(() => history).toEqual(['failed slow', 'handled slow', 'deleted slow']);
+      expect(failures).toMatchObject([{ reason: 'handler timed out' }]);
+    },
+  );
+
+  it('keeps a message whose transaction cannot begin, and retries', async () => {
+    const queueName = await openQueue();
+    await send(queueName, ['message']);
+    const source = new DatabaseSource(trunkline, queueName);
+    vi.spyOn(source, 'deleteWith').mockRejectedValueOnce(new Error('too many connections'));
+    const { errors, history, saw } = startConsumer({
+      source,
+      transactionalHandler: async () => {},
+    });
+    await saw('deleted message');
+    expect(history).toEqual(['handled message', 'deleted message']);
+    expect(errors).toEqual([new Error('too many connections')]);
+  });
+
+  it('falls back to a long poll at the in-flight limit, without an error', async () => {
+    const queueName = await openQueue();
+    await send(queueName, ['1', '2']);
+    const real = new DatabaseSource(trunkline, queueName);
+    const source = new DatabaseSource(trunkline, queueName);
+    vi.spyOn(source, 'receive').mockImplementation((request) =>
+      request.waitTimeSeconds === 0
+        ? Promise.reject(new TrunklineError('OverLimit', 'full'))
+        : real.receive(request),
+    );
+    const { errors, history } = startConsumer({ source, concurrency: 1, handler: async () => {} });
+    await expect.poll(() => history).toHaveLength(4);
+    expect(errors).toEqual([]);
+  });
+
   it('names the option that is out of range', () => {
     const source = new DatabaseSource(trunkline, 'any');
     const construct = (options: object) => () =>
       new Consumer({ source, handler: async () => {}, ...options });
     expect(construct({ concurrency: 0 })).toThrow('concurrency must be from 1 to');
+    expect(construct({ handlerTimeoutMs: 0 })).toThrow('handlerTimeoutMs must be from 1 to');
     expect(construct({ batchSize: 1_001 })).toThrow('batchSize must be from 1 to 1000');
     expect(construct({ visibilityTimeout: 43_201 })).toThrow('visibilityTimeout must be from 1');
     expect(construct({ waitTimeSeconds: 21 })).toThrow('waitTimeSeconds must be from 1 to 20');

@@ -1,10 +1,10 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it, vi } from 'vitest';
-import type { Message } from '../../src/client/index.ts';
+import { DatabaseSource, type Message, type SqsClient, SqsSource } from '../../src/client/index.ts';
+import { queryClient } from '../support/clients.ts';
 import { gate, startConsumer } from '../support/consuming.ts';
 import { useConsumedQueues } from './consumed-queues.ts';
 
-const { database, trunkline, openQueue, send, untilEmpty, sources } = useConsumedQueues();
+const { database, server, trunkline, openQueue, send, untilEmpty, sources } = useConsumedQueues();
 
 describe.each(sources)('A consumer over $name', ({ open }) => {
   it('hands messages to the handler, some at a time, and deletes each', async () => {
@@ -12,6 +12,7 @@ describe.each(sources)('A consumer over $name', ({ open }) => {
     const bodies = Array.from({ length: 60 }, (_, index) => `message ${index}`);
     await send(queueName, bodies);
     const handled: string[] = [];
+    const full = gate();
     let atWork = 0;
     let maxAtWork = 0;
     const { errors } = startConsumer({
@@ -20,7 +21,10 @@ describe.each(sources)('A consumer over $name', ({ open }) => {
       async handler({ body }) {
         atWork += 1;
         maxAtWork = Math.max(maxAtWork, atWork);
-        await sleep(5);
+        if (atWork === 7) {
+          full.open();
+        }
+        await full.opened;
         atWork -= 1;
         handled.push(body);
       },
@@ -109,34 +113,32 @@ describe.each(sources)('A consumer over $name', ({ open }) => {
     expect(rows[0]?.seconds).toBeGreaterThan(590);
   });
 
-  it('keeps a message hidden while its handler runs longer than the visibility timeout', async () => {
+  it('extends the visibility timeout while a handler runs', async () => {
     const queueName = await openQueue();
-    await send(queueName, ['slow']);
-    const { consumer, errors, saw } = startConsumer({
+    await send(queueName, [queueName]);
+    const finish = gate();
+    const { saw } = startConsumer({
       source: open(queueName),
-      visibilityTimeout: 1,
-      async handler(_message, { signal }) {
-        await sleep(2_200, undefined, { signal });
-      },
+      heartbeatIntervalMs: 100,
+      handler: () => finish.opened,
     });
-    let received = 0;
-    consumer.on('received', () => {
-      received += 1;
-    });
-    await saw('deleted slow');
-    expect(received).toBe(1);
-    expect(errors).toEqual([]);
+    const extended = `select from trunkline.messages where body = $1 and visible_at > received_at + '30.2 s'`;
+    await expect
+      .poll(async () => (await database.pool.query(extended, [queueName])).rowCount)
+      .toBe(1);
+    finish.open();
+    await saw(`deleted ${queueName}`);
   });
 
   it('aborts the handler of a message that is gone', async () => {
     const queueName = await openQueue();
     await send(queueName, ['taken']);
-    const { history, errors, saw } = startConsumer({
+    const { history, saw } = startConsumer({
       source: open(queueName),
-      visibilityTimeout: 1,
       heartbeatIntervalMs: 100,
       async handler({ receiptHandle }, { signal }) {
         await trunkline.deleteMessage({ queueName, receiptHandle });
+        signal.throwIfAborted();
         await new Promise((_resolve, reject) => {
           signal.addEventListener('abort', () => reject(signal.reason));
         });
@@ -144,7 +146,6 @@ describe.each(sources)('A consumer over $name', ({ open }) => {
     });
     await saw('stale taken');
     expect(history).toEqual(['stale taken']);
-    expect(errors).toEqual([]);
   });
 
   it('handles the messages of a FIFO group one after another, and groups side by side', async () => {
@@ -170,7 +171,7 @@ describe.each(sources)('A consumer over $name', ({ open }) => {
     expect(errors).toEqual([]);
   });
 
-  it('makes the later messages of a FIFO group visible when one fails, and handles them after it', async () => {
+  it('retries a failed FIFO message before the rest of its group', async () => {
     const queueName = await openQueue({ FifoQueue: true });
     await send(queueName, ['1', '2', '3'], 'group');
     const { history, saw } = startConsumer({
@@ -186,11 +187,45 @@ describe.each(sources)('A consumer over $name', ({ open }) => {
       'handled 1',
       'deleted 1',
       'failed 2',
-      'released 3',
       'handled 2',
       'deleted 2',
       'handled 3',
       'deleted 3',
     ]);
   });
+});
+
+it('reads system attributes through an SDK that predates MessageSystemAttributeNames', async () => {
+  const queueName = await openQueue({ FifoQueue: true });
+  await send(queueName, ['1'], 'group');
+  const client: SqsClient = queryClient(server.url);
+  const source = new SqsSource(client, `${server.url}/000000000000/${queueName}`);
+  const received = await new Promise<Message>((resolve) => {
+    startConsumer({ source, handler: async (message) => resolve(message) });
+  });
+  expect(received).toMatchObject({ messageGroupId: 'group', sequenceNumber: expect.any(String) });
+});
+
+it('keeps FIFO order with a custom source that has no queue name', async () => {
+  const queueName = await openQueue({ FifoQueue: true });
+  await send(queueName, ['1', '2'], 'group');
+  const real = new DatabaseSource(trunkline, queueName);
+  const { history, saw } = startConsumer({
+    source: {
+      receiveLimit: 10,
+      receive: (request) => real.receive(request),
+      delete: (messages) => real.delete(messages),
+      changeVisibility: (changes) => real.changeVisibility(changes),
+    },
+    handler: async ({ receiveCount }) => expect(receiveCount).toBe(2),
+  });
+  await saw('deleted 2');
+  expect(history).toEqual([
+    'failed 1',
+    'released 2',
+    'handled 1',
+    'deleted 1',
+    'handled 2',
+    'deleted 2',
+  ]);
 });

@@ -1,20 +1,22 @@
 import { describe, expect, it } from 'vitest';
 import { DatabaseSource, DeadLetterError, type Message } from '../../src/client/index.ts';
 import { startConsumer } from '../support/consuming.ts';
-import { useConsumedQueues } from './consumed-queues.ts';
+import { numbered, useConsumedQueues } from './consumed-queues.ts';
 
-const { database, trunkline, openQueue, send, openOverHttp } = useConsumedQueues();
+const {
+  database,
+  trunkline,
+  openQueue,
+  openWithDeadLetterQueue,
+  send,
+  sources,
+  untilEmpty,
+  openOverHttp,
+} = useConsumedQueues();
 
 /** A FIFO queue with messages of one group, and its dead-letter queue. */
 async function openQueues(bodies: readonly string[], maxReceiveCount = 100) {
-  const deadLetterQueue = await openQueue({ FifoQueue: true });
-  const queueName = await openQueue({
-    FifoQueue: true,
-    RedrivePolicy: {
-      deadLetterTargetArn: `arn:aws:sqs:us-east-1:000000000000:${deadLetterQueue}`,
-      maxReceiveCount,
-    },
-  });
+  const { queueName, deadLetterQueue } = await openWithDeadLetterQueue(maxReceiveCount);
   await send(queueName, bodies, 'group');
   return { queueName, deadLetterQueue };
 }
@@ -22,6 +24,34 @@ async function openQueues(bodies: readonly string[], maxReceiveCount = 100) {
 async function receiveAll(queueName: string): Promise<Message[]> {
   return await trunkline.receiveMessages({ queueName, maxNumberOfMessages: 10 });
 }
+
+describe.each(sources)('A FIFO message that always fails, over $name', ({ open }) => {
+  it.each([
+    { bad: '0', maxReceiveCount: 3 },
+    { bad: '2', maxReceiveCount: 3 },
+    { bad: '1', maxReceiveCount: 1 },
+  ])(
+    'is dead-lettered alone (position $bad, maxReceiveCount $maxReceiveCount)',
+    async ({ bad, maxReceiveCount }) => {
+      const { queueName, deadLetterQueue } = await openQueues(numbered(5), maxReceiveCount);
+      const runs: string[] = [];
+      startConsumer({
+        source: open(queueName),
+        async handler({ body }) {
+          runs.push(body);
+          if (body === bad) {
+            throw new Error('poison');
+          }
+        },
+      });
+      await untilEmpty(queueName);
+      expect(await receiveAll(deadLetterQueue)).toMatchObject([{ body: bad }]);
+      expect(runs).toEqual(
+        numbered(5).flatMap((body) => Array(body === bad ? maxReceiveCount : 1).fill(body)),
+      );
+    },
+  );
+});
 
 const reason = 'The body is no JSON.';
 
@@ -47,6 +77,19 @@ describe('A handler that throws a DeadLetterError', () => {
         messageAttributes: { DeadLetterReason: { dataType: 'String', stringValue: reason } },
       },
     ]);
+  });
+
+  it('moves its message whatever characters the reason contains', async () => {
+    const { queueName, deadLetterQueue } = await openQueues(['bad']);
+    const { history } = startConsumer({
+      source: new DatabaseSource(trunkline, queueName),
+      handler: () => Promise.reject(new DeadLetterError('a\0b\ud800c\uffffd\x1b😀')),
+    });
+    await expect.poll(() => history).toEqual(['deadLettered bad']);
+    const [moved] = await receiveAll(deadLetterQueue);
+    expect(moved?.messageAttributes['DeadLetterReason']?.stringValue).toBe(
+      'a\ufffdb\ufffdc\ufffdd\ufffd😀',
+    );
   });
 
   it('leaves no effect in its transaction', async () => {
@@ -100,7 +143,6 @@ describe('A handler that throws a DeadLetterError', () => {
     const { queueName, deadLetterQueue } = await openQueues(['bad', 'good'], 2);
     const { history, errors, saw } = startConsumer({
       source: openOverHttp(queueName),
-      batchSize: 1,
       async handler({ body }) {
         if (body === 'bad') {
           throw new DeadLetterError(reason);

@@ -105,6 +105,25 @@ describe('The heartbeat', () => {
     ]);
   });
 
+  it('continues after a call that gets no response', async () => {
+    const { changeVisibility, receive } = openHeartbeat(allThere);
+    changeVisibility.mockReturnValueOnce(new Promise(() => {}));
+    const delivery = receive('slow');
+    await vi.advanceTimersByTimeAsync(120_000);
+    expect(delivery.isLost(performance.now())).toBe(false);
+  });
+
+  it('aborts a handler the moment its visibility timeout expires, even if every call hangs', async () => {
+    const { receive } = openHeartbeat(() => new Promise(() => {}));
+    receive('first');
+    await vi.advanceTimersByTimeAsync(1_234);
+    const { signal } = receive('between two beats');
+    await vi.advanceTimersByTimeAsync(29_999);
+    expect(signal.aborted).toBe(false);
+    await vi.advanceTimersByTimeAsync(1);
+    expect(signal.aborted).toBe(true);
+  });
+
   it('reports failed calls, and aborts handlers only when the visibility timeout has passed', async () => {
     let isDown = true;
     const { errors, receive } = openHeartbeat(async (changes) => {

@@ -1,8 +1,34 @@
-import type { DatabaseLike, TransactionOf } from '../database.ts';
+import { inspect } from 'node:util';
+import { type DatabaseLike, type TransactionOf, toConnection } from '../database.ts';
 import { ReceiptHandleExpiredError, TrunklineError } from '../error.ts';
+import type { Executor } from '../executor.ts';
+import { databaseOf, poolOf } from '../internals.ts';
 import type { Message } from '../message.ts';
 import type { Trunkline } from '../trunkline.ts';
-import type { ReceiveRequest, TransactionalSource, VisibilityRequest } from './source.ts';
+import { AdapterConnections } from './adapter-connections.ts';
+import type { Connections } from './connections.ts';
+import { isPgPool, PgConnections } from './pg-connections.ts';
+import type {
+  CallOptions,
+  MaintenanceRequest,
+  ReceiveRequest,
+  TransactionalSource,
+  TransactionPermits,
+  VisibilityRequest,
+} from './source.ts';
+import { abortable } from './waits.ts';
+
+const connectionsByPool = new WeakMap<object, Connections>();
+
+function connectionsOf(database: DatabaseLike): Connections {
+  const connections =
+    connectionsByPool.get(poolOf(database)) ??
+    (isPgPool(database)
+      ? new PgConnections(database)
+      : new AdapterConnections(toConnection(database)));
+  connectionsByPool.set(poolOf(database), connections);
+  return connections;
+}
 
 /** A queue in the database, without a server in between. */
 export class DatabaseSource<Database extends DatabaseLike>
@@ -10,28 +36,45 @@ export class DatabaseSource<Database extends DatabaseLike>
 {
   readonly receiveLimit = 1_000;
   readonly queueName: string;
+  readonly transactions: TransactionPermits;
   readonly #trunkline: Trunkline<Database>;
+  readonly #connections: Connections;
+  /** Messages that an open transaction has deleted. Its lock hides them, so they need no heartbeat. */
+  readonly #locked = new Set<Message>();
+  #canDeleteFirst = true;
 
   constructor(trunkline: Trunkline<Database>, queueName: string) {
     this.#trunkline = trunkline;
     this.queueName = queueName;
+    this.#connections = connectionsOf(databaseOf(trunkline));
+    this.transactions = this.#connections;
   }
 
-  async receive(request: ReceiveRequest): Promise<Message[]> {
-    return await this.#trunkline.receiveMessages({ queueName: this.queueName, ...request });
+  async receive(request: ReceiveRequest, options?: CallOptions): Promise<Message[]> {
+    return await this.#trunkline.receiveMessages(
+      { queueName: this.queueName, ...request },
+      this.#executor(options),
+    );
   }
 
-  async delete(messages: readonly Message[]): Promise<boolean[]> {
-    return await this.#trunkline.deleteMessageBatchOrIgnore({
-      queueName: this.queueName,
-      receiptHandles: messages.map(({ receiptHandle }) => receiptHandle),
-    });
+  async delete(messages: readonly Message[], options?: CallOptions): Promise<boolean[]> {
+    return await this.#trunkline.deleteMessageBatchOrIgnore(
+      {
+        queueName: this.queueName,
+        receiptHandles: messages.map(({ receiptHandle }) => receiptHandle),
+      },
+      this.#executor(options),
+    );
   }
 
-  async deadLetter({ receiptHandle }: Message, reason: string): Promise<boolean> {
+  async deadLetter(
+    { receiptHandle }: Message,
+    reason: string,
+    options?: CallOptions,
+  ): Promise<boolean> {
     try {
       const request = { queueName: this.queueName, receiptHandle, reason };
-      await this.#trunkline.deadLetterMessage(request);
+      await this.#trunkline.deadLetterMessage(request, this.#executor(options));
       return true;
     } catch (error) {
       if (error instanceof ReceiptHandleExpiredError) {
@@ -44,8 +87,11 @@ export class DatabaseSource<Database extends DatabaseLike>
   /**
    * Changes all in one statement. If one of them is gone, changes each alone, because a statement changes all or none.
    */
-  async changeVisibility(changes: readonly VisibilityRequest[]): Promise<boolean[]> {
-    if (await this.#tryChange(changes)) {
+  async changeVisibility(
+    changes: readonly VisibilityRequest[],
+    options?: CallOptions,
+  ): Promise<boolean[]> {
+    if (await this.#tryChange(changes, options)) {
       return changes.map(() => true);
     }
     if (changes.length === 1) {
@@ -53,30 +99,73 @@ export class DatabaseSource<Database extends DatabaseLike>
     }
     const outcomes: boolean[] = [];
     for (const change of changes) {
-      outcomes.push(await this.#tryChange([change]));
+      outcomes.push(await this.#tryChange([change], options));
     }
     return outcomes;
   }
 
   async deleteWith(
-    { receiptHandle }: Message,
+    message: Message,
     work: (transaction: TransactionOf<Database>) => Promise<void>,
+    { signal }: CallOptions = new AbortController(),
   ): Promise<void> {
-    await this.#trunkline.transaction(async (transaction, executor) => {
-      await work(transaction);
-      await this.#trunkline.deleteMessage({ queueName: this.queueName, receiptHandle }, executor);
-    });
+    const request = { queueName: this.queueName, receiptHandle: message.receiptHandle };
+    const isDeletedFirst = this.#connections.isSingle && this.#canDeleteFirst;
+    try {
+      const committed = this.#connections.transaction(
+        async (transaction, executor) => {
+          if (isDeletedFirst) {
+            await this.#trunkline.deleteMessage(request, executor);
+            signal.throwIfAborted();
+            this.#locked.add(message);
+          }
+          // The type follows from the argument of Trunkline's constructor.
+          await work(transaction as TransactionOf<Database>);
+          if (!isDeletedFirst) {
+            // This also fails if the handler swallowed an error, where COMMIT would silently roll back.
+            await this.#trunkline.deleteMessage(request, executor);
+          }
+        },
+        signal,
+        toConnection(databaseOf(this.#trunkline)),
+      );
+      await abortable(committed, signal);
+    } catch (error) {
+      // SET TRANSACTION must precede every query. Each ORM wraps the error differently, but all quote the command.
+      if (isDeletedFirst && inspect(error, { depth: 5 }).includes('SET TRANSACTION')) {
+        this.#canDeleteFirst = false;
+      }
+      throw error;
+    } finally {
+      this.#locked.delete(message);
+    }
   }
 
-  async #tryChange(changes: readonly VisibilityRequest[]): Promise<boolean> {
+  async maintain(request: MaintenanceRequest, options?: CallOptions): Promise<void> {
+    await this.#trunkline.runMaintenance({ ...request, onlyIfDue: true }, this.#executor(options));
+  }
+
+  #executor(options: CallOptions | undefined): Executor | undefined {
+    return options && this.#connections.executor(options.signal);
+  }
+
+  async #tryChange(changes: readonly VisibilityRequest[], options?: CallOptions): Promise<boolean> {
     try {
-      await this.#trunkline.changeMessageVisibilityBatch({
-        queueName: this.queueName,
-        entries: changes.map(({ message, visibilityTimeout }) => ({
-          receiptHandle: message.receiptHandle,
-          visibilityTimeout,
-        })),
-      });
+      await this.#trunkline.changeMessageVisibilityBatch(
+        {
+          queueName: this.queueName,
+          entries: changes
+            .filter(
+              ({ message, visibilityTimeout }) =>
+                visibilityTimeout === 0 || !this.#locked.has(message),
+            )
+            .map(({ message, visibilityTimeout }) => ({
+              receiptHandle: message.receiptHandle,
+              visibilityTimeout,
+            })),
+        },
+        this.#executor(options),
+      );
       return true;
     } catch (error) {
       if (isGone(error)) {

@@ -1,4 +1,4 @@
-import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
+import { setImmediate } from 'node:timers/promises';
 import type { Message } from '../message.ts';
 import type { MessageSource } from './source.ts';
 
@@ -6,8 +6,6 @@ import type { MessageSource } from './source.ts';
 const batchSize = 500;
 /** With two, the database works on one batch while the answer to another is on its way. */
 const batchesAtOnce = 2;
-/** A delete that fails means that the message is handled again, so it is worth a few tries. */
-const retryPausesMs = [100, 500, 2_000];
 
 interface Waiting {
   message: Message;
@@ -45,7 +43,7 @@ export class Deletions {
     while (this.#waiting.length > 0) {
       const batch = this.#waiting.splice(0, batchSize);
       try {
-        const outcomes = await this.#deleteWithRetries(batch.map(({ message }) => message));
+        const outcomes = await this.#source.delete(batch.map(({ message }) => message));
         for (const [index, { resolve }] of batch.entries()) {
           resolve(outcomes[index] === true);
         }
@@ -56,16 +54,5 @@ export class Deletions {
       }
     }
     this.#running -= 1;
-  }
-
-  async #deleteWithRetries(messages: readonly Message[]): Promise<boolean[]> {
-    for (const pauseMs of retryPausesMs) {
-      try {
-        return await this.#source.delete(messages);
-      } catch {
-        await sleep(pauseMs * (0.5 + Math.random()));
-      }
-    }
-    return await this.#source.delete(messages);
   }
 }

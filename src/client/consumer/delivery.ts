@@ -4,17 +4,19 @@ import type { Message } from '../message.ts';
 /** A message counts as hidden for at most 12 hours after its receive, however often that is extended. */
 const maxVisibilitySeconds = limits.visibilityTimeoutSeconds;
 
+const abortMessages = {
+  'message lost': 'The message is no longer hidden from others, who may have it by now.',
+  'consumer stopped': 'The consumer was stopped and its time for finishing is over.',
+  'handler timed out': 'The handler timed out: it did not finish within handlerTimeoutMs.',
+};
+
 /** Why the signal of a handler aborted. */
 export class HandlerAbortedError extends Error {
   override readonly name = 'HandlerAbortedError';
-  readonly reason: 'message lost' | 'consumer stopped';
+  readonly reason: 'message lost' | 'consumer stopped' | 'handler timed out';
 
   constructor(reason: HandlerAbortedError['reason']) {
-    super(
-      reason === 'message lost'
-        ? 'The message is no longer hidden from others, who may have it by now.'
-        : 'The consumer was stopped and its time for finishing is over.',
-    );
+    super(abortMessages[reason]);
     this.reason = reason;
   }
 }
@@ -25,13 +27,15 @@ export class HandlerAbortedError extends Error {
  */
 export class Delivery {
   readonly message: Message;
+  /** The progress of its handler. */
+  stage: 'waiting' | 'running' | 'finished' = 'waiting';
+  onAbandon: ((reason: unknown) => void) | undefined;
   readonly #receivedAtMs: number;
   /** Made when somebody asks for the signal, since most handlers do not, and it is a tenth of what a message costs. */
   #controller: AbortController | undefined;
   #abortReason: HandlerAbortedError['reason'] | undefined;
   #extendedAtMs: number;
   #hiddenUntilMs: number;
-  #isAbandoned = false;
 
   constructor(message: Message, receivedAtMs: number, visibilityTimeout: number) {
     this.message = message;
@@ -58,6 +62,15 @@ export class Delivery {
     return this.#extendedAtMs;
   }
 
+  get hiddenUntilMs(): number {
+    return this.#hiddenUntilMs;
+  }
+
+  /** Standard queues have message groups too, but no order and no sequence numbers. */
+  get fifoGroup(): string | undefined {
+    return this.message.sequenceNumber === undefined ? undefined : this.message.messageGroupId;
+  }
+
   /** Whether others may have the message by now. */
   isLost(nowMs: number): boolean {
     return nowMs >= this.#hiddenUntilMs;
@@ -70,19 +83,29 @@ export class Delivery {
   }
 
   extended(nowMs: number, seconds: number): void {
-    this.#extendedAtMs = nowMs;
-    this.#hiddenUntilMs = nowMs + seconds * 1000;
+    // Heartbeats can overlap, and their responses can arrive out of order.
+    if (nowMs > this.#extendedAtMs) {
+      this.#extendedAtMs = nowMs;
+      this.#hiddenUntilMs = nowMs + seconds * 1000;
+    }
   }
 
-  /**
-   * Whether the consumer has ceased to wait for the handler. What the handler does then has no effect on the message.
-   */
-  get isAbandoned(): boolean {
-    return this.#isAbandoned;
+  markLost(): void {
+    this.#hiddenUntilMs = Number.NEGATIVE_INFINITY;
+    if (this.stage !== 'finished') {
+      this.abort('message lost');
+    }
   }
 
+  throwIfAborted(): void {
+    if (this.#abortReason !== undefined) {
+      throw this.signal.reason;
+    }
+  }
+
+  /** Stops waiting for an aborted handler. Whatever it does afterwards has no effect on the message. */
   abandon(): void {
-    this.#isAbandoned = true;
+    this.onAbandon?.(this.signal.reason);
   }
 
   abort(reason: HandlerAbortedError['reason']): void {

@@ -3,7 +3,15 @@ import type { Message } from '../message.ts';
 import type { DeadLetterError } from './handling.ts';
 
 /** What a consumer was doing when something other than a handler failed. */
-export type FailedCall = 'receive' | 'heartbeat' | 'backoff' | 'delete' | 'dead-letter' | 'release';
+export type FailedCall =
+  | 'receive'
+  | 'heartbeat'
+  | 'backoff'
+  | 'delete'
+  | 'dead-letter'
+  | 'release'
+  | 'transaction'
+  | 'maintenance';
 
 /** Events of a consumer, with the arguments of their listeners. */
 export interface ConsumerEvents {

@@ -1,6 +1,22 @@
-import type { Delivery } from './delivery.ts';
-import type { ConsumerOptions, HandlerContext, TransactionalHandler } from './options.ts';
-import type { TransactionalSource } from './source.ts';
+import { ReceiptHandleExpiredError } from '../error.ts';
+import { TimeoutError } from './calls.ts';
+import { type Delivery, HandlerAbortedError } from './delivery.ts';
+import type {
+  ConsumerOptions,
+  ConsumerSettings,
+  HandlerContext,
+  TransactionalHandler,
+} from './options.ts';
+import type { MinimalTransactionalSource } from './source.ts';
+import { abortable, pauseAfterFailure } from './waits.ts';
+
+/** How long a handler has to finish after its signal aborts, before it is abandoned. */
+export const abortGraceMs = 1_000;
+
+interface Hooks {
+  beforeDelete(delivery: Delivery): void;
+  onTransactionError(error: unknown): void;
+}
 
 /** How a consumer handles a message: with or without a transaction. */
 export interface Handling {
@@ -27,68 +43,108 @@ export class HandlerFailure extends Error {
   }
 }
 
-/** @param beforeDelete called before the deletion of each message */
 export function toHandling<Transaction>(
   options: ConsumerOptions<Transaction>,
-  beforeDelete: (delivery: Delivery) => void,
+  settings: ConsumerSettings,
+  hooks: Hooks,
 ): Handling {
-  const handling = withoutTracing(options, beforeDelete);
-  const { tracing, source } = options;
-  return tracing === undefined
-    ? handling
-    : {
-        ...handling,
-        run: (delivery) =>
-          tracing.handle(source.queueName, delivery.message, () => handling.run(delivery)),
-      };
-}
-
-function withoutTracing<Transaction>(
-  options: ConsumerOptions<Transaction>,
-  beforeDelete: (delivery: Delivery) => void,
-): Handling {
-  if (options.transactionalHandler !== undefined) {
-    return inTransaction(options.source, options.transactionalHandler, beforeDelete);
-  }
-  const { handler } = options;
-  // A program without types may forget it, and then each message would fail.
-  if (typeof handler !== 'function') {
-    throw new TypeError('A Consumer needs a handler or a transactionalHandler, a function.');
-  }
+  const { tracing, source, handler, transactionalHandler } = options;
+  const run = (delivery: Delivery): Promise<void> =>
+    transactionalHandler === undefined
+      ? new Promise((resolve, reject) => {
+          delivery.onAbandon = reject;
+          callHandler(delivery, settings, (context) => handler(delivery.message, context)).then(
+            resolve,
+            reject,
+          );
+        })
+      : inTransaction(delivery, source, transactionalHandler, settings, hooks);
   return {
-    isTransactional: false,
-    async run(delivery) {
-      try {
-        await handler(delivery.message, new Context(delivery));
-      } catch (error) {
-        throw new HandlerFailure(error);
-      }
-    },
+    isTransactional: transactionalHandler !== undefined,
+    run: (delivery) =>
+      tracing?.handle(source.queueName ?? 'unknown', delivery.message, () => run(delivery)) ??
+      run(delivery),
   };
 }
 
-function inTransaction<Transaction>(
-  source: TransactionalSource<Transaction>,
+async function callHandler(
+  delivery: Delivery,
+  { handlerTimeoutMs }: ConsumerSettings,
+  handler: (context: HandlerContext) => Promise<unknown>,
+): Promise<void> {
+  delivery.throwIfAborted();
+  let failure: HandlerFailure | undefined;
+  let timer: NodeJS.Timeout | undefined;
+  if (Number.isFinite(handlerTimeoutMs)) {
+    // Unreferenced, because the handler may outlive the consumer.
+    timer = setTimeout(() => {
+      // Even if the handler now resolves, it may have skipped work because of the signal.
+      failure = new HandlerFailure(new HandlerAbortedError('handler timed out'));
+      timer = setTimeout(() => delivery.abandon(), abortGraceMs);
+      delivery.abort('handler timed out');
+    }, handlerTimeoutMs).unref();
+  }
+  delivery.stage = 'running';
+  try {
+    await handler(new Context(delivery));
+  } catch (error) {
+    failure ??= new HandlerFailure(error);
+  }
+  delivery.stage = 'finished';
+  clearTimeout(timer);
+  if (failure !== undefined) {
+    throw failure;
+  }
+}
+
+/** Retries until a transaction begins: failing the message instead would use up a receive without handling it. */
+async function inTransaction<Transaction>(
+  delivery: Delivery,
+  source: MinimalTransactionalSource<Transaction>,
   handler: TransactionalHandler<Transaction>,
-  beforeDelete: (delivery: Delivery) => void,
-): Handling {
-  return {
-    isTransactional: true,
-    async run(delivery) {
-      const { message } = delivery;
-      await source.deleteWith(message, async (transaction) => {
-        try {
-          await handler(message, transaction, new Context(delivery));
-        } catch (error) {
-          throw new HandlerFailure(error);
-        }
-        if (delivery.isAbandoned) {
-          throw new HandlerFailure(delivery.signal.reason);
-        }
-        beforeDelete(delivery);
-      });
-    },
-  };
+  settings: ConsumerSettings,
+  hooks: Hooks,
+): Promise<void> {
+  const { message } = delivery;
+  const { requestTimeoutMs } = settings;
+  for (let failures = 0; ; failures += 1) {
+    delivery.throwIfAborted();
+    const controller = new AbortController();
+    const { signal } = controller;
+    delivery.onAbandon = (reason) => controller.abort(reason);
+    // The deadline covers the statements before the handler, and again those after it.
+    const startDeadline = (): NodeJS.Timeout =>
+      setTimeout(() => controller.abort(new TimeoutError(requestTimeoutMs)), requestTimeoutMs);
+    let deadline = startDeadline();
+    const work = async (transaction: Transaction): Promise<void> => {
+      signal.throwIfAborted();
+      clearTimeout(deadline);
+      try {
+        await callHandler(delivery, settings, (context) => handler(message, transaction, context));
+      } finally {
+        deadline = startDeadline().unref();
+      }
+      signal.throwIfAborted();
+      hooks.beforeDelete(delivery);
+    };
+    try {
+      return await abortable(source.deleteWith(message, work, { signal }), signal);
+    } catch (error) {
+      const isRetried =
+        delivery.stage === 'waiting' &&
+        delivery.abortReason === undefined &&
+        !(error instanceof ReceiptHandleExpiredError);
+      if (isRetried || error instanceof TimeoutError) {
+        hooks.onTransactionError(error);
+      }
+      if (!isRetried) {
+        throw error;
+      }
+    } finally {
+      clearTimeout(deadline);
+    }
+    await pauseAfterFailure(failures, delivery.signal);
+  }
 }
 
 /** What a handler gets beside the message. The signal is made when the handler asks for it. */

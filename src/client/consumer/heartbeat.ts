@@ -19,7 +19,7 @@ export class Heartbeat {
   readonly #options: HeartbeatOptions;
   readonly #deliveries = new Set<Delivery>();
   #timer: NodeJS.Timeout | undefined;
-  #isBeating = false;
+  #sentAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: HeartbeatOptions) {
     this.#options = options;
@@ -27,7 +27,7 @@ export class Heartbeat {
 
   add(delivery: Delivery): void {
     this.#deliveries.add(delivery);
-    this.#schedule();
+    this.#timer ??= setTimeout(() => this.#beat(), this.#options.intervalMs / 2);
   }
 
   remove(delivery: Delivery): void {
@@ -38,21 +38,11 @@ export class Heartbeat {
     }
   }
 
-  /** A beat comes twice in an interval, so a message waits one and a half intervals for its extension at most. */
-  #schedule(): void {
-    if (!this.#isBeating && this.#deliveries.size > 0) {
-      this.#timer ??= setTimeout(() => void this.#beat(), this.#options.intervalMs / 2);
-    }
-  }
-
-  async #beat(): Promise<void> {
-    const { source, visibilityTimeout, intervalMs, onError } = this.#options;
+  /** Extends the visibility timeout of deliveries now. Never rejects. */
+  async extend(deliveries: readonly Delivery[]): Promise<void> {
+    const { source, visibilityTimeout, onError } = this.#options;
     const nowMs = performance.now();
-    this.#timer = undefined;
-    this.#isBeating = true;
-    this.#abortLost(nowMs);
-    const due = [...this.#deliveries]
-      .filter(({ extendedAtMs }) => nowMs - extendedAtMs >= intervalMs)
+    const extensions = deliveries
       .map((delivery) => ({
         delivery,
         message: delivery.message,
@@ -60,29 +50,46 @@ export class Heartbeat {
       }))
       .filter((extension) => extension.visibilityTimeout > 0);
     try {
-      const outcomes = due.length > 0 ? await source.changeVisibility(due) : [];
-      for (const [index, { delivery, visibilityTimeout: seconds }] of due.entries()) {
+      const outcomes = extensions.length > 0 ? await source.changeVisibility(extensions) : [];
+      for (const [index, { delivery, visibilityTimeout: seconds }] of extensions.entries()) {
+        if (!this.#deliveries.has(delivery)) {
+          continue;
+        }
         if (outcomes[index] === true) {
           delivery.extended(nowMs, seconds);
-        } else if (this.#deliveries.has(delivery)) {
-          this.#deliveries.delete(delivery);
-          delivery.abort('message lost');
+        } else {
+          this.remove(delivery);
+          delivery.markLost();
         }
       }
     } catch (error) {
-      // The next beat tries again, and finds those lost that could not be extended in time.
       onError(error);
     }
-    this.#isBeating = false;
-    this.#schedule();
   }
 
-  #abortLost(nowMs: number): void {
+  /**
+   * Runs twice per interval, and whenever a visibility timeout expires. It never waits for a response, so a call that
+   * hangs is retried by the next beat and cannot delay an abort.
+   */
+  #beat(): void {
+    const { intervalMs } = this.#options;
+    const nowMs = performance.now();
+    let delayMs = intervalMs / 2;
     for (const delivery of this.#deliveries) {
       if (delivery.isLost(nowMs)) {
         this.#deliveries.delete(delivery);
-        delivery.abort('message lost');
+        delivery.markLost();
+      } else {
+        delayMs = Math.min(delayMs, Math.ceil(delivery.hiddenUntilMs - nowMs));
       }
+    }
+    this.#timer = this.#deliveries.size > 0 ? setTimeout(() => this.#beat(), delayMs) : undefined;
+    // Many expiries in a row must not turn into as many calls.
+    if (nowMs - this.#sentAtMs >= intervalMs / 4) {
+      this.#sentAtMs = nowMs;
+      void this.extend(
+        [...this.#deliveries].filter(({ extendedAtMs }) => nowMs - extendedAtMs >= intervalMs),
+      );
     }
   }
 }

@@ -3,12 +3,12 @@ import type { Message } from '../message.ts';
 import { requireBetween } from '../number-range.ts';
 import type { Tracing } from '../tracing.ts';
 import { type Backoff, exponentialBackoff } from './backoff.ts';
-import type { MessageSource, TransactionalSource } from './source.ts';
+import type { MinimalSource, MinimalTransactionalSource } from './source.ts';
 
 export interface HandlerContext {
   /**
-   * Aborts when the message is no longer hidden from others, and when a stop has waited for its `timeoutMs`. The reason
-   * is a {@link HandlerAbortedError}.
+   * Aborts when the message is no longer hidden from other consumers, after `handlerTimeoutMs`, and when a stop times
+   * out. The reason is a {@link HandlerAbortedError}.
    */
   signal: AbortSignal;
 }
@@ -26,7 +26,7 @@ export type TransactionalHandler<Transaction> = (
 interface Settings {
   /** Messages at work at the same time, at most; on a FIFO queue, message groups. 10 by default. */
   concurrency?: number;
-  /** Messages in one receive, at most; 10 by default. */
+  /** Messages in one receive, at most; 10 by default. A FIFO queue is always read one message at a time. */
   batchSize?: number;
   /** For how long a message is hidden at a time, in seconds; 30 by default. */
   visibilityTimeout?: number;
@@ -36,8 +36,14 @@ interface Settings {
   waitTimeSeconds?: number;
   /** When a failed message is visible again; {@link exponentialBackoff} by default. */
   backoff?: Backoff;
+  /** How long a handler may run before it is aborted and its message fails; unlimited by default. */
+  handlerTimeoutMs?: number;
+  /** The deadline of each call to the source, not counting the wait of a long poll; 10,000 by default. */
+  requestTimeoutMs?: number;
   /** How long a stop waits for handlers before it aborts them; 30 000 by default. */
   stopTimeoutMs?: number;
+  /** Whether a consumer of a `DatabaseSource` runs maintenance when nothing else does; true by default. */
+  maintenance?: boolean;
   /** Signals of the process on which to stop, such as SIGTERM; none by default. */
   stopOnSignals?: readonly NodeJS.Signals[];
 }
@@ -48,13 +54,13 @@ interface TracingOptions {
 }
 
 interface HandlerOptions extends Settings, TracingOptions {
-  source: MessageSource;
+  source: MinimalSource;
   handler: Handler;
   transactionalHandler?: never;
 }
 
 interface TransactionalOptions<Transaction> extends Settings, TracingOptions {
-  source: TransactionalSource<Transaction>;
+  source: MinimalTransactionalSource<Transaction>;
   transactionalHandler: TransactionalHandler<Transaction>;
   handler?: never;
 }
@@ -65,8 +71,25 @@ export type ConsumerOptions<Transaction = never> =
 
 export type ConsumerSettings = Required<Settings>;
 
-/** @throws {RangeError} naming the option that is out of its range */
-export function toSettings(options: Settings & { source: MessageSource }): ConsumerSettings {
+const dayMs = 86_400_000;
+
+/**
+ * @throws {RangeError} naming the option that is out of its range
+ * @throws {TypeError} without a handler that the source supports
+ */
+export function toSettings<Transaction>(options: ConsumerOptions<Transaction>): ConsumerSettings {
+  if (typeof (options.transactionalHandler ?? options.handler) !== 'function') {
+    throw new TypeError('A Consumer needs a handler or a transactionalHandler, a function.');
+  }
+  if (options.transactionalHandler !== undefined && options.source.deleteWith === undefined) {
+    throw new TypeError(
+      'A transactionalHandler needs a source with transactions, such as DatabaseSource.',
+    );
+  }
+  const handlerTimeoutMs = options.handlerTimeoutMs ?? Number.POSITIVE_INFINITY;
+  if (handlerTimeoutMs !== Number.POSITIVE_INFINITY) {
+    requireBetween('handlerTimeoutMs', handlerTimeoutMs, 1, dayMs);
+  }
   const visibilityTimeout = requireBetween(
     'visibilityTimeout',
     options.visibilityTimeout ?? 30,
@@ -92,7 +115,15 @@ export function toSettings(options: Settings & { source: MessageSource }): Consu
       limits.receiveWaitSeconds.maximum,
     ),
     backoff: options.backoff ?? exponentialBackoff(),
-    stopTimeoutMs: requireBetween('stopTimeoutMs', options.stopTimeoutMs ?? 30_000, 0, 86_400_000),
+    stopTimeoutMs: requireBetween('stopTimeoutMs', options.stopTimeoutMs ?? 30_000, 0, dayMs),
+    handlerTimeoutMs,
+    requestTimeoutMs: requireBetween(
+      'requestTimeoutMs',
+      options.requestTimeoutMs ?? 10_000,
+      1,
+      dayMs,
+    ),
+    maintenance: options.maintenance ?? true,
     stopOnSignals: options.stopOnSignals ?? [],
   };
 }

@@ -1,4 +1,10 @@
 import type { Message } from '../message.ts';
+import type { Semaphore } from './semaphore.ts';
+
+export interface CallOptions {
+  /** Aborts when the consumer gives up on the call. The source should cancel it and free its connection. */
+  signal: AbortSignal;
+}
 
 export interface ReceiveRequest {
   maxNumberOfMessages: number;
@@ -7,6 +13,12 @@ export interface ReceiveRequest {
   /** How long to wait for a message, in seconds. */
   waitTimeSeconds: number;
   /** Ends the wait. */
+  signal: AbortSignal;
+}
+
+export interface MaintenanceRequest {
+  timeLimitMs: number;
+  /** Ends the run after the current batch. */
   signal: AbortSignal;
 }
 
@@ -24,12 +36,24 @@ export interface MessageSource {
   readonly queueName: string;
   /** How many messages one receive may ask for. */
   readonly receiveLimit: number;
-  receive(request: ReceiveRequest): Promise<Message[]>;
-  delete(messages: readonly Message[]): Promise<boolean[]>;
+  receive(request: ReceiveRequest, options?: CallOptions): Promise<Message[]>;
+  delete(messages: readonly Message[], options?: CallOptions): Promise<boolean[]>;
   /** Moves a message to the dead-letter queue. */
-  deadLetter(message: Message, reason: string): Promise<boolean>;
-  changeVisibility(changes: readonly VisibilityRequest[]): Promise<boolean[]>;
+  deadLetter(message: Message, reason: string, options?: CallOptions): Promise<boolean>;
+  changeVisibility(
+    changes: readonly VisibilityRequest[],
+    options?: CallOptions,
+  ): Promise<boolean[]>;
+  /** Runs any background work that is due. A consumer calls it every few seconds. */
+  maintain?(request: MaintenanceRequest, options?: CallOptions): Promise<void>;
 }
+
+/** What a consumer requires of a source. Without `deadLetter`, a `DeadLetterError` is an ordinary failure. */
+export type MinimalSource = Omit<MessageSource, 'queueName' | 'deadLetter'> &
+  Partial<Pick<MessageSource, 'queueName' | 'deadLetter'>>;
+
+export type MinimalTransactionalSource<Transaction> = MinimalSource &
+  Pick<TransactionalSource<Transaction>, 'deleteWith' | 'transactions'>;
 
 /** A source whose messages share a database with the work that is done for them. */
 export interface TransactionalSource<Transaction> extends MessageSource {
@@ -38,5 +62,18 @@ export interface TransactionalSource<Transaction> extends MessageSource {
    *
    * @throws {ReceiptHandleExpiredError} when the message was no longer this consumer's. Nothing is committed then.
    */
-  deleteWith(message: Message, work: (transaction: Transaction) => Promise<void>): Promise<void>;
+  deleteWith(
+    message: Message,
+    work: (transaction: Transaction) => Promise<void>,
+    options?: CallOptions,
+  ): Promise<void>;
+  /** Provided by `DatabaseSource`. Without it, only `concurrency` limits the number of open transactions. */
+  readonly transactions?: TransactionPermits;
+}
+
+/** Limits the transactions on a pool, so that a connection remains for heartbeats. */
+export interface TransactionPermits {
+  readonly permits: Pick<Semaphore, 'free' | 'isContended' | 'acquire' | 'release'>;
+  /** Resolves when a permit may have become free. The caller has work for `wanted` more. */
+  waitForPermit(wanted: number, signal: AbortSignal): Promise<void>;
 }

@@ -1,7 +1,11 @@
 import { limits } from '../../sqs/limits.ts';
 import type { Message } from '../message.ts';
 import type { MessageAttributeValues } from '../message-attributes.ts';
-import type { MessageSource, ReceiveRequest, VisibilityRequest } from './source.ts';
+import type { CallOptions, MessageSource, ReceiveRequest, VisibilityRequest } from './source.ts';
+import { abortable, endsWithin } from './waits.ts';
+
+/** How long after a FIFO delete an open long poll is expected to return the next message of the group. */
+const nextMessageMs = 500;
 
 interface SqsMessage {
   MessageId?: string | undefined;
@@ -32,6 +36,10 @@ interface BatchAnswer {
   Failed?: FailedEntry[] | undefined;
 }
 
+interface RequestOptions {
+  abortSignal?: AbortSignal;
+}
+
 /** The part of the class `SQS` of the AWS SDK that the library uses. */
 export interface SqsClient {
   receiveMessage(
@@ -40,19 +48,26 @@ export interface SqsClient {
       MaxNumberOfMessages: number;
       VisibilityTimeout: number;
       WaitTimeSeconds: number;
+      AttributeNames: ['All'];
       MessageSystemAttributeNames: ['All'];
       MessageAttributeNames: ['All'];
     },
     options: { abortSignal: AbortSignal },
   ): Promise<{ Messages?: SqsMessage[] | undefined }>;
-  deleteMessageBatch(input: {
-    QueueUrl: string;
-    Entries: { Id: string; ReceiptHandle: string }[];
-  }): Promise<BatchAnswer>;
-  changeMessageVisibilityBatch(input: {
-    QueueUrl: string;
-    Entries: { Id: string; ReceiptHandle: string; VisibilityTimeout: number }[];
-  }): Promise<BatchAnswer>;
+  deleteMessageBatch(
+    input: {
+      QueueUrl: string;
+      Entries: { Id: string; ReceiptHandle: string }[];
+    },
+    options: RequestOptions,
+  ): Promise<BatchAnswer>;
+  changeMessageVisibilityBatch(
+    input: {
+      QueueUrl: string;
+      Entries: { Id: string; ReceiptHandle: string; VisibilityTimeout: number }[];
+    },
+    options: RequestOptions,
+  ): Promise<BatchAnswer>;
 }
 
 /** A queue over HTTP: of a Trunkline server, or of Amazon SQS. */
@@ -61,27 +76,48 @@ export class SqsSource implements MessageSource {
   readonly queueName: string;
   readonly #client: SqsClient;
   readonly #queueUrl: string;
+  #expectsMessageUntilMs = 0;
 
   /** @param client an `SQS` of the package `@aws-sdk/client-sqs`. The caller destroys it. */
   constructor(client: SqsClient, queueUrl: string) {
-    this.queueName = queueUrl.slice(queueUrl.lastIndexOf('/') + 1);
+    this.queueName =
+      queueUrl
+        .replace(/[?#].*/, '')
+        .split('/')
+        .findLast(Boolean) ?? '';
     this.#client = client;
     this.#queueUrl = queueUrl;
   }
 
   async receive(request: ReceiveRequest): Promise<Message[]> {
+    const controller = new AbortController();
     try {
-      const { Messages = [] } = await this.#client.receiveMessage(
+      request.signal.throwIfAborted();
+      const response = this.#client.receiveMessage(
         {
           QueueUrl: this.#queueUrl,
           MaxNumberOfMessages: request.maxNumberOfMessages,
           VisibilityTimeout: request.visibilityTimeout,
           WaitTimeSeconds: request.waitTimeSeconds,
+          // Older SDKs silently drop MessageSystemAttributeNames.
+          AttributeNames: ['All'],
           MessageSystemAttributeNames: ['All'],
           MessageAttributeNames: ['All'],
         },
-        { abortSignal: request.signal },
+        { abortSignal: controller.signal },
       );
+      const { Messages = [] } = await abortable(response, request.signal).catch(async (error) => {
+        // Hanging up on a response that is on its way would block its group and use up a receive.
+        const graceMs = this.#expectsMessageUntilMs - performance.now();
+        if (graceMs > 0 && (await endsWithin(response, graceMs))) {
+          return await response;
+        }
+        controller.abort();
+        throw error;
+      });
+      if (Messages.length > 0) {
+        this.#expectsMessageUntilMs = 0;
+      }
       return Messages.map(toMessage);
     } catch (error) {
       if (request.signal.aborted) {
@@ -91,15 +127,21 @@ export class SqsSource implements MessageSource {
     }
   }
 
-  async delete(messages: readonly Message[]): Promise<boolean[]> {
+  async delete(messages: readonly Message[], options?: CallOptions): Promise<boolean[]> {
+    if (messages[0]?.sequenceNumber !== undefined) {
+      this.#expectsMessageUntilMs = performance.now() + nextMessageMs;
+    }
     return await inBatches(messages, (batch) =>
-      this.#client.deleteMessageBatch({
-        QueueUrl: this.#queueUrl,
-        Entries: batch.map(({ receiptHandle }, index) => ({
-          Id: String(index),
-          ReceiptHandle: receiptHandle,
-        })),
-      }),
+      this.#client.deleteMessageBatch(
+        {
+          QueueUrl: this.#queueUrl,
+          Entries: batch.map(({ receiptHandle }, index) => ({
+            Id: String(index),
+            ReceiptHandle: receiptHandle,
+          })),
+        },
+        toRequestOptions(options),
+      ),
     );
   }
 
@@ -110,36 +152,48 @@ export class SqsSource implements MessageSource {
     );
   }
 
-  async changeVisibility(changes: readonly VisibilityRequest[]): Promise<boolean[]> {
+  async changeVisibility(
+    changes: readonly VisibilityRequest[],
+    options?: CallOptions,
+  ): Promise<boolean[]> {
     return await inBatches(changes, (batch) =>
-      this.#client.changeMessageVisibilityBatch({
-        QueueUrl: this.#queueUrl,
-        Entries: batch.map(({ message, visibilityTimeout }, index) => ({
-          Id: String(index),
-          ReceiptHandle: message.receiptHandle,
-          VisibilityTimeout: visibilityTimeout,
-        })),
-      }),
+      this.#client.changeMessageVisibilityBatch(
+        {
+          QueueUrl: this.#queueUrl,
+          Entries: batch.map(({ message, visibilityTimeout }, index) => ({
+            Id: String(index),
+            ReceiptHandle: message.receiptHandle,
+            VisibilityTimeout: visibilityTimeout,
+          })),
+        },
+        toRequestOptions(options),
+      ),
     );
   }
 }
 
+/** Each request gets its own signal, because older SDKs overwrite `onabort`. */
+function toRequestOptions(options: CallOptions | undefined): RequestOptions {
+  return options === undefined ? {} : { abortSignal: AbortSignal.any([options.signal]) };
+}
+
+/** Sends the batches in parallel: they share one deadline, and one that hangs must not hold up the others. */
 async function inBatches<Item>(
   items: readonly Item[],
   send: (batch: readonly Item[]) => Promise<BatchAnswer>,
 ): Promise<boolean[]> {
-  const outcomes: boolean[] = [];
-  for (let first = 0; first < items.length; first += limits.batchEntries) {
-    const batch = items.slice(first, first + limits.batchEntries);
+  const size = limits.batchEntries;
+  const outcomes = Array.from({ length: Math.ceil(items.length / size) }, async (_, number) => {
+    const batch = items.slice(number * size, (number + 1) * size);
     const { Failed = [] } = await send(batch);
     const outage = Failed.find(({ SenderFault }) => SenderFault !== true);
     if (outage !== undefined) {
       throw new Error(`SQS could not do a part of the batch: ${outage.Code} ${outage.Message}`);
     }
     const failed = new Set(Failed.map(({ Id }) => Id));
-    outcomes.push(...batch.map((_, index) => !failed.has(String(index))));
-  }
-  return outcomes;
+    return batch.map((_, index) => !failed.has(String(index)));
+  });
+  return (await Promise.all(outcomes)).flat();
 }
 
 function toMessage(message: SqsMessage): Message {

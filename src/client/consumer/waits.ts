@@ -1,24 +1,42 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
-/** The pause after a receive that failed. Each failure in a row doubles it. */
 const firstPauseMs = 100;
 const maxPauseMs = 5_000;
+/** Node.js fires a timer with a longer delay immediately. */
+const maxTimerMs = 2 ** 31 - 1;
 
 /** Returns whether work ends in time. Waits no longer than that, and leaves no timer behind. */
 export async function endsWithin(work: Promise<unknown>, timeoutMs: number): Promise<boolean> {
-  const timer = new AbortController();
-  const timeout = sleep(timeoutMs, false, { signal: timer.signal }).catch(() => false);
-  const hasEnded = await Promise.race([work.then(() => true), timeout]);
-  timer.abort();
-  return hasEnded;
+  let timer: NodeJS.Timeout | undefined;
+  const timeout = new Promise<boolean>((resolve) => {
+    timer = setTimeout(resolve, Math.min(timeoutMs, maxTimerMs), false);
+  });
+  try {
+    return await Promise.race([work.then(() => true), timeout]);
+  } finally {
+    clearTimeout(timer);
+  }
 }
 
-/**
- * Waits after a receive that failed.
- *
- * @param failures how many receives in a row failed before it
- */
+/** Settles like `work`, or rejects with the signal's reason if it aborts first. */
+export function abortable<Result>(work: Promise<Result>, signal: AbortSignal): Promise<Result> {
+  return new Promise((resolve, reject) => {
+    const onAbort = (): void => reject(signal.reason);
+    signal.addEventListener('abort', onAbort, { once: true });
+    if (signal.aborted) {
+      onAbort();
+    }
+    void work.then(resolve, reject).then(() => signal.removeEventListener('abort', onAbort));
+  });
+}
+
+/** Sleeps, and returns early if the signal aborts. */
+export async function pause(durationMs: number, signal: AbortSignal): Promise<void> {
+  await sleep(durationMs, undefined, { signal }).catch(() => {});
+}
+
+/** Exponential backoff with jitter. `failures` counts the consecutive failures before this one. */
 export async function pauseAfterFailure(failures: number, signal: AbortSignal): Promise<void> {
   const pauseMs = Math.min(firstPauseMs * 2 ** failures, maxPauseMs);
-  await sleep(pauseMs * (0.75 + Math.random() / 2), undefined, { signal }).catch(() => {});
+  await pause(pauseMs * (0.75 + Math.random() / 2), signal);
 }

@@ -1,4 +1,5 @@
 import type { Connection, Executor } from '../executor.ts';
+import { pooledBy } from '../internals.ts';
 import { splitAtPlaceholders } from './placeholders.ts';
 import { rowsOf } from './rows.ts';
 
@@ -24,6 +25,7 @@ export function fromDrizzle<Query, Transaction extends DrizzleExecutor<Query>>(
     },
   });
   return {
+    ...pooledBy(database),
     ...executor(database),
     transaction: (work) =>
       database.transaction((transaction) => work(transaction, executor(transaction))),

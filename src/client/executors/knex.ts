@@ -1,4 +1,5 @@
 import type { Connection, Executor } from '../executor.ts';
+import { pooledBy } from '../internals.ts';
 import { splitAtPlaceholders } from './placeholders.ts';
 import { rowsOf } from './rows.ts';
 
@@ -45,6 +46,7 @@ export function fromKnex<Transaction extends KnexExecutor>(
   knex: KnexDatabase<Transaction>,
 ): Connection<Transaction> {
   return {
+    ...pooledBy(knex),
     ...executor(knex),
     transaction: (work) =>
       knex.transaction((transaction) => work(transaction, executor(transaction))),

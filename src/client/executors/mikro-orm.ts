@@ -1,4 +1,5 @@
 import type { Connection, Executor } from '../executor.ts';
+import { pooledBy } from '../internals.ts';
 import { questionMarkExecutor } from './knex.ts';
 
 /** A MikroORM `EntityManager` for PostgreSQL. */
@@ -14,6 +15,7 @@ export function fromMikroOrm<Manager extends EntityManager<Manager>>(
   const executor = (on: Manager): Executor =>
     questionMarkExecutor((text, values) => on.execute(text, values));
   return {
+    ...pooledBy(manager),
     ...executor(manager),
     // Without the fork, concurrent handlers would share entities through the manager's identity map.
     transaction: (work) =>

@@ -1,4 +1,5 @@
 import type { Connection, Executor } from '../executor.ts';
+import { pooledBy } from '../internals.ts';
 import { rowsOf } from './rows.ts';
 
 /** The `sql` of postgres.js, or that of one of its transactions. */
@@ -40,6 +41,7 @@ export function fromPostgresJs(
     return executor(sql);
   }
   return {
+    ...pooledBy(sql),
     ...executor(sql),
     async transaction<Result>(work: (transaction: never, on: Executor) => Promise<Result>) {
       // `begin` unwraps arrays of promises in what its work returns, so the result goes around it.

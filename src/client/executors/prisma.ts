@@ -1,4 +1,5 @@
 import type { Connection, Executor } from '../executor.ts';
+import { pooledBy } from '../internals.ts';
 import { rowsOf } from './rows.ts';
 
 /** A Prisma client, or that of one of its interactive transactions. */
@@ -44,6 +45,7 @@ export function fromPrisma<Transaction extends PrismaExecutor>(
     return executor(prisma);
   }
   return {
+    ...pooledBy(prisma),
     ...executor(prisma),
     transaction: (work) =>
       prisma.$transaction((transaction) => work(transaction, executor(transaction)), {

@@ -1,4 +1,5 @@
 import type { Connection, Executor } from '../executor.ts';
+import { pooledBy } from '../internals.ts';
 import { rowsOf } from './rows.ts';
 
 interface SequelizeInstance<Transaction> {
@@ -27,6 +28,7 @@ export function fromSequelize<Transaction>(
     },
   });
   return {
+    ...pooledBy(sequelize),
     ...executor(transaction),
     transaction: (work) =>
       sequelize.transaction({ transaction }, (inner) => work(inner, executor(inner))),

@@ -1,4 +1,5 @@
 import type { Connection, Executor } from '../executor.ts';
+import { pooledBy } from '../internals.ts';
 import { rowsOf } from './rows.ts';
 
 /** An `EntityManager` or a `DataSource` of TypeORM for PostgreSQL. */
@@ -28,6 +29,7 @@ export function fromTypeOrm<Manager extends TypeOrmExecutor>(
     return executor(given);
   }
   return {
+    ...pooledBy(given),
     ...executor(given),
     async transaction<Result>(work: (manager: Manager, on: Executor) => Promise<Result>) {
       const kept: { result?: Promise<Result> } = {};

@@ -31,8 +31,8 @@ export interface Message {
 }
 export declare class HandlerAbortedError extends Error {
   readonly name = 'HandlerAbortedError';
-  readonly reason: 'message lost' | 'consumer stopped';
-  constructor(reason: HandlerAbortedError['reason']);
+  readonly reason: Current.HandlerAbortedError['reason'];
+  constructor(reason: 'message lost' | 'consumer stopped');
 }
 export interface SettableQueueAttributes {
   VisibilityTimeout?: number;

@@ -1,0 +1,118 @@
+import { randomBytes } from 'node:crypto';
+import type { Connection, Executor } from '../executor.ts';
+import { runInTransaction } from '../transaction.ts';
+import { TimeoutError } from './calls.ts';
+import type { Connections, TransactionWork } from './connections.ts';
+import { revocable } from './revocable.ts';
+import { Semaphore } from './semaphore.ts';
+import { abortable, endsWithin } from './waits.ts';
+
+/** How long a probe waits for the first connection, the second, and each further one. */
+const firstConnectionsMs = [10_000, 1_000];
+const nextConnectionMs = 250;
+const firstProbeIntervalMs = 1_000;
+const maxProbeIntervalMs = 600_000;
+
+const cancelStatement = `
+select pg_cancel_backend(pid)::text as result
+from pg_stat_activity
+where application_name = $1::text and state = 'active' and query !~* '^rollback'`;
+
+/** The pool of an ORM or query builder, which reveals neither its size nor its connections. */
+export class AdapterConnections implements Connections {
+  readonly permits = new Semaphore(0);
+  readonly #database: Executor | Connection<unknown>;
+  #open = 0;
+  /** The most transactions that were ever open at once: a lower bound on the size of the pool. */
+  #peak = 0;
+  #probing: Promise<void> | undefined;
+  #probeAtMs = 0;
+  #probeIntervalMs = firstProbeIntervalMs;
+
+  constructor(database: Executor | Connection<unknown>) {
+    this.#database = database;
+  }
+
+  get isSingle(): boolean {
+    return this.#peak === 1;
+  }
+
+  executor(): undefined {
+    return undefined;
+  }
+
+  async waitForPermit(wanted: number, signal: AbortSignal): Promise<void> {
+    const untilProbeMs = this.#probeAtMs - performance.now();
+    if (untilProbeMs > 0) {
+      await endsWithin(this.permits.changed(signal), untilProbeMs);
+      return;
+    }
+    this.#probing ??= this.#probe(this.permits.limit + wanted + 1).finally(() => {
+      this.#probing = undefined;
+    });
+    await abortable(this.#probing, signal);
+  }
+
+  async transaction(
+    work: TransactionWork,
+    signal: AbortSignal,
+    database: Executor | Connection<unknown>,
+  ): Promise<void> {
+    const name = `trunkline-consumer-${randomBytes(8).toString('hex')}`;
+    // The rollback queues behind a running statement. If canceling fails, it follows when that statement ends.
+    const cancel = (): void => void this.#database.query(cancelStatement, [name]).catch(() => {});
+    try {
+      await this.#counted(database, async (transaction, executor) => {
+        signal.throwIfAborted();
+        signal.addEventListener('abort', cancel);
+        // Unlike a query for the process ID, SET still lets the handler choose an isolation level.
+        await executor.query(`set local application_name = '${name}'`, []);
+        await abortable(work(revocable(transaction, signal), revocable(executor, signal)), signal);
+      });
+    } finally {
+      signal.removeEventListener('abort', cancel);
+    }
+  }
+
+  /** Finds out whether the pool has `size` connections, by opening empty transactions until one has to wait. */
+  async #probe(size: number): Promise<void> {
+    const held = new Semaphore(0);
+    try {
+      while (this.#peak < size) {
+        const opened = new Promise<void>((resolve, reject) => {
+          this.#counted(this.#database, async () => {
+            resolve();
+            await held.acquire();
+          }).catch(reject);
+        });
+        const isFirstProbe = this.permits.limit === 0;
+        const timeoutMs = (isFirstProbe && firstConnectionsMs[this.#open]) || nextConnectionMs;
+        if (!(await endsWithin(opened, timeoutMs))) {
+          throw new TimeoutError(timeoutMs);
+        }
+      }
+    } catch (error) {
+      if (this.#peak === 0) {
+        throw error;
+      }
+      // The pool may only have been busy or slow to connect.
+      this.#probeAtMs = performance.now() + this.#probeIntervalMs;
+      this.#probeIntervalMs = Math.min(this.#probeIntervalMs * 4, maxProbeIntervalMs);
+    } finally {
+      held.growTo(Number.POSITIVE_INFINITY);
+    }
+    this.permits.growTo(Math.max(1, this.#peak - 1));
+  }
+
+  async #counted(database: Executor | Connection<unknown>, work: TransactionWork): Promise<void> {
+    await runInTransaction(database, async (transaction, executor) => {
+      this.#open += 1;
+      this.#peak = Math.max(this.#peak, this.#open);
+      try {
+        await work(transaction, executor);
+      } finally {
+        this.#open -= 1;
+      }
+    });
+  }
+}

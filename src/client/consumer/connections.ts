@@ -1,0 +1,18 @@
+import type { Connection, Executor } from '../executor.ts';
+import type { TransactionPermits } from './source.ts';
+
+export type TransactionWork = (transaction: unknown, executor: Executor) => Promise<void>;
+
+/** How consumers use the application's connection pool. All consumers of a pool share one instance. */
+export interface Connections extends TransactionPermits {
+  /** Whether an open transaction leaves no connection for heartbeats. */
+  readonly isSingle: boolean;
+  /** Returns an executor that the signal cancels, if the driver allows that. */
+  executor(signal: AbortSignal): Executor | undefined;
+  /** When the signal aborts, rolls back without waiting for `work`, whose later statements fail. */
+  transaction(
+    work: TransactionWork,
+    signal: AbortSignal,
+    database: Executor | Connection<unknown>,
+  ): Promise<void>;
+}

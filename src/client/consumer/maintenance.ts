@@ -1,0 +1,46 @@
+import { inspect } from 'node:util';
+import type { Calls } from './calls.ts';
+import type { MessageSource } from './source.ts';
+import { pause } from './waits.ts';
+
+const intervalMs = 2_000;
+/** A run starts no further batch after this long. */
+const timeLimitMs = 5_000;
+const failedIntervalMs = 30_000;
+const unavailableIntervalMs = 300_000;
+
+/** SQLSTATEs undefined_function (an older schema) and insufficient_privilege, however an ORM wraps them. */
+const unavailable = /'(42883|42501)'/;
+
+/** Runs the source's maintenance periodically until the signal aborts. Never rejects. */
+export async function maintainUntilStopped(
+  source: Pick<MessageSource, 'maintain'>,
+  calls: Calls,
+  signal: AbortSignal,
+  onError: (error: unknown) => void,
+): Promise<void> {
+  let hasWarned = false;
+  while (source.maintain !== undefined && !signal.aborted) {
+    let delayMs = intervalMs;
+    try {
+      await calls.run(
+        async (call) => await source.maintain?.({ timeLimitMs, signal }, call),
+        timeLimitMs + calls.timeoutMs,
+      );
+    } catch (error) {
+      const isUnavailable = unavailable.test(inspect(error, { depth: 5 }));
+      delayMs = isUnavailable ? unavailableIntervalMs : failedIntervalMs;
+      if (isUnavailable && !hasWarned) {
+        // Not an `error` event: consuming still works, and a server may be doing the maintenance.
+        hasWarned = true;
+        process.emitWarning(
+          `The consumer cannot run maintenance. Migrate the schema, grant the privilege, or set "maintenance: false". ${error}`,
+          'TrunklineConsumer',
+        );
+      } else if (!isUnavailable && !signal.aborted) {
+        onError(error);
+      }
+    }
+    await pause(delayMs, signal);
+  }
+}

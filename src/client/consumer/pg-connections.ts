@@ -1,0 +1,169 @@
+import { connect } from 'node:net';
+import { StatementNames } from '../../db/statement-names.ts';
+import type { Executor } from '../executor.ts';
+import { autocommit } from '../internals.ts';
+import type { Connections, TransactionWork } from './connections.ts';
+import { Semaphore } from './semaphore.ts';
+import { abortable, endsWithin } from './waits.ts';
+
+/** How long a statement waits for a full pool before it also tries the overflow connection. */
+const overflowAfterMs = 100;
+const overflowOptions = {
+  max: 1,
+  min: 0,
+  connectionTimeoutMillis: 5_000,
+  idleTimeoutMillis: 1_000,
+  allowExitOnIdle: true,
+};
+const cancelRequestCode = 80_877_102;
+const cancelTimeoutMs = 2_000;
+
+interface Client extends NodeJS.EventEmitter {
+  host: string;
+  port: number;
+  processID?: unknown;
+  secretKey?: unknown;
+  query(statement: string | object, values?: unknown[]): ReturnType<Executor['query']>;
+  release(destroy?: boolean): void;
+}
+
+interface Pool extends NodeJS.EventEmitter {
+  options: { max: number; password?: unknown; stream?: unknown };
+  totalCount: number;
+  connect(): Promise<Client>;
+}
+
+export function isPgPool(database: object): database is Pool {
+  const { options, totalCount }: Partial<Pool> = database;
+  return typeof totalCount === 'number' && typeof options?.max === 'number';
+}
+
+/** A `pg` Pool, which reveals its size and lets us close a connection that hangs. */
+export class PgConnections implements Connections {
+  readonly isSingle = false;
+  readonly permits: Semaphore;
+  readonly #pool: Pool;
+  readonly #names = new StatementNames();
+  #overflow: Pool | undefined;
+
+  constructor(pool: Pool) {
+    this.#pool = pool;
+    this.permits = new Semaphore(Math.max(1, pool.options.max - 1));
+  }
+
+  async waitForPermit(_wanted: number, signal: AbortSignal): Promise<void> {
+    await this.permits.changed(signal);
+  }
+
+  executor(signal: AbortSignal): Executor {
+    return autocommit({
+      query: (text, values) =>
+        this.#names.run(text, async (named) => {
+          signal.throwIfAborted();
+          return await this.#use(await this.#connectPromptly(), signal, (client) =>
+            client.query({ text, values, ...named }),
+          );
+        }),
+    });
+  }
+
+  async transaction(work: TransactionWork, signal: AbortSignal): Promise<void> {
+    const failure = await this.#use(await this.#pool.connect(), signal, async (client) => {
+      await client.query('begin');
+      try {
+        await work(client, client);
+        await client.query('commit');
+        return undefined;
+      } catch (error) {
+        await client.query('rollback').catch(() => Promise.reject(error));
+        // Returned, not thrown, because the connection is healthy and can be reused.
+        return { error };
+      }
+    });
+    if (failure !== undefined) {
+      throw failure.error;
+    }
+  }
+
+  /** Runs work and releases the client. Like `pool.query`, closes the connection after a failure. */
+  async #use<Result>(
+    client: Client,
+    signal: AbortSignal,
+    work: (client: Client) => Promise<Result>,
+  ): Promise<Result> {
+    if (signal.aborted) {
+      client.release();
+      throw signal.reason;
+    }
+    let connectionError: unknown;
+    // The pool only listens to idle clients, and an unhandled 'error' event would crash the process.
+    const onError = (error: unknown): void => {
+      connectionError ??= error;
+    };
+    client.on('error', onError);
+    try {
+      const result = await abortable(work(client), signal);
+      client.release();
+      return result;
+    } catch (error) {
+      // With a custom stream, the client's host and port are not the server's.
+      if (signal.aborted && this.#pool.options.stream === undefined) {
+        cancelStatement(client);
+      }
+      client.release(true);
+      throw connectionError ?? error;
+    } finally {
+      client.off('error', onError);
+    }
+  }
+
+  /** Handlers can occupy the whole pool, and a heartbeat that queued behind them would lose their messages. */
+  async #connectPromptly(): Promise<Client> {
+    const pool = this.#pool;
+    const pooled = pool.connect();
+    if ((await endsWithin(pooled, overflowAfterMs)) || pool.totalCount < pool.options.max) {
+      return await pooled;
+    }
+    this.#overflow ??= overflowFor(pool);
+    const attempts = [pooled, this.#overflow.connect()];
+    const first = await Promise.any(attempts).catch(() => pooled);
+    for (const attempt of attempts) {
+      attempt.then((client) => client === first || client.release()).catch(() => {});
+    }
+    return first;
+  }
+}
+
+function overflowFor(pool: Pool): Pool {
+  // The password is not enumerable.
+  const options = { ...pool.options, password: pool.options.password, ...overflowOptions };
+  const overflow: Pool = Reflect.construct(pool.constructor, [options]);
+  // Applications set up their sessions in this event, for example with SET ROLE.
+  overflow.on('connect', (client) => pool.emit('connect', client));
+  // An idle connection that breaks is replaced on demand.
+  overflow.on('error', () => {});
+  return overflow;
+}
+
+/**
+ * Sends a CancelRequest, on a best-effort basis. A busy backend does not notice that its socket has closed: it would
+ * keep its locks, and a blocked receive would go on to claim messages for nobody.
+ */
+function cancelStatement({ host, port, processID, secretKey }: Client): void {
+  if (typeof processID !== 'number' || typeof secretKey !== 'number') {
+    return;
+  }
+  const request = Buffer.alloc(16);
+  for (const [index, field] of [
+    request.length,
+    cancelRequestCode,
+    processID,
+    secretKey,
+  ].entries()) {
+    request.writeInt32BE(field, index * 4);
+  }
+  const socket = host.startsWith('/') ? connect(`${host}/.s.PGSQL.${port}`) : connect(port, host);
+  socket.on('error', () => {});
+  socket.setTimeout(cancelTimeoutMs, () => socket.destroy());
+  socket.resume().write(request);
+}

@@ -1,0 +1,241 @@
+import type { EventEmitter } from 'node:events';
+import { ReceiptHandleExpiredError } from '../error.ts';
+import type { Message } from '../message.ts';
+import { backoffSeconds } from './backoff.ts';
+import type { Calls } from './calls.ts';
+import { Deletions } from './deletions.ts';
+import { Delivery } from './delivery.ts';
+import { type ConsumerEvents, reportFailure, tell } from './events.ts';
+import { DeadLetterError, HandlerFailure, type Handling, toHandling } from './handling.ts';
+import { Heartbeat } from './heartbeat.ts';
+import type { ConsumerOptions, ConsumerSettings } from './options.ts';
+import type { MinimalSource } from './source.ts';
+
+const minHeartbeatTimeoutMs = 1_000;
+
+/** Takes each received message to its outcome: deleted, dead-lettered, retried, released or stale. */
+export class Processor<Transaction> {
+  readonly #source: MinimalSource;
+  readonly #settings: ConsumerSettings;
+  readonly #events: EventEmitter<ConsumerEvents>;
+  readonly #calls: Calls;
+  readonly #handling: Handling;
+  readonly #heartbeat: Heartbeat;
+  readonly #deletions: Deletions;
+  /** Deliveries that are being handled or waiting for their turn. */
+  readonly #unfinished = new Set<Delivery>();
+  #isAborted = false;
+
+  constructor(
+    options: ConsumerOptions<Transaction>,
+    settings: ConsumerSettings,
+    events: EventEmitter<ConsumerEvents>,
+    calls: Calls,
+  ) {
+    const { source } = options;
+    const { visibilityTimeout, heartbeatIntervalMs: intervalMs } = settings;
+    const heartbeatTimeoutMs = Math.min(
+      calls.timeoutMs,
+      Math.max(intervalMs, minHeartbeatTimeoutMs),
+    );
+    this.#source = source;
+    this.#settings = settings;
+    this.#events = events;
+    this.#calls = calls;
+    this.#handling = toHandling(options, settings, {
+      // The delete locks the message, and a heartbeat would block on it.
+      beforeDelete: (delivery) => this.#heartbeat.remove(delivery),
+      onTransactionError: (error) => reportFailure(events, error, 'transaction'),
+    });
+    this.#heartbeat = new Heartbeat({
+      source: {
+        changeVisibility: (changes) =>
+          calls.run((call) => source.changeVisibility(changes, call), heartbeatTimeoutMs),
+      },
+      visibilityTimeout,
+      intervalMs,
+      onError(error) {
+        if (!calls.isClosed) {
+          reportFailure(events, error, 'heartbeat');
+        }
+      },
+    });
+    this.#deletions = new Deletions({
+      delete: (messages) =>
+        calls.retry(
+          (call) => source.delete(messages, call),
+          (error) => reportFailure(events, error, 'delete'),
+        ),
+    });
+  }
+
+  get runningHandlers(): number {
+    return [...this.#unfinished].filter(({ stage }) => stage === 'running').length;
+  }
+
+  /** Keeps messages hidden until they have been processed. */
+  async accept(messages: readonly Message[], requestedAtMs: number): Promise<Delivery[]> {
+    if (messages.length === 0) {
+      return [];
+    }
+    const { visibilityTimeout } = this.#settings;
+    const nowMs = performance.now();
+    // The timeout began at some point since the request. If that may be long ago, a heartbeat settles the question.
+    const isUncertain = nowMs - requestedAtMs > (visibilityTimeout * 1000) / 2;
+    const deliveries = messages.map(
+      (message) => new Delivery(message, isUncertain ? nowMs : requestedAtMs, visibilityTimeout),
+    );
+    if (this.#isAborted) {
+      await this.#release(deliveries);
+      return [];
+    }
+    for (const delivery of deliveries) {
+      this.#unfinished.add(delivery);
+      this.#heartbeat.add(delivery);
+    }
+    tell(this.#events, 'received', messages);
+    if (isUncertain) {
+      await this.#heartbeat.extend(deliveries);
+    }
+    return deliveries;
+  }
+
+  /** Handles deliveries in order. If one stays in the queue, releases those behind it. Never rejects. */
+  async process(sequence: readonly Delivery[]): Promise<void> {
+    for (const [index, delivery] of sequence.entries()) {
+      const isGone = await this.#handle(delivery);
+      this.#heartbeat.remove(delivery);
+      if (!isGone) {
+        await this.#release(
+          sequence.slice(index + 1).filter((later) => this.#unfinished.has(later)),
+        );
+        return;
+      }
+    }
+  }
+
+  /** Aborts the signals of running handlers, and starts no others. */
+  abort(): void {
+    this.#isAborted = true;
+    for (const delivery of this.#unfinished) {
+      delivery.abort('consumer stopped');
+    }
+  }
+
+  /** Stops waiting for handlers, and releases their messages. */
+  async abandon(): Promise<void> {
+    const deliveries = [...this.#unfinished];
+    for (const delivery of deliveries) {
+      delivery.abandon();
+    }
+    await this.#release(deliveries);
+  }
+
+  /** Returns whether the message has left the queue. */
+  async #handle(delivery: Delivery): Promise<boolean> {
+    const startedAtMs = performance.now();
+    const { message } = delivery;
+    try {
+      await this.#handling.run(delivery);
+    } catch (error) {
+      return this.#unfinished.delete(delivery) && (await this.#fail(delivery, error));
+    }
+    if (!this.#unfinished.delete(delivery)) {
+      return false;
+    }
+    tell(this.#events, 'handled', message, { durationMs: performance.now() - startedAtMs });
+    try {
+      const isDeleted = this.#handling.isTransactional || (await this.#deletions.delete(message));
+      tell(this.#events, isDeleted ? 'deleted' : 'stale', message);
+      return isDeleted;
+    } catch (error) {
+      reportFailure(this.#events, error, 'delete');
+      return false;
+    }
+  }
+
+  async #fail(delivery: Delivery, thrown: unknown): Promise<boolean> {
+    this.#heartbeat.remove(delivery);
+    const { message } = delivery;
+    const error = thrown instanceof HandlerFailure ? thrown.cause : thrown;
+    const isMoved =
+      error instanceof DeadLetterError ? await this.#deadLetter(message, error) : undefined;
+    if (isMoved) {
+      return true;
+    }
+    const nowMs = performance.now();
+    if (
+      isMoved === false ||
+      thrown instanceof ReceiptHandleExpiredError ||
+      delivery.isLost(nowMs)
+    ) {
+      tell(this.#events, 'stale', message);
+    } else if (delivery.abortReason === 'consumer stopped') {
+      await this.#release([delivery]);
+    } else {
+      const seconds = Math.max(
+        0,
+        delivery.extensionSeconds(nowMs, this.#backoffSeconds(message, error)),
+      );
+      tell(this.#events, 'failed', message, error, { retryInSeconds: seconds });
+      await this.#makeVisible([delivery], seconds);
+    }
+    return false;
+  }
+
+  async #release(deliveries: readonly Delivery[]): Promise<void> {
+    const held: Delivery[] = [];
+    for (const delivery of deliveries) {
+      this.#unfinished.delete(delivery);
+      this.#heartbeat.remove(delivery);
+      // On a standard queue, an old receipt handle would expose a message that another consumer is now handling.
+      if (delivery.isLost(performance.now())) {
+        tell(this.#events, 'stale', delivery.message);
+      } else {
+        held.push(delivery);
+      }
+    }
+    if (held.length > 0) {
+      await this.#makeVisible(held, 0);
+    }
+    for (const { message } of held) {
+      tell(this.#events, 'released', message);
+    }
+  }
+
+  async #makeVisible(deliveries: readonly Delivery[], visibilityTimeout: number): Promise<void> {
+    const changes = deliveries.map(({ message }) => ({ message, visibilityTimeout }));
+    try {
+      await this.#calls.run((call) => this.#source.changeVisibility(changes, call));
+    } catch (error) {
+      // A retry could hit the next receive of the message. The visibility timeout brings it back anyway.
+      reportFailure(this.#events, error, 'release');
+    }
+  }
+
+  /** Returns false when the message was no longer the consumer's, and undefined when it could not be moved. */
+  async #deadLetter(message: Message, error: DeadLetterError): Promise<boolean | undefined> {
+    try {
+      const isMoved = await this.#calls.run(
+        async (call) => await this.#source.deadLetter?.(message, error.message, call),
+      );
+      if (isMoved) {
+        tell(this.#events, 'deadLettered', message, error);
+      }
+      return isMoved;
+    } catch (failure) {
+      reportFailure(this.#events, failure, 'dead-letter');
+      return undefined;
+    }
+  }
+
+  #backoffSeconds({ receiveCount }: Message, error: unknown): number {
+    const { backoff, visibilityTimeout } = this.#settings;
+    try {
+      return backoffSeconds(backoff, receiveCount, error);
+    } catch (backoffError) {
+      reportFailure(this.#events, backoffError, 'backoff');
+      return visibilityTimeout;
+    }
+  }
+}

@@ -1,0 +1,40 @@
+/**
+ * Wraps a transaction so that its methods throw once the signal has aborted. Drizzle and postgres.js accept statements
+ * after a rollback, so an abandoned handler would otherwise write outside its transaction, or inside another one.
+ */
+export function revocable<Transaction>(transaction: Transaction, signal: AbortSignal): Transaction {
+  if (
+    transaction === null ||
+    (typeof transaction !== 'object' && typeof transaction !== 'function')
+  ) {
+    return transaction;
+  }
+  // Drizzle's query builders and nested transactions bypass the transaction, but all go through its session.
+  if ('session' in transaction && 'dialect' in transaction) {
+    return Object.create(transaction, {
+      session: { value: revocable(transaction.session, signal) },
+    });
+  }
+  const wrapCallback = (value: unknown): unknown =>
+    typeof value === 'function' ? (nested: unknown) => value(revocable(nested, signal)) : value;
+  const invoke = (method: unknown, values: unknown[]): unknown => {
+    signal.throwIfAborted();
+    // Private fields require the original object as `this`.
+    return Reflect.apply(method as () => unknown, transaction, values);
+  };
+  return new Proxy(transaction, {
+    apply: (target, _this, values) => invoke(target, values),
+    get(target, key) {
+      const value: unknown = Reflect.get(target, key);
+      // A proxy must return a read-only property unchanged.
+      const isReadOnly = Object.getOwnPropertyDescriptor(target, key)?.writable === false;
+      if (typeof value !== 'function' || key === 'constructor' || isReadOnly) {
+        return value;
+      }
+      return new Proxy(value, {
+        apply: (method, _this, values) =>
+          invoke(method, key === 'savepoint' ? values.map(wrapCallback) : values),
+      });
+    },
+  });
+}

@@ -1,0 +1,161 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import fc from 'fast-check';
+import { Pool, type PoolClient } from 'pg';
+import { beforeAll, expect, it } from 'vitest';
+import {
+  Consumer,
+  DatabaseSource,
+  type Message,
+  type MessageSource,
+  Trunkline,
+} from '../../src/client/index.ts';
+import { startConsumer } from '../support/consuming.ts';
+import { useDatabaseProxy } from '../support/database-proxy.ts';
+import { never, numbered, useConsumedQueues } from './consumed-queues.ts';
+
+const { database, trunkline, openQueue, send, counts, openOverHttp } = useConsumedQueues();
+const proxy = useDatabaseProxy(database);
+
+const seed = Number(process.env['CONSUMER_FAULTS_SEED'] ?? 1);
+const groups = ['a', 'b', 'c', 'd', 'e', 'f'];
+const bodies = numbered(8);
+
+type Fault = <Result>(call: () => Promise<Result>) => Promise<Result>;
+
+const fail = (): Promise<never> => Promise.reject(new Error('injected fault'));
+const noFault: Fault = (call) => call();
+const faults: Fault[] = [
+  never,
+  fail,
+  (call) => call().then(never),
+  (call) => call().then(fail),
+  (call) => sleep(700).then(call),
+];
+
+/** Returns a function that injects every fault twice within its first 30 calls, in an order given by the seed. */
+function injector(salt: number, kinds: Fault[] = faults): Fault {
+  const all = [...kinds, ...kinds, ...Array<Fault>(20).fill(noFault)];
+  const shuffled = fc.shuffledSubarray(all, { minLength: all.length });
+  const [plan = []] = fc.sample(shuffled, {
+    seed: seed * 1_000 + salt,
+    numRuns: 1,
+    unbiased: true,
+  });
+  return (call) => (plan.shift() ?? noFault)(call);
+}
+
+function withFaults<Source extends MessageSource>(source: Source, salt: number): Source {
+  for (const [index, name] of ['receive', 'delete', 'changeVisibility', 'deleteWith'].entries()) {
+    const method: unknown = Reflect.get(source, name);
+    const inject = injector(salt + index);
+    if (typeof method === 'function') {
+      Reflect.set(source, name, (...values: unknown[]) =>
+        inject(() => method.apply(source, values)),
+      );
+    }
+  }
+  return source;
+}
+
+beforeAll(async () => {
+  await database.pool.query('create table effects (id serial, queue text, name text)');
+});
+
+const cases = ['SQL', 'HTTP', 'transactions'].flatMap((over, index) => [
+  { over, type: 'standard', salt: index * 20 },
+  { over, type: 'FIFO', salt: index * 20 + 10 },
+]);
+
+it.concurrent.for(cases)(
+  `two consumers drain a $type queue over $over despite faults (seed ${seed})`,
+  async ({ over, type, salt }, { expect, onTestFinished }) => {
+    const queueName = await openQueue(type === 'FIFO' ? { FifoQueue: true } : {});
+    const names = groups.flatMap((group) => bodies.map((body) => group + body));
+    for (const group of groups) {
+      await send(
+        queueName,
+        bodies.map((body) => group + body),
+        type === 'FIFO' ? group : undefined,
+      );
+    }
+    const pool = new Pool({ connectionString: database.url, max: 5 });
+    const source = withFaults(new DatabaseSource(new Trunkline(pool), queueName), salt);
+    const plainSource = over === 'HTTP' ? withFaults(openOverHttp(queueName), salt) : source;
+    const inject = injector(salt + 9);
+    const options = {
+      concurrency: 3,
+      visibilityTimeout: 2,
+      heartbeatIntervalMs: 200,
+      waitTimeSeconds: 1,
+      requestTimeoutMs: 500,
+      handlerTimeoutMs: 1_000,
+      backoff: () => 0,
+    };
+    let effects: string[] = [];
+    const handler = ({ body }: Message, { signal }: { signal: AbortSignal }): Promise<void> =>
+      inject(async () => {
+        signal.throwIfAborted();
+        effects.push(body);
+      });
+    const transactionalHandler = ({ body }: Message, client: PoolClient): Promise<unknown> =>
+      inject(() =>
+        client.query('insert into effects (queue, name) values ($1, $2)', [queueName, body]),
+      );
+    const errors = new Set<string>();
+    const consumers = numbered(2).map(() =>
+      new Consumer<PoolClient>(
+        over === 'transactions'
+          ? { ...options, source, transactionalHandler }
+          : { ...options, source: plainSource, handler },
+      ).on('error', (error) => errors.add((error as Error).name)),
+    );
+    onTestFinished(async () => {
+      await Promise.all(consumers.map((consumer) => consumer.stop({ timeoutMs: 0 })));
+      await pool.end();
+    });
+    for (const consumer of consumers) {
+      consumer.start();
+    }
+
+    await expect
+      .poll(() => counts(queueName), { timeout: 80_000, interval: 250 })
+      .toEqual({ visible: 0, inFlight: 0 });
+    if (over === 'transactions') {
+      const { rows } = await database.pool.query(
+        'select name from effects where queue = $1 order by id',
+        [queueName],
+      );
+      effects = rows.map(({ name }) => name);
+      expect(effects.toSorted()).toEqual(names);
+    }
+    expect(new Set(effects)).toEqual(new Set(names));
+    for (const group of type === 'FIFO' ? groups : []) {
+      const ofGroup = effects.filter((name) => name.startsWith(group));
+      expect(ofGroup).toEqual(ofGroup.toSorted());
+    }
+    expect(errors).toContain('TimeoutError');
+  },
+);
+
+it('replaces pooled connections that stop responding, and lets the pool end', async () => {
+  const queueName = await openQueue();
+  const pool = new Pool({ connectionString: proxy.url, max: 1 });
+  await pool.query('select');
+  proxy.swallowPresent();
+  await trunkline.sendMessage({ queueName, messageBody: 'message' });
+  const { consumer, errors, history } = startConsumer({
+    source: new DatabaseSource(new Trunkline(pool), queueName),
+    requestTimeoutMs: 1_000,
+    visibilityTimeout: 5,
+    handler: async () => {},
+  });
+  await expect.poll(() => history).toContain('handled message');
+  expect(errors[0]).toMatchObject({ name: 'TimeoutError' });
+  await consumer.stop();
+
+  await pool.query('select');
+  proxy.swallowPresent();
+  consumer.start();
+  await consumer.stop();
+  await pool.end();
+});
