@@ -217,7 +217,7 @@ describe('The check of transactions', () => {
     };
     const reading = await pidOf(
       reader,
-      'select pg_backend_pid() as pid from trunkline.queues right join (select) on true',
+      'select pg_backend_pid() as pid from trunkline.queues right join (select) as one on true',
     );
     const writing = await pidOf(writer, 'select pg_backend_pid() as pid, pg_current_xact_id()');
     const findings = await checkTransactions(database, 0);
