@@ -1,3 +1,4 @@
+import { withBodyDigest } from './deprecated-digests.ts';
 import { fromStoredAttributes, type MessageAttributeValues } from './message-attributes.ts';
 
 /** A received message. The names are those of SQS and of the columns of `trunkline.receive_message`. */
@@ -6,6 +7,8 @@ export interface Message {
   /** Stands for this receive of the message; deletes it and changes its visibility. */
   receiptHandle: string;
   body: string;
+  /** @deprecated Hash `body` yourself. */
+  md5OfBody?: string;
   messageAttributes: MessageAttributeValues;
   /** How often the message was received, this time included. */
   receiveCount: number;
@@ -40,7 +43,7 @@ export interface ReceivedRow {
 }
 
 export function toMessage(row: ReceivedRow): Message {
-  return {
+  return withBodyDigest({
     messageId: row.id,
     receiptHandle: row.handle,
     body: row.body,
@@ -55,5 +58,5 @@ export function toMessage(row: ReceivedRow): Message {
     sequenceNumber: row.sequence ?? undefined,
     traceHeader: row.trace ?? undefined,
     deadLetterQueueSourceArn: row.source ?? undefined,
-  };
+  });
 }

@@ -9,6 +9,7 @@ import {
   toConnection,
   toExecutor,
 } from './database.ts';
+import { withSentDigests } from './deprecated-digests.ts';
 import { TrunklineError } from './error.ts';
 import type { Connection, Executor } from './executor.ts';
 import { databaseKey, isAutocommit } from './internals.ts';
@@ -87,7 +88,12 @@ export class Trunkline<Database extends DatabaseLike = DatabaseLike> extends Que
     const send = async (messages: readonly MessageToSend[]) => {
       const values = [queueName, toEntriesJson(messages)];
       const executor = this.executor(transaction);
-      return (await call<SentRow>(executor, statements.sendMessages, values)).map(toSentMessage);
+      const rows = await call<SentRow>(executor, statements.sendMessages, values);
+      return rows.map((row, index) => {
+        const sent = toSentMessage(row);
+        const message = messages[index];
+        return message ? withSentDigests(sent, message) : sent;
+      });
     };
     return await (this.#tracing?.send(queueName, entries, send) ?? send(entries));
   }

@@ -89,3 +89,23 @@ it('resolves every current call to the current function, however its arguments a
     }
   }
 });
+
+it('returns digests from the library without changing the JSON of its results', async () => {
+  const queueName = 'library';
+  const messageAttributes = {
+    a: { dataType: 'String', stringValue: 'é' },
+    B: { dataType: 'Binary', binaryValue: Uint8Array.of(0, 1, 255) },
+  };
+  const sent = await queues.sendMessageBatch({
+    queueName,
+    entries: [{ messageBody: 'a', messageAttributes }, { messageBody: 'b' }],
+  });
+  expect(sent.map((one) => [one.md5OfMessageBody, one.md5OfMessageAttributes])).toEqual([
+    [textMd5('a'), attributesMd5(attributes)],
+    [textMd5('b'), undefined],
+  ]);
+  const received = onlyItem(await queues.receiveMessages({ queueName }));
+  expect(received.md5OfBody).toBe(textMd5(received.body));
+  expect(JSON.stringify([sent, received])).not.toContain('md5Of');
+  expect(Object.assign(received, { md5OfBody: 'mine' }).md5OfBody).toBe('mine');
+});

@@ -1,4 +1,5 @@
 import { limits } from '../../sqs/limits.ts';
+import { withBodyDigest } from '../deprecated-digests.ts';
 import type { Message } from '../message.ts';
 import type { MessageAttributeValues } from '../message-attributes.ts';
 import type { CallOptions, MessageSource, ReceiveRequest, VisibilityRequest } from './source.ts';
@@ -199,7 +200,7 @@ async function inBatches<Item>(
 function toMessage(message: SqsMessage): Message {
   const system = message.Attributes ?? {};
   const time = (name: string) => new Date(Number(system[name] ?? 0));
-  return {
+  return withBodyDigest({
     messageId: message.MessageId ?? '',
     receiptHandle: message.ReceiptHandle ?? '',
     body: message.Body ?? '',
@@ -213,7 +214,7 @@ function toMessage(message: SqsMessage): Message {
     sequenceNumber: system['SequenceNumber'],
     traceHeader: system['AWSTraceHeader'],
     deadLetterQueueSourceArn: system['DeadLetterQueueSourceArn'],
-  };
+  });
 }
 
 function toAttributes({ MessageAttributes = {} }: SqsMessage): MessageAttributeValues {
