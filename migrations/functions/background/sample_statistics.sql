@@ -135,8 +135,8 @@ begin
       from candidate
       cross join lateral trunkline._count_hidden((candidate.queue).id, v_now) as hidden
       cross join lateral trunkline._queue_totals((candidate.queue).id) as totals
-      cross join lateral (
-        select greatest(totals.added - totals.removed - hidden.in_flight - hidden.delayed, 0) as visible
+      cross join lateral trunkline._counts_by_state(
+        totals.added - totals.removed, hidden.in_flight, hidden.delayed
       ) as stored
       cross join lateral (
         select least(

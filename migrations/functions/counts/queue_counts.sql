@@ -31,6 +31,66 @@ begin
 end
 $$;
 
+-- Adds the unfolded deltas to a queue's latest row in queue_progress (null: never used).
+create or replace function trunkline._progress_totals(p_queue_id bigint, p_progress trunkline.queue_progress)
+returns table (added bigint, removed bigint, moved_in bigint, moved_out bigint, expired bigint)
+language sql
+stable
+begin atomic
+  select
+    coalesce((p_progress).added, 0) + coalesce(sum(delta.added), 0)::bigint as added,
+    coalesce((p_progress).removed, 0) + coalesce(sum(delta.removed), 0)::bigint as removed,
+    coalesce((p_progress).moved_in, 0)
+      + coalesce(sum(delta.added) filter (where delta.cause = 'moved'), 0)::bigint as moved_in,
+    coalesce((p_progress).moved_out, 0)
+      + coalesce(sum(delta.removed) filter (where delta.cause = 'moved'), 0)::bigint as moved_out,
+    coalesce((p_progress).expired, 0)
+      + coalesce(sum(delta.removed) filter (where delta.cause = 'expired'), 0)::bigint as expired
+  from trunkline.count_deltas as delta
+  -- A range, which only the primary key can serve. The other index would pass the deltas of all queues for each.
+  where (delta.queue_id, delta.id) > (p_queue_id, coalesce((p_progress).folded_through, 0))
+    and delta.queue_id <= p_queue_id;
+end;
+
+-- Returns the newer of a queue's two samples of hidden messages, in queue_progress and queue_statistics. Always one
+-- row. visible_from comes from the statistics.
+create or replace function trunkline._latest_sample(p_queue trunkline.queues, p_progress trunkline.queue_progress)
+returns table (in_flight bigint, delayed bigint, sampled_at timestamptz, visible_from timestamptz)
+language sql
+stable
+begin atomic
+  select
+    case when sample.sampled_at > folded.sampled_at then sample.in_flight else folded.in_flight end,
+    case when sample.sampled_at > folded.sampled_at then sample.delayed else folded.delayed end,
+    greatest(sample.sampled_at, folded.sampled_at),
+    sample.visible_from
+  from (
+    select
+      coalesce((p_progress).in_flight_sample, 0) as in_flight,
+      coalesce((p_progress).hidden_sample - (p_progress).in_flight_sample, 0) as delayed,
+      coalesce((p_progress).sampled_at, '-infinity') as sampled_at
+  ) as folded
+  left join lateral (
+    select latest.queue_id, latest.in_flight, latest.delayed, latest.sampled_at, latest.visible_from
+    from trunkline.queue_statistics as latest
+    where latest.account_id = (p_queue).account_id and latest.queue_name = (p_queue).name
+    order by latest.sampled_at desc
+    limit 1
+  ) as sample on sample.queue_id = (p_queue).id;
+end;
+
+-- Splits the stored messages by state. A sample may include messages that have since been deleted, so it is clamped.
+create or replace function trunkline._counts_by_state(p_stored bigint, p_in_flight bigint, p_delayed bigint)
+returns table (visible bigint, in_flight bigint, delayed bigint)
+language sql
+immutable
+begin atomic
+  select
+    greatest(p_stored - p_delayed - p_in_flight, 0),
+    greatest(least(p_in_flight, p_stored), 0),
+    greatest(least(p_delayed, p_stored - p_in_flight), 0);
+end;
+
 -- Returns how many messages of a queue are visible, in flight and delayed. The sum is exact for the snapshot of the
 -- statement. Expired messages count as visible until they are removed.
 --
@@ -46,43 +106,29 @@ as $$
 declare
   v_now constant timestamptz := coalesce(p_now, clock_timestamp());
   v_stored bigint;
-  v_sampled_in_flight bigint;
-  v_sampled_hidden bigint;
+  v_in_flight bigint;
+  v_delayed bigint;
 begin
-  select greatest(totals.added - totals.removed, 0) into v_stored from trunkline._queue_totals(p_queue_id) as totals;
+  select totals.added - totals.removed into v_stored from trunkline._queue_totals(p_queue_id) as totals;
   if v_stored > trunkline._max_counted_hidden() then
-    select sample.in_flight, sample.hidden into v_sampled_in_flight, v_sampled_hidden
-    from (
-      (
-        select progress.in_flight_sample as in_flight, progress.hidden_sample as hidden, progress.sampled_at
-        from trunkline.queue_progress as progress
-        where progress.queue_id = p_queue_id
-        order by progress.version desc
-        limit 1
-      )
-      union all
-      (
-        select latest.in_flight, latest.in_flight + latest.delayed, latest.sampled_at
-        from trunkline.queues as queue
-        join trunkline.queue_statistics as latest
-          on latest.account_id = queue.account_id and latest.queue_name = queue.name
-        where queue.id = p_queue_id and latest.queue_id = p_queue_id
-        order by latest.sampled_at desc
-        limit 1
-      )
-    ) as sample
-    where sample.sampled_at between v_now - interval '2 minutes' and v_now
-    order by sample.sampled_at desc
-    limit 1;
+    select sample.in_flight, sample.delayed into v_in_flight, v_delayed
+    from trunkline.queues as queue
+    left join (
+      select progress
+      from trunkline.queue_progress as progress
+      where progress.queue_id = p_queue_id
+      order by progress.version desc
+      limit 1
+    ) as latest on true
+    cross join lateral trunkline._latest_sample(queue, latest.progress) as sample
+    where queue.id = p_queue_id
+      and sample.sampled_at between v_now - interval '2 minutes' and v_now
+      and sample.in_flight + sample.delayed > trunkline._max_counted_hidden();
   end if;
-  if v_sampled_hidden > trunkline._max_counted_hidden() then
-    in_flight := least(v_sampled_in_flight, v_stored);
-    delayed := least(v_sampled_hidden, v_stored) - in_flight;
-  else
-    select hidden.* into in_flight, delayed from trunkline._count_hidden(p_queue_id, v_now) as hidden;
+  if v_in_flight is null then
+    select hidden.* into v_in_flight, v_delayed from trunkline._count_hidden(p_queue_id, v_now) as hidden;
   end if;
-  visible := greatest(v_stored - in_flight - delayed, 0);
-  return next;
+  return query select * from trunkline._counts_by_state(v_stored, v_in_flight, v_delayed);
 end
 $$;
 
@@ -95,42 +141,69 @@ language plpgsql
 stable
 set search_path = pg_catalog, pg_temp
 as $$
-#variable_conflict use_column
+declare
+  v_progress constant trunkline.queue_progress := (
+    select progress
+    from trunkline.queue_progress as progress
+    where progress.queue_id = p_queue_id
+    order by progress.version desc
+    limit 1
+  );
 begin
-  return query
-  with folded as (
-    select
-      coalesce(max(progress.added), 0) as added,
-      coalesce(max(progress.removed), 0) as removed,
-      coalesce(max(progress.moved_in), 0) as moved_in,
-      coalesce(max(progress.moved_out), 0) as moved_out,
-      coalesce(max(progress.expired), 0) as expired,
-      coalesce(max(progress.folded_through), 0) as folded_through
-    from (
-      select *
-      from trunkline.queue_progress as latest
-      where latest.queue_id = p_queue_id
-      order by latest.version desc
-      limit 1
-    ) as progress
-  ),
-  recent as (
-    select
-      coalesce(sum(delta.added), 0)::bigint as added,
-      coalesce(sum(delta.removed), 0)::bigint as removed,
-      coalesce(sum(delta.added) filter (where delta.cause = 'moved'), 0)::bigint as moved_in,
-      coalesce(sum(delta.removed) filter (where delta.cause = 'moved'), 0)::bigint as moved_out,
-      coalesce(sum(delta.removed) filter (where delta.cause = 'expired'), 0)::bigint as expired
-    from trunkline.count_deltas as delta
-    where delta.queue_id = p_queue_id
-      and delta.id > (select folded.folded_through from folded)
-  )
-  select
-    folded.added + recent.added,
-    folded.removed + recent.removed,
-    folded.moved_in + recent.moved_in,
-    folded.moved_out + recent.moved_out,
-    folded.expired + recent.expired
-  from folded, recent;
+  return query select * from trunkline._progress_totals(p_queue_id, v_progress);
 end
 $$;
+
+-- Returns the figures of a queue, by its latest row in queue_progress (null: never used). Becomes part of the statement
+-- that calls it, because a call for each of a thousand queues would take longer than all else.
+--
+-- Costs the same for any backlog, also of hidden messages, which are not counted here: their numbers are those of the
+-- latest sample, at most about a minute old. All other figures are of this instant.
+--
+-- p_receive_start is where receives from a standard queue start. Where the messages of a FIFO queue start is in its
+-- latest sample; _message_low_water_mark has the reason.
+create or replace function trunkline._queue_figures(
+  p_queue trunkline.queues,
+  p_progress trunkline.queue_progress,
+  p_receive_start timestamptz,
+  p_now timestamptz
+)
+returns table (
+  visible bigint,
+  in_flight bigint,
+  delayed bigint,
+  added bigint,
+  removed bigint,
+  moved_in bigint,
+  moved_out bigint,
+  expired bigint,
+  oldest_visible_at timestamptz
+)
+language sql
+stable
+begin atomic
+  select
+    counts.visible,
+    counts.in_flight,
+    counts.delayed,
+    totals.added,
+    totals.removed,
+    totals.moved_in,
+    totals.moved_out,
+    totals.expired,
+    (
+      select message.visible_at
+      from trunkline.messages as message
+      where message.queue_id = (p_queue).id
+        and message.visible_at > '-infinity'
+        and message.visible_at >= coalesce(
+          case when (p_queue).is_fifo then sample.visible_from else p_receive_start end, '-infinity'
+        )
+        and message.visible_at <= p_now
+      order by message.visible_at
+      limit 1
+    )
+  from trunkline._progress_totals((p_queue).id, p_progress) as totals
+  cross join trunkline._latest_sample(p_queue, p_progress) as sample
+  cross join lateral trunkline._counts_by_state(totals.added - totals.removed, sample.in_flight, sample.delayed) as counts;
+end;

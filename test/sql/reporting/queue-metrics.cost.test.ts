@@ -71,6 +71,18 @@ it('shows hidden messages as of the latest sample, and everything else as it is'
   expect(await figures()).toMatchObject({ ...before, sent: 8, visible: 1, in_flight: 5 });
 });
 
+it('never shows more hidden messages than the queue holds', async () => {
+  const name = await createQueue(pool);
+  await sendMany(name, 3);
+  const received = await receive(pool, name, { max_number_of_messages: 3 });
+  await foldAllCountDeltas(pool);
+  for (const { receipt_handle } of received) {
+    await deleteMessage(pool, name, receipt_handle);
+  }
+  const figures = (await metricsOf(10)).find(({ queue_name }) => queue_name === name);
+  expect(figures).toMatchObject({ visible: 0, in_flight: 0, delayed: 0 });
+});
+
 it('tells by what way messages came and went', async () => {
   const dead = await createQueue(pool);
   const name = await createQueue(pool, {
