@@ -43,6 +43,7 @@ interface Row {
   deduplication_id: string | null;
   sequence_number: string | null;
   dead_letter_source_arn: string | null;
+  receive_count_on_arrival: number | null;
 }
 
 /**
@@ -57,7 +58,14 @@ export async function readMessages(
 ): Promise<Messages> {
   const { choice, values } = chooseMessages(query);
   const rows = await statements.run<Row>(
-    `select chosen.was_searched_whole, shown.*
+    `select
+      chosen.was_searched_whole,
+      shown.*,
+      case when shown.dead_letter_source_arn is not null then (
+        select stored.receive_count_on_arrival
+        from trunkline.messages as stored
+        where stored.queue_id = queue.id and stored.id = shown.id
+      ) end as receive_count_on_arrival
     from trunkline._require_queue($1) as queue
     cross join lateral (${choice}) as chosen
     left join lateral trunkline._show_messages(queue, chosen.ids, $2, statement_timestamp()) as shown on true`,
@@ -118,5 +126,6 @@ function toMessage(row: Row, id: string): Message {
     messageDeduplicationId: row.deduplication_id,
     sequenceNumber: row.sequence_number,
     deadLetterQueueSourceArn: row.dead_letter_source_arn,
+    receiveCountOnArrival: row.receive_count_on_arrival ?? 0,
   };
 }

@@ -127,6 +127,8 @@ export const message = Type.Object({
   messageDeduplicationId: nullable(Type.String()),
   sequenceNumber: nullable(Type.String()),
   deadLetterQueueSourceArn: nullable(Type.String()),
+  /** The part of receiveCount from before it was dead-lettered. */
+  receiveCountOnArrival: count,
 });
 
 export const messages = Type.Object({

@@ -14,6 +14,8 @@ export function Findings({ queue }: { queue: QueueDetails }) {
   const { name } = queue;
   const path = withQuery(`queues/${encodeURIComponent(name)}/groups`, { limit: 100 });
   const { data } = useLive<MessageGroups>(queue.type === 'fifo' ? path : undefined, pauseMs);
+  // Dead letters bring their receive counts with them, which does not make an idle queue stuck.
+  const isParked = queue.sourceQueues.length > 0 && queue.inFlight === 0;
   // Also between two receives, when its message is visible.
   const stuck = data?.groups.find((group) => (group.firstReceiveCount ?? 0) >= manyReceives);
   // Dead letters wait for somebody to redrive them.
@@ -24,7 +26,7 @@ export function Findings({ queue }: { queue: QueueDetails }) {
     queue.outPerMinute === 0;
   return (
     <ul class="findings">
-      {stuck?.firstMessageId && (
+      {!isParked && stuck?.firstMessageId && (
         <li>
           <p>
             The group <b>{stuck.messageGroupId}</b> is stuck behind a message that was received{' '}

@@ -1,6 +1,7 @@
 import { useState } from 'preact/hooks';
 import type { Message, QueueDetails, SelectionOutcome } from '../../../src/console/shapes.ts';
-import { change } from '../../api.ts';
+import { queueNameOf } from '../../addresses.ts';
+import { ApiError, change } from '../../api.ts';
 import { plural } from '../../format.ts';
 import { FormDialog } from '../../parts/dialog.tsx';
 import { say } from '../../parts/notices.tsx';
@@ -19,10 +20,6 @@ export function MessageActions({ queue, messages }: MessageActionsProps) {
   const path = `queues/${encodeURIComponent(queue.name)}/messages`;
   const ids = messages.map(({ id }) => id);
 
-  const finish = (outcome: SelectionOutcome, done: string) => {
-    say(describeOutcome(outcome, done));
-    close();
-  };
   return (
     <>
       <button type="button" onClick={() => setOpen('move')}>
@@ -31,31 +28,7 @@ export function MessageActions({ queue, messages }: MessageActionsProps) {
       <button type="button" class="danger" onClick={() => setOpen('delete')}>
         Delete
       </button>
-      {open === 'move' && (
-        <FormDialog
-          title={`Move ${many}`}
-          action={`Move ${many}`}
-          onClose={close}
-          onSubmit={async (form) => {
-            const to = String(form.get('to'));
-            const outcome = await change<SelectionOutcome>(`${path}/move`, {
-              ids,
-              to,
-              takesInFlight: form.has('takesInFlight'),
-            });
-            finish(outcome, `moved to ${to}`);
-          }}
-        >
-          <QueueField
-            label="To the queue"
-            name="to"
-            autofocus
-            type={queue.type}
-            defaultValue={queue.deadLetterQueue ?? queue.sourceQueues[0] ?? ''}
-          />
-          <InFlightChoice messages={messages} />
-        </FormDialog>
-      )}
+      {open === 'move' && <MoveDialog queue={queue} messages={messages} onClose={close} />}
       {open === 'delete' && (
         <FormDialog
           title={`Delete ${many}`}
@@ -67,7 +40,8 @@ export function MessageActions({ queue, messages }: MessageActionsProps) {
               ids,
               takesInFlight: form.has('takesInFlight'),
             });
-            finish(outcome, 'deleted');
+            say(describeOutcome(outcome, 'deleted'));
+            close();
           }}
         >
           <p>
@@ -77,6 +51,70 @@ export function MessageActions({ queue, messages }: MessageActionsProps) {
         </FormDialog>
       )}
     </>
+  );
+}
+
+/** Groups the IDs of dead letters by source queue. */
+function idsBySource(messages: readonly Message[]): Map<string, string[]> {
+  const sources = new Map<string, string[]>();
+  for (const { id, deadLetterQueueSourceArn } of messages) {
+    if (deadLetterQueueSourceArn !== null) {
+      const name = queueNameOf(deadLetterQueueSourceArn);
+      sources.set(name, [...(sources.get(name) ?? []), id]);
+    }
+  }
+  return sources;
+}
+
+function MoveDialog({ queue, messages, onClose }: MessageActionsProps & { onClose(): void }) {
+  const title = `Move ${plural(messages.length, 'message')}`;
+  const sources = idsBySource(messages);
+  const withoutSource = messages.length - [...sources.values()].flat().length;
+  const plan = [...sources].map(([name, ids]) => `${ids.length} to ${name}`).join(', ');
+
+  const submit = async (form: FormData): Promise<void> => {
+    const chosen = String(form.get('to'));
+    const moves = chosen ? new Map([[chosen, messages.map(({ id }) => id)]]) : sources;
+    const path = `queues/${encodeURIComponent(queue.name)}/messages/move`;
+    const results: string[] = [];
+    for (const [to, ids] of moves) {
+      try {
+        const outcome = await change<SelectionOutcome>(path, {
+          ids,
+          to,
+          takesInFlight: form.has('takesInFlight'),
+        });
+        results.push(describeOutcome(outcome, `moved to ${to}`));
+      } catch (error) {
+        if (moves.size === 1 || !(error instanceof ApiError)) {
+          throw error;
+        }
+        // One deleted source must not hold back the others.
+        results.push(`${plural(ids.length, 'message')} not moved to ${to}: ${error.message}`);
+      }
+    }
+    if (!chosen && withoutSource > 0) {
+      results.push(`${plural(withoutSource, 'message')} stayed: no source queue.`);
+    }
+    say(results.join(' '));
+    onClose();
+  };
+  return (
+    <FormDialog title={title} action={title} onClose={onClose} onSubmit={submit}>
+      <QueueField
+        label="To the queue"
+        name="to"
+        autofocus
+        type={queue.type}
+        {...(sources.size > 0
+          ? {
+              isOptional: true,
+              hint: `Leave empty to return each message to its source queue: ${plan}.${withoutSource > 0 ? ` ${withoutSource} without a source will stay.` : ''}`,
+            }
+          : { defaultValue: queue.deadLetterQueue ?? '' })}
+      />
+      <InFlightChoice messages={messages} />
+    </FormDialog>
   );
 }
 

@@ -65,7 +65,7 @@ export function MessageDetails({ queue, message, onClose }: MessageDetailsProps)
         <ol class="timeline">
           {describeEvents(message).map(({ title, time }) => (
             <li key={title}>
-              {title} <time dateTime={time}>{formatTime(time)}</time>
+              {title} {time && <time dateTime={time}>{formatTime(time)}</time>}
             </li>
           ))}
         </ol>
@@ -130,26 +130,40 @@ function colour(tokens: readonly Token[], bodyLength: number) {
       ));
 }
 
-function describeEvents(message: Message): { title: string; time: string }[] {
-  const { state, receiveCount, sentAt, firstReceivedAt, visibleAt } = message;
-  const events = [{ title: `Sent ${formatDuration(secondsSince(sentAt))} ago`, time: sentAt }];
+interface TimelineEvent {
+  title: string;
+  /** Undefined if it was not recorded. */
+  time: string | undefined;
+}
+
+function describeEvents(message: Message): TimelineEvent[] {
+  const { state, receiveCount, receiveCountOnArrival, sentAt, firstReceivedAt, visibleAt } =
+    message;
+  const source = message.deadLetterQueueSourceArn;
+  const wasReceivedHere = receiveCount > receiveCountOnArrival;
+  // Dead-lettering resets sentAt in a FIFO queue.
+  const movedAt = source !== null && message.sequenceNumber !== null ? sentAt : undefined;
+  const events: TimelineEvent[] = movedAt
+    ? []
+    : [{ title: `Sent ${formatDuration(secondsSince(sentAt))} ago`, time: sentAt }];
   if (firstReceivedAt !== null) {
     const title =
       receiveCount === 1 ? 'Received' : `Received for the first of ${plural(receiveCount, 'time')}`;
     events.push({ title, time: firstReceivedAt });
   }
-  if (state === 'visible') {
-    events.push({
-      title: receiveCount === 0 ? 'Visible since' : 'Not deleted in time, so visible again since',
-      time: visibleAt,
-    });
-  } else {
-    events.push({
-      title: `Visible${receiveCount === 0 ? '' : ' again'} in ${formatDuration(secondsUntil(visibleAt))}`,
-      time: visibleAt,
+  if (source !== null) {
+    const wasFirstReceivedHere = wasReceivedHere && receiveCountOnArrival === 0;
+    events.splice(wasFirstReceivedHere ? -1 : events.length, 0, {
+      title: `Dead-lettered from ${queueNameOf(source)}`,
+      time: movedAt ?? (wasReceivedHere ? undefined : visibleAt),
     });
   }
-  return events;
+  // Whether the timeout expired or the consumer released the message is not recorded.
+  const when = state === 'visible' ? 'since' : `in ${formatDuration(secondsUntil(visibleAt))}`;
+  return [
+    ...events,
+    { title: `Visible${wasReceivedHere ? ' again' : ''} ${when}`, time: visibleAt },
+  ];
 }
 
 function describeMore(message: Message): [string, string][] {
