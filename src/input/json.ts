@@ -46,12 +46,16 @@ class DocumentLines {
     }
     this.#lines.push(text);
     this.#length += text.length + 1;
-    const { messageMiB, jsonValues } = inputLimits;
-    if (this.#length > messageMiB * mebibyte || this.#values > jsonValues) {
+    const { messageMiB, jsonValues, lines } = inputLimits;
+    if (
+      this.#length > messageMiB * mebibyte ||
+      this.#values > jsonValues ||
+      this.#lines.length > lines
+    ) {
       throw errorAt(
         this.#source,
         this.#firstLine,
-        `The JSON document exceeds the limit of ${messageMiB} MiB or ${jsonValues} values.`,
+        `The JSON document exceeds the limit of ${messageMiB} MiB, ${lines} lines or ${jsonValues} values.`,
       );
     }
     // A truncated line of JSON Lines must not swallow the lines after it.

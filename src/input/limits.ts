@@ -1,6 +1,6 @@
 export const mebibyte = 1024 * 1024;
 
-/** Documented in docs/command.md. Together they keep any input within a 512 MB heap. */
+/** Documented in docs/command.md. Sized for a 512 MB heap. */
 export const inputLimits = {
   fileMiB: 1,
   queuesFileMiB: 8,
@@ -8,7 +8,8 @@ export const inputLimits = {
   messageMiB: 32,
   depth: 32,
   jsonValues: 500_000,
-  yamlTokens: 1_200_000,
+  yamlTokens: 600_000,
+  lines: 300_000,
   expandedYamlMiB: 32,
 } as const;
 

@@ -1,6 +1,6 @@
 import {
   Composer,
-  type CST,
+  CST,
   isAlias,
   isMap,
   isScalar,
@@ -28,8 +28,29 @@ export interface YamlNode {
  * @throws {InputError}
  */
 export function parseYaml(text: string, source: string): YamlNode {
-  return new YamlReader(source).read(text);
+  if (text.split('\n', inputLimits.lines + 2).length > inputLimits.lines + 1) {
+    throw errorAt(
+      source,
+      inputLimits.lines + 1,
+      `The file exceeds the limit of ${inputLimits.lines} lines.`,
+    );
+  }
+  // The library collects an Error for every mistake, and their stack traces can exhaust the heap.
+  const { stackTraceLimit } = Error;
+  Error.stackTraceLimit = 0;
+  try {
+    return new YamlReader(source).read(text);
+  } finally {
+    Error.stackTraceLimit = stackTraceLimit;
+  }
 }
+
+/** Leftovers of copy and paste, for which the library's message is misleading. */
+const commonMistakes: readonly [RegExp, string][] = [
+  [/^```/, 'Remove the Markdown code fence.'],
+  [/^\/\//, 'Comments start with #, not //.'],
+  [/^\u00A0|^.*:\u00A0/, 'Replace the no-break space (U+00A0) with a plain space.'],
+];
 
 /** Returns plain data. What looks like a number stays as typed, unless `numericKeys` matches its key. */
 export function toData({ value, text }: YamlNode, numericKeys?: RegExp, key = ''): unknown {
@@ -70,7 +91,11 @@ class YamlReader {
     for (const { errors, warnings, contents } of composer.compose(this.#tokens(text))) {
       const error = errors[0] ?? warnings.find(({ code }) => code === 'TAG_RESOLVE_FAILED');
       if (error !== undefined) {
-        throw this.#error(error.pos[0], `${error.message.replace(/(?<=\w): .*/s, '')}.`);
+        const mistake = commonMistakes.find(([form]) => form.test(text.slice(error.pos[0])));
+        throw this.#error(
+          error.pos[0],
+          mistake?.[1] ?? `${error.message.replace(/(?<=\w): .*/s, '')}.`,
+        );
       }
       const node = this.#resolve(contents, 0);
       if (root.value === null) {
@@ -87,7 +112,7 @@ class YamlReader {
     this.#lines.addNewLine(0);
     let count = 0;
     for (const lexeme of new Lexer().lex(text)) {
-      count += 1;
+      count += lexeme === CST.SCALAR || lexeme.trim() === '' ? 0 : 1;
       if (count > inputLimits.yamlTokens) {
         throw this.#error(
           parser.offset,

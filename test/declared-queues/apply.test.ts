@@ -92,6 +92,15 @@ it('applies policies with nulls and ARNs of another region only once', async () 
       RedriveAllowPolicy: { redrivePermission: allowAll, sourceQueueArns: null }
 `;
   expect(await apply(content)).toHaveLength(2);
+});
+
+it('stores empty tags', async () => {
+  const content = 'queues: { 007: { tags: { owner: , note: "" } } }';
+  await apply(content);
+  expect(await new Trunkline(pool).listQueueTags({ queueName: '007' })).toEqual({
+    owner: '',
+    note: '',
+  });
   expect(await apply(content)).toEqual([]);
 });
 

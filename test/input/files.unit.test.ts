@@ -87,6 +87,9 @@ queues: { q: &q { tags: { a: 0, <<: [*one, *two] } }, ${copies} }\n---\n`),
     ['file:1: The tag b must be a string', 'queues: { a: { tags: { b: [c: d] } } }'],
     ['file:1: Unresolved tag', 'queues: { a: { tags: { b: !Ref c } } }'],
     ['file:3: Only one YAML document', 'queues: {}\n---\nqueues: {}'],
+    ['limit of 300000 lines', '\n'.repeat(300_001)],
+    ['file:1: Remove the Markdown', '```yaml\nqueues: {}\n```'],
+    ['file:2: Replace the no-break space', 'queues:\n  a:\u00A0b\n  c: {}'],
     ['trunkline copy', 'queues {\n  orders { delay = 5 seconds }\n}'],
   ])('is refused: %s', (message, content) => {
     expect(() => readQueuesFile(fileOf(content))).toThrow(message);
