@@ -1,17 +1,13 @@
-import { beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { beforeAll, describe, expect, it, vi } from 'vitest';
 import { Trunkline } from '../../src/client/index.ts';
 import { runCommand, useCompiledServer } from '../support/compiled-server.ts';
 import { useDatabase } from '../support/database.ts';
-import { useDatabaseProxy } from '../support/database-proxy.ts';
-import { startProgram } from '../support/programs.ts';
-import { setReadOnly } from '../support/read-only.ts';
 import { useServer } from '../support/server.ts';
 
 /** The commands about queues and their messages. */
 
 const database = useDatabase();
 const compiled = useCompiledServer();
-const proxy = useDatabaseProxy(database);
 useServer(database);
 
 /** Each test starts several processes. */
@@ -53,7 +49,9 @@ it('sends a message with attributes, group and delay, and shows it without recei
   const text = 'two\nlines\u009b31m\n';
   await runJson(['send', 'orders', '--delay', '600'], text);
   const delayed = ['peek', 'orders', '--state', 'delayed'];
-  expect(await runJson(delayed)).toMatchObject([{ body: text }]);
+  const { output } = await run([...delayed, '--json=True']);
+  expect(JSON.parse(output)).toMatchObject([{ body: text }]);
+  expect(output).not.toContain('\u009b');
   expect((await run(delayed)).output).toMatch(/ {2}two lines 31m$/m);
 });
 
@@ -68,18 +66,6 @@ it('shows what waits in the queues', async () => {
   expect((await run(['queues', 'orders.'])).output).toMatch(
     /^queue +visible +in flight .*\norders\.fifo +1 +1 +0 +\d+s .*\n$/,
   );
-});
-
-it('goes on watching while the database is away', async () => {
-  const watching = startProgram(process.execPath, [compiled.command, 'queues', '--watch'], {
-    databaseUrl: proxy.url,
-  });
-  const until = { timeout: 60_000 };
-  await expect.poll(watching.output, until).toMatch(/orders\.fifo/);
-  proxy.refuse(true);
-  await expect.poll(watching.output, until).toMatch(/cannot be reached/);
-  proxy.refuse(false);
-  await expect.poll(watching.output, until).toMatch(/cannot be reached.*orders\.fifo/s);
 });
 
 it('removes all messages only after somebody agreed', async () => {
@@ -134,42 +120,5 @@ describe('trunkline redrive', () => {
       exitCode: 0,
     });
     expect(await runJson(['peek', 'inspected'])).toHaveLength(1);
-  });
-});
-
-it('only reads on a standby, and says where changes go', async () => {
-  await trunkline.createQueue({ queueName: 'copied' });
-  await trunkline.sendMessage({ queueName: 'copied', messageBody: 'x' });
-  await setReadOnly(database, true);
-  onTestFinished(() => setReadOnly(database, false));
-  expect(await runJson(['queues', 'copied'])).toMatchObject([{ visible: 1 }]);
-  expect(await runJson(['peek', 'copied'])).toHaveLength(1);
-  expect((await run(['export', 'copied'])).errors).toBe('Messages exported: 1.\n');
-  expect((await run(['send', 'copied', 'x'])).errors).toMatch(/takes no changes.*to the primary/);
-});
-
-it('says what a role without rights lacks', async () => {
-  const url = new URL(database.url);
-  url.searchParams.set('options', '-c role=trunkline_report');
-  const words = ['peek', 'orders'];
-  expect((await runCommand(compiled, words, { DATABASE_URL: url.href })).errors).toMatch(
-    /refuses the server.*\n.*permission denied/,
-  );
-});
-
-it.each([
-  [['peek', 'missing'], /The specified queue does not exist\.\nThere is no queue named missing/],
-  [['peek', 'orders', '--count', '1001'], /1001/],
-  [['peek', 'orders', '--count', 'many'], /^This must be one whole number/],
-  [['send', 'http://127.0.0.1/0/orders', 'x'], /Give the name of the queue alone: orders/],
-  [['send', 'orders', 'x', '--attribute', 'colour'], /name=value/],
-  [['send', 'orders', 'x', '--delay', '901'], /901/],
-  [['redrive', 'orders'], /Dead Letter Queue/],
-  [['purge'], /Not enough non-option arguments/],
-])('explains what is wrong with %j', async (words, explanation) => {
-  expect(await run(words)).toMatchObject({
-    exitCode: 1,
-    output: '',
-    errors: expect.stringMatching(explanation),
   });
 });

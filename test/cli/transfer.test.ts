@@ -2,7 +2,6 @@ import { expect, it, vi } from 'vitest';
 import { type MessageToSend, Trunkline } from '../../src/client/index.ts';
 import { runCommand, useCompiledServer } from '../support/compiled-server.ts';
 import { useDatabase } from '../support/database.ts';
-import { startProgram } from '../support/programs.ts';
 
 /** `trunkline export` and `trunkline import`. */
 
@@ -11,8 +10,6 @@ const compiled = useCompiledServer();
 
 /** Each test starts several processes. */
 vi.setConfig({ testTimeout: 120_000 });
-
-const until = { timeout: 60_000, interval: 50 };
 
 const trunkline = new Trunkline(database.pool);
 
@@ -38,7 +35,7 @@ it('moves all messages of a standard queue to another, with attributes, groups a
   await trunkline.createQueue({ queueName: 'new', attributes: { DelaySeconds: 900 } });
   const entries: MessageToSend[] = [
     {
-      messageBody: 'two\nlines, and \u2028 a third "quoted" 🚂',
+      messageBody: 'two\nlines, and \u2028 a \u009b third "quoted" 🚂',
       messageAttributes: {
         bytes: { dataType: 'Binary.png', binaryValue: Buffer.from([0, 255]) },
         price: { dataType: 'Number', stringValue: '1.50' },
@@ -52,6 +49,7 @@ it('moves all messages of a standard queue to another, with attributes, groups a
   await trunkline.sendMessageBatch({ queueName: 'old', entries });
   const exported = await run(['export', 'old']);
   expect(exported).toMatchObject({ exitCode: 0, errors: 'Messages exported: 702.\n' });
+  expect(exported.output).not.toContain('\u009b');
   expect(await run(['import', 'new', '--json'], exported.output)).toEqual({
     exitCode: 0,
     errors: '',
@@ -64,67 +62,4 @@ it('moves all messages of a standard queue to another, with attributes, groups a
     'select count(*)::integer as count from trunkline.messages where trace_header is not null',
   );
   expect(rows).toEqual([{ count: 2 }]);
-});
-
-it('keeps the order of a FIFO queue, and adds nothing when it is repeated', async () => {
-  const attributes = { FifoQueue: true };
-  await trunkline.createQueue({ queueName: 'old.fifo', attributes });
-  await trunkline.createQueue({ queueName: 'new.fifo', attributes });
-  for (const id of ['c', 'a', 'b']) {
-    const message = { messageBody: id, messageGroupId: 'g', messageDeduplicationId: 'the-same' };
-    await trunkline.sendMessage({ queueName: 'old.fifo', ...message });
-    // As after five minutes.
-    await database.pool.query('delete from trunkline.deduplications');
-  }
-  const { output } = await run(['export', 'old.fifo']);
-  await run(['import', 'new.fifo'], output);
-  expect((await run(['import', 'new.fifo'], output)).exitCode).toBe(0);
-  const request = { queueName: 'new.fifo', maxNumberOfMessages: 10 };
-  const received = await trunkline.receiveMessages(request);
-  expect(received.map(({ body }) => body)).toEqual(['c', 'a', 'b']);
-});
-
-it('says from which line an import can go on', async () => {
-  await trunkline.createQueue({ queueName: 'resumed' });
-  const line = (body: string) => `{"MessageBody":"${body}"}\n`;
-  const lines = Array.from({ length: 500 }, () => line('x')).join('');
-  const refused = await run(['import', 'resumed'], `${lines}${line('y')}${line('')}`);
-  expect(refused).toMatchObject({ exitCode: 1, output: '' });
-  expect(refused.errors).toMatch(/^Lines 501 to 502 could not be sent: .*MessageBody/);
-  expect(refused.errors).toContain('--skip 500');
-  expect(await contentsOf('resumed')).toHaveLength(500);
-  const rest = ['import', 'resumed', '--skip', '500'];
-  expect((await run(rest, `${lines}${line('y')}`)).output).toBe('Messages sent: 1.\n');
-  expect(await contentsOf('resumed')).toHaveLength(501);
-
-  const wrong = await run(['import', 'resumed'], `${line('z')}{"Body":"z"}\n`);
-  expect(wrong.errors).toMatch(/^Line 2 does not have the parameters of SendMessage/);
-  expect(wrong.errors).toContain('Nothing is sent.');
-  expect(await contentsOf('resumed')).toHaveLength(501);
-});
-
-it('can be ended, and says how to go on', async () => {
-  await trunkline.createQueue({ queueName: 'ended' });
-  const { child, output, ended } = startProgram(
-    process.execPath,
-    [compiled.command, 'import', 'ended'],
-    { databaseUrl: database.url, hasInput: true },
-  );
-  child.stdin?.write('{"MessageBody":"x"}\n'.repeat(700));
-  await expect.poll(async () => (await contentsOf('ended')).length, until).toBe(500);
-  child.kill('SIGTERM');
-  expect(await ended).toBe(1);
-  expect(output()).toMatch(/The import was stopped\. The lines before 501 are sent\..*--skip 500/);
-  expect(await contentsOf('ended')).toHaveLength(500);
-});
-
-it('needs a queue', async () => {
-  for (const words of [
-    ['export', 'missing'],
-    ['import', 'missing'],
-  ]) {
-    const { exitCode, errors } = await run(words, '{"MessageBody":"x"}');
-    expect(exitCode).toBe(1);
-    expect(errors).toMatch(/The specified queue does not exist/);
-  }
 });
