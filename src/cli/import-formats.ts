@@ -30,7 +30,7 @@ const exported = Type.Object(
     MessageSystemAttributes: Type.Optional(attributes),
     MessageGroupId: Type.Optional(Type.String()),
     MessageDeduplicationId: Type.Optional(Type.String()),
-    DelaySeconds: Type.Optional(Type.Integer()),
+    DelaySeconds: Type.Optional(Type.Integer({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER })),
   },
   { additionalProperties: false },
 );

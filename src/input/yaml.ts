@@ -159,6 +159,9 @@ class YamlReader {
     }
     if (isScalar(node)) {
       const { value, source } = node;
+      if (source.includes('\0') || /\p{Surrogate}/u.test(source)) {
+        throw this.#error(offset, 'An escape sequence stands for NUL or half a surrogate pair.');
+      }
       resolved.value =
         value === null || typeof value === 'number' || typeof value === 'boolean' ? value : source;
       resolved.text = source;

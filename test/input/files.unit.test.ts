@@ -90,6 +90,7 @@ queues: { q: &q { tags: { a: 0, <<: [*one, *two] } }, ${copies} }\n---\n`),
     ['limit of 300000 lines', '\n'.repeat(300_001)],
     ['file:1: Remove the Markdown', '```yaml\nqueues: {}\n```'],
     ['file:2: Replace the no-break space', 'queues:\n  a:\u00A0b\n  c: {}'],
+    ['file:1: An escape sequence', 'queues: { "\\ud800": {} }'],
     ['trunkline copy', 'queues {\n  orders { delay = 5 seconds }\n}'],
   ])('is refused: %s', (message, content) => {
     expect(() => readQueuesFile(fileOf(content))).toThrow(message);

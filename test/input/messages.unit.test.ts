@@ -61,6 +61,7 @@ it.each([
     '{"MessageBody":"a","MessageAttributes":{"b":{"DataType":"Binary","BinaryValue":"a!"}}}',
   ],
   [/--attribute-names All/, '{"Messages":[{"Body":"a"}]}'],
+  [/"DelaySeconds" must be/, '{"MessageBody":"a","DelaySeconds":1e30}'],
   [/Nesting exceeds/, '['.repeat(33)],
   [/500000 values/, `[${'0,'.repeat(500_000)}0]`],
 ])('refuses an import with %s', async (message, text) => {
