@@ -1,6 +1,7 @@
-import type { Kysely } from 'kysely';
-import type { Database } from './schema.ts';
+import { type Selectable, sql } from 'kysely';
+import type { DB } from './schema.ts';
 import type { StatementRunner } from './statement.ts';
+import type { TypedDatabase } from './typed-database.ts';
 
 export interface StoredAccessKey {
   accessKeyId: string;
@@ -18,9 +19,9 @@ export interface StoredAccessKey {
 /** Access keys in the database. SQL functions check and make the changes. */
 export class AccessKeyStore {
   readonly #statements: StatementRunner;
-  readonly #database: Kysely<Database>;
+  readonly #database: TypedDatabase;
 
-  constructor(statements: StatementRunner, database: Kysely<Database>) {
+  constructor(statements: StatementRunner, database: TypedDatabase) {
     this.#statements = statements;
     this.#database = database;
   }
@@ -102,25 +103,26 @@ export class AccessKeyStore {
   }
 
   async replaceSecret(accessKeyId: string, encryptedSecret: Buffer): Promise<void> {
-    await this.#statements.run(
-      'update trunkline.access_keys set encrypted_secret = $2 where access_key_id = $1',
-      [accessKeyId, encryptedSecret],
-    );
+    await this.#statements.typed
+      .updateTable('trunkline.access_keys')
+      .set({ encrypted_secret: encryptedSecret })
+      .where('access_key_id', '=', accessKeyId)
+      .execute();
   }
 
   /** Notes that a key is in use, unless that was noted within the last hour. */
   async noteUse(accessKeyId: string): Promise<void> {
-    await this.#statements.run(
-      `update trunkline.access_keys
-      set last_used_at = date_trunc('hour', clock_timestamp())
-      where access_key_id = $1
-        and last_used_at is distinct from date_trunc('hour', clock_timestamp())`,
-      [accessKeyId],
-    );
+    const thisHour = sql<Date>`date_trunc('hour', clock_timestamp())`;
+    await this.#statements.typed
+      .updateTable('trunkline.access_keys')
+      .set({ last_used_at: thisHour })
+      .where('access_key_id', '=', accessKeyId)
+      .where('last_used_at', 'is distinct from', thisHour)
+      .execute();
   }
 }
 
-function toKey(row: Database['trunkline.access_keys']): StoredAccessKey {
+function toKey(row: Selectable<DB['trunkline.access_keys']>): StoredAccessKey {
   return {
     accessKeyId: row.access_key_id,
     accountId: row.account_id,

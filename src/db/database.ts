@@ -1,15 +1,5 @@
-import {
-  type DatabaseConnection,
-  DummyDriver,
-  Kysely,
-  PostgresAdapter,
-  PostgresIntrospector,
-  PostgresQueryCompiler,
-} from 'kysely';
 import type { Pool } from 'pg';
-import { withPlace } from './database-place.ts';
 import { PostgresPool } from './postgres-client.ts';
-import type { Database } from './schema.ts';
 import { sessionOptions, takesSessionSettings } from './session-settings.ts';
 
 export interface DatabaseOptions {
@@ -115,40 +105,4 @@ export function openPools(options: DatabaseOptions): OpenPools {
   };
 }
 
-/** Lets the pool check connections out, and not Kysely. The pool drops those on which a query got no answer. */
-class PoolDriver extends DummyDriver {
-  readonly #connection: DatabaseConnection;
-
-  constructor(pool: Pool) {
-    super();
-    this.#connection = {
-      async executeQuery({ sql, parameters }) {
-        try {
-          const { rows } = await pool.query(sql, [...parameters]);
-          return { rows };
-        } catch (error) {
-          throw withPlace(error, pool);
-        }
-      },
-      streamQuery() {
-        throw new Error('Queries are not streamed.');
-      },
-    };
-  }
-
-  override async acquireConnection(): Promise<DatabaseConnection> {
-    return this.#connection;
-  }
-}
-
-/** Typed queries, each a transaction of its own. Whoever opened the pool ends it. */
-export function typedDatabase(pool: Pool): Kysely<Database> {
-  return new Kysely<Database>({
-    dialect: {
-      createAdapter: () => new PostgresAdapter(),
-      createDriver: () => new PoolDriver(pool),
-      createIntrospector: (database) => new PostgresIntrospector(database),
-      createQueryCompiler: () => new PostgresQueryCompiler(),
-    },
-  });
-}
+export { typedDatabase } from './typed-database.ts';

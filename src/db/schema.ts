@@ -1,28 +1,435 @@
-/**
- * The tables that TypeScript reads without an SQL function. Only SQL functions change queues and messages. TypeScript
- * writes the settings (`storeSettings`) and what the installer records.
- */
-export interface Database {
-  'trunkline.queues': QueuesTable;
-  'trunkline.access_keys': AccessKeysTable;
-}
+// Generated from the migrated schema by `npm run generate:types`. Do not edit.
 
-interface QueuesTable {
-  /** bigint, which pg gives as text */
-  id: string;
-  account_id: string;
-  name: string;
-  forwards_to: string | null;
-  moves_from: string | null;
-}
+import type { ColumnType } from "kysely";
 
-interface AccessKeysTable {
+export type ArrayType<T> = ArrayTypeImpl<T> extends (infer U)[]
+  ? U[]
+  : ArrayTypeImpl<T>;
+
+export type ArrayTypeImpl<T> = T extends ColumnType<infer S, infer I, infer U>
+  ? ColumnType<S[], I[], U[]>
+  : T[];
+
+export type Generated<T> = T extends ColumnType<infer S, infer I, infer U>
+  ? ColumnType<S, I | undefined, U>
+  : ColumnType<T, T | undefined, T>;
+
+export type Int8 = ColumnType<string, bigint | number | string, bigint | number | string>;
+
+export type Json = JsonValue;
+
+export type JsonArray = JsonValue[];
+
+export type JsonObject = {
+  [x: string]: JsonValue | undefined;
+};
+
+export type JsonPrimitive = boolean | number | string | null;
+
+export type JsonValue = JsonArray | JsonObject | JsonPrimitive;
+
+export type Numeric = ColumnType<string, number | string, number | string>;
+
+export type Timestamp = ColumnType<Date, Date | string, Date | string>;
+
+export interface TrunklineAccessKeys {
   access_key_id: string;
   account_id: string;
-  user_name: string;
+  created_at: Timestamp;
   encrypted_secret: Buffer;
+  is_enabled: Generated<boolean>;
+  last_used_at: Timestamp | null;
   policy: string;
-  is_enabled: boolean;
-  created_at: Date;
-  last_used_at: Date | null;
+  user_name: string;
 }
+
+export interface TrunklineCommitHorizon {
+  candidate_at: Generated<Timestamp>;
+  candidate_delta_id: Generated<Int8>;
+  candidate_xid: Generated<string>;
+  horizon_at: Generated<Timestamp>;
+  horizon_delta_id: Generated<Int8>;
+  messages_last_id: Generated<Int8>;
+  version: Generated<Int8>;
+}
+
+export interface TrunklineCountDeltas {
+  added: Int8;
+  cause: string | null;
+  id: Generated<Int8>;
+  queue_id: Int8;
+  removed: Int8;
+}
+
+export interface TrunklineDeduplications {
+  deduplication_id: string;
+  expires_at: Timestamp;
+  id: Int8;
+  message_id: string;
+  queue_id: Int8;
+  scope: string;
+}
+
+export interface TrunklineInFlightMessages {
+  account_id: string | null;
+  first_received_at: Timestamp | null;
+  message_group_id: string | null;
+  message_id: string | null;
+  queue_name: string | null;
+  receive_count: number | null;
+  received_at: Timestamp | null;
+  sent_at: Timestamp | null;
+  sequence_number: string | null;
+  visible_again_at: Timestamp | null;
+}
+
+export interface TrunklineInitializedRoles {
+  role_id: number;
+  role_name: string;
+}
+
+export interface TrunklineInstalledFiles {
+  checksum: string;
+  installed_at: Generated<Timestamp>;
+  makes: string[];
+  name: string;
+}
+
+export interface TrunklineMaintenanceState {
+  deduplications_page: Int8 | null;
+  examined_queue_id: Int8 | null;
+  fifo_history_from: Timestamp | null;
+  is_run_by_server: boolean | null;
+  last_error: string | null;
+  last_error_at: Timestamp | null;
+  last_full_run_at: Timestamp | null;
+  last_run_at: Timestamp | null;
+  pending_tasks: string[] | null;
+  sampled_at: Timestamp | null;
+  version: Int8;
+}
+
+export interface TrunklineMaintenanceStatus {
+  is_overdue: boolean | null;
+  last_error: string | null;
+  last_error_at: Timestamp | null;
+  last_run_at: Timestamp | null;
+  last_run_by: string | null;
+}
+
+export interface TrunklineMessageGroupBacklog {
+  account_id: string | null;
+  blocked_by_message_id: string | null;
+  blocked_by_receive_count: number | null;
+  blocked_since: Timestamp | null;
+  blocked_until: Timestamp | null;
+  depth: Int8 | null;
+  is_blocked: boolean | null;
+  message_group_id: string | null;
+  oldest_sent_at: Timestamp | null;
+  queue_name: string | null;
+}
+
+export interface TrunklineMessageGroupNames {
+  group_id: string;
+  queue_id: Int8;
+}
+
+export interface TrunklineMessageGroups {
+  changed_at: Generated<Timestamp>;
+  emptied_at: Timestamp | null;
+  group_id: string;
+  head_id: Int8;
+  is_confirmed_empty: Generated<boolean>;
+  queue_id: Int8;
+  visible_at: Timestamp;
+}
+
+export interface TrunklineMessageMoveProgress {
+  after_id: Generated<Int8>;
+  due_at: Timestamp;
+  failure_reason: string | null;
+  locked_id: Int8 | null;
+  moved: Generated<Int8>;
+  next_run_at: Timestamp;
+  task_id: string;
+  version: Generated<Int8>;
+}
+
+export interface TrunklineMessageMoveTasks {
+  account_id: string;
+  destination_arn: string | null;
+  failure_reason: string | null;
+  id: Generated<string>;
+  max_messages_per_second: number | null;
+  source_name: string;
+  started_at: Timestamp;
+  status: Generated<string>;
+  to_move: Int8;
+  until_id: Int8;
+}
+
+export interface TrunklineMessages {
+  attributes: Json | null;
+  body: string;
+  dead_letter_source_arn: string | null;
+  deduplication_id: string | null;
+  first_received_at: Timestamp | null;
+  group_id: string | null;
+  id: Int8;
+  is_preferred: boolean | null;
+  message_id: string;
+  queue_id: Int8;
+  receipt_nonce: Buffer | null;
+  receive_count: Generated<number>;
+  receive_count_on_arrival: number | null;
+  received_at: Timestamp | null;
+  sender_id: string;
+  sent_at: Timestamp;
+  trace_header: string | null;
+  visible_at: Timestamp;
+}
+
+export interface TrunklineNoisyGroups {
+  group_id: string;
+  noisy_since: Timestamp;
+  queue_id: Int8;
+}
+
+export interface TrunklinePreferenceScans {
+  before_id: Int8 | null;
+  queue_id: Int8;
+}
+
+export interface TrunklineQueueBacklog {
+  account_id: string | null;
+  dead_letters_waiting: Int8 | null;
+  delayed: Int8 | null;
+  estimated_drain_time: unknown | null;
+  forwards_to: string | null;
+  in_flight: Int8 | null;
+  in_per_minute: Numeric | null;
+  left_to_move: Int8 | null;
+  noisy_groups: Int8 | null;
+  oldest_in_flight_age: unknown | null;
+  oldest_visible_age: unknown | null;
+  out_per_minute: Numeric | null;
+  queue_name: string | null;
+  queue_type: string | null;
+  visible: Int8 | null;
+}
+
+export interface TrunklineQueueGrants {
+  account_id: string;
+  may_manage: boolean;
+  may_peek: boolean;
+  may_receive: boolean;
+  may_send: boolean;
+  may_send_indirect: Generated<boolean>;
+  queue_name_pattern: string;
+  role_name: string;
+}
+
+export interface TrunklineQueueHistory {
+  account_id: string | null;
+  added: Int8 | null;
+  delayed: Int8 | null;
+  elapsed: unknown | null;
+  in_flight: Int8 | null;
+  queue_name: string | null;
+  removed: Int8 | null;
+  sampled_at: Timestamp | null;
+  visible: Int8 | null;
+}
+
+export interface TrunklineQueueMoves {
+  closed_at: Timestamp | null;
+  queue_id: Int8;
+  started_at: Timestamp;
+  until_id: Int8 | null;
+}
+
+export interface TrunklineQueueProgress {
+  added: Generated<Int8>;
+  emptied_from: Generated<Timestamp>;
+  expired: Generated<Int8>;
+  folded_through: Generated<Int8>;
+  hidden_sample: Int8 | null;
+  in_flight_sample: Int8 | null;
+  moved_in: Generated<Int8>;
+  moved_out: Generated<Int8>;
+  preferred_from: Generated<Timestamp>;
+  queue_id: Int8;
+  removed: Generated<Int8>;
+  retention_seconds: number | null;
+  sampled_at: Timestamp | null;
+  version: Generated<Int8>;
+  visible_from: Generated<Timestamp>;
+  watched_until: Timestamp | null;
+}
+
+export interface TrunklineQueueReservations {
+  account_id: string;
+  database_name: string;
+  is_ending: Generated<boolean>;
+  name: string;
+  reserved_at: Generated<Timestamp>;
+}
+
+export interface TrunklineQueues {
+  account_id: string;
+  content_based_deduplication: Generated<boolean>;
+  created_at: Generated<Timestamp>;
+  dead_letter_target_arn: string | null;
+  deduplication_scope: Generated<string>;
+  delay_seconds: Generated<number>;
+  detour_id: Int8 | null;
+  fifo_throughput_limit: Generated<string>;
+  forwards_to: string | null;
+  has_changed_deduplication_scope: Generated<boolean>;
+  has_noisy_groups: Generated<boolean>;
+  id: Generated<Int8>;
+  is_fifo: Generated<boolean>;
+  is_sse_managed: Generated<boolean>;
+  kms_data_key_reuse_seconds: number | null;
+  kms_master_key_id: string | null;
+  max_receive_count: number | null;
+  maximum_message_size_bytes: Generated<number>;
+  message_retention_seconds: Generated<number>;
+  modified_at: Generated<Timestamp>;
+  moves_from: string | null;
+  moves_to: string | null;
+  name: string;
+  policy: string | null;
+  purged_at: Timestamp | null;
+  receipt_key: Generated<Buffer>;
+  receive_wait_seconds: Generated<number>;
+  redrive_allow_policy: string | null;
+  tags: Generated<Json>;
+  visibility_timeout_seconds: Generated<number>;
+}
+
+export interface TrunklineQueueStatistics {
+  account_id: string;
+  added_total: Int8;
+  delayed: Int8;
+  in_flight: Int8;
+  queue_id: Int8;
+  queue_name: string;
+  removed_total: Int8;
+  sampled_at: Timestamp;
+  unchanged_until: Timestamp | null;
+  visible: Int8;
+  visible_from: Timestamp;
+}
+
+export interface TrunklineQueueTombstones {
+  account_id: string;
+  added_at: Timestamp;
+  is_deleted: boolean;
+  is_reaped: Generated<boolean>;
+  name: string;
+  queue_id: Int8;
+  reaped_table: string | null;
+  reaped_through: string | null;
+}
+
+export interface TrunklineReceiveAttempts {
+  attempt_id: string;
+  expires_at: Timestamp;
+  ids: ArrayType<Int8>;
+  queue_id: Int8;
+  receipt_nonces: ArrayType<Buffer>;
+  visible_at: Timestamp;
+}
+
+export interface TrunklineRepeatableReadSends {
+  first_id: Int8;
+  transaction_id: string;
+}
+
+export interface TrunklineSchemaMigrations {
+  id: Generated<number>;
+  name: string;
+  run_on: Timestamp;
+}
+
+export interface TrunklineSchemaVersion {
+  installed_at: Generated<Timestamp>;
+  is_only_row: Generated<boolean>;
+  oldest_server_version: string;
+  version: string;
+}
+
+export interface TrunklineSettings {
+  account_id: Generated<string>;
+  delay_limit_seconds: Generated<number>;
+  has_app_role: Generated<boolean>;
+  in_flight_limit_fifo: Generated<number>;
+  in_flight_limit_standard: Generated<number>;
+  is_only_row: Generated<boolean>;
+  is_region_explicit: Generated<boolean>;
+  message_size_limit_bytes: Generated<number>;
+  region: Generated<string>;
+  retention_limit_seconds: Generated<number>;
+  statistics_retention: Generated<unknown>;
+  visibility_timeout_limit_seconds: Generated<number>;
+}
+
+export interface TrunklineStoredTransfers {
+  id: string;
+  is_withdrawn: Generated<boolean>;
+  keep_until: Timestamp;
+}
+
+export interface TrunklineTransfers {
+  id: string;
+  messages: string | null;
+  previous_id: string | null;
+  queue_id: Int8;
+  taken_until: Timestamp;
+  version: Generated<Int8>;
+}
+
+export interface TrunklineUnfinishedReceives {
+  id: Generated<string>;
+  queue_id: Int8;
+}
+
+export interface DB {
+  "trunkline.access_keys": TrunklineAccessKeys;
+  "trunkline.commit_horizon": TrunklineCommitHorizon;
+  "trunkline.count_deltas": TrunklineCountDeltas;
+  "trunkline.deduplications": TrunklineDeduplications;
+  "trunkline.in_flight_messages": TrunklineInFlightMessages;
+  "trunkline.initialized_roles": TrunklineInitializedRoles;
+  "trunkline.installed_files": TrunklineInstalledFiles;
+  "trunkline.maintenance_state": TrunklineMaintenanceState;
+  "trunkline.maintenance_status": TrunklineMaintenanceStatus;
+  "trunkline.message_group_backlog": TrunklineMessageGroupBacklog;
+  "trunkline.message_group_names": TrunklineMessageGroupNames;
+  "trunkline.message_groups": TrunklineMessageGroups;
+  "trunkline.message_move_progress": TrunklineMessageMoveProgress;
+  "trunkline.message_move_tasks": TrunklineMessageMoveTasks;
+  "trunkline.messages": TrunklineMessages;
+  "trunkline.noisy_groups": TrunklineNoisyGroups;
+  "trunkline.preference_scans": TrunklinePreferenceScans;
+  "trunkline.queue_backlog": TrunklineQueueBacklog;
+  "trunkline.queue_grants": TrunklineQueueGrants;
+  "trunkline.queue_history": TrunklineQueueHistory;
+  "trunkline.queue_moves": TrunklineQueueMoves;
+  "trunkline.queue_progress": TrunklineQueueProgress;
+  "trunkline.queue_reservations": TrunklineQueueReservations;
+  "trunkline.queue_statistics": TrunklineQueueStatistics;
+  "trunkline.queue_tombstones": TrunklineQueueTombstones;
+  "trunkline.queues": TrunklineQueues;
+  "trunkline.receive_attempts": TrunklineReceiveAttempts;
+  "trunkline.repeatable_read_sends": TrunklineRepeatableReadSends;
+  "trunkline.schema_migrations": TrunklineSchemaMigrations;
+  "trunkline.schema_version": TrunklineSchemaVersion;
+  "trunkline.settings": TrunklineSettings;
+  "trunkline.stored_transfers": TrunklineStoredTransfers;
+  "trunkline.transfers": TrunklineTransfers;
+  "trunkline.unfinished_receives": TrunklineUnfinishedReceives;
+}
+export type Database = DB;

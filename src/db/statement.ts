@@ -2,12 +2,15 @@ import type { Pool, QueryResultRow } from 'pg';
 import { retryConflicts } from '../contention/retry-conflicts.ts';
 import { withPlace } from './database-place.ts';
 import { StatementNames } from './statement-names.ts';
+import { createKysely, type TypedDatabase } from './typed-database.ts';
 
 /**
  * Runs statements on the connections of a pool. Each is a transaction of its own, is prepared on each connection once,
  * and is retried when it failed because of a conflict.
  */
 export class StatementRunner {
+  /** Kysely through {@link run}. Queries stay prepared, so avoid `selectAll` and value lists of varying length. */
+  readonly typed: TypedDatabase = createKysely((text, values) => this.run(text, values));
   readonly #pool: Pool;
   readonly #names = new StatementNames();
 
