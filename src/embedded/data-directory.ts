@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { chmod, chown, mkdir, readdir, stat } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
-import { clusterName } from './cluster.ts';
+import { clusterName, readPassword } from './cluster.ts';
 import { EmbeddedPostgresError } from './embedded-postgres-error.ts';
 import { fallbackLocation, findLocations, linkName, openRootHome, rootHome } from './locations.ts';
 import { type Account, isRoot, quote, runProgram, spawnOptions } from './run-program.ts';
@@ -73,7 +73,13 @@ async function openExisting(
       `${cluster} is not a database cluster directory: it has no PG_VERSION. Restore it from a backup, or choose another directory with TRUNKLINE_DATA_DIR.`,
     );
   }
-  const account = await chooseAccount(cluster, path);
+  const owner = await chooseAccount(cluster, path);
+  // An archive from another machine may have a user id that is unknown here, which cannot reset the password.
+  const isOwnerUsable =
+    owner === undefined ||
+    (await readPassword(path)) !== undefined ||
+    (await runProgram('id', ['-un'], spawnOptions(owner))).hasSucceeded;
+  const account = isOwnerUsable ? owner : await chooseAccount();
   const directory = { path, connectionPath, account };
   if (account !== undefined) {
     await requireReachable(directory);

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { openRootHome } from '../../src/embedded/locations.ts';
 import { isRoot } from '../../src/embedded/run-program.ts';
-import { addFallback, followAdvice, readQueues, useLayouts } from './layouts.ts';
+import { addFallback, followAdvice, readQueues, run, useLayouts } from './layouts.ts';
 import { temporaryDirectory } from './temporary-directory.ts';
 import { startTestPostgres } from './test-postgres.ts';
 
@@ -30,6 +30,13 @@ describe.runIf(isRoot() && process.platform === 'linux')('Started by root', () =
     onTestFinished(() => rm(target, { recursive: true }));
     await layouts.format1(target);
     await symlink(target, join(directory, 'relocated-to'));
+    expect(await readQueues(directory)).toEqual(['kept']);
+  });
+
+  it('opens an archive whose owner does not exist on this machine', async () => {
+    const directory = await temporaryDirectory();
+    await layouts.format1(directory);
+    await run('chown', ['-R', '54321:54321', directory]);
     expect(await readQueues(directory)).toEqual(['kept']);
   });
 
