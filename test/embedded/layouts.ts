@@ -61,7 +61,7 @@ async function createQueues(url: string, names: string[]): Promise<void> {
   );
 }
 
-/** Does what 0.1.0 did as root in a directory of root: creates a database elsewhere and replaces the connection file. */
+/** Like 0.1.0 in a directory owned by root, creates a database elsewhere and replaces the connection file. */
 export async function addFallback(directory: string, queues: string[]): Promise<string> {
   await openRootHome();
   const fallback = fallbackLocation(directory);
