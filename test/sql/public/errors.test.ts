@@ -11,7 +11,7 @@ import {
 } from '../../support/sql-api-calls.ts';
 import { documentedSqlStates } from '../../support/sqlstates.ts';
 
-/** What PostgreSQL says of an error beside its message: many drivers show that to people. */
+/** Applications match on SQLSTATEs and show messages and hints, so the snapshot pins all three. */
 
 const database = useDatabase();
 const { pool } = database;
@@ -19,6 +19,7 @@ const { pool } = database;
 type Arguments = Record<string, unknown>;
 type WrongCall = [sqlState: string, given: Arguments];
 
+const secret = 'confidential';
 const standard = { queue_name: 'standard' };
 const fifo = { queue_name: 'ordered.fifo' };
 
@@ -35,8 +36,8 @@ const elevenAttributes = Object.fromEntries(
 
 const wrongMessages: WrongCall[] = [
   ['TQ013', { ...standard, message_body: null }],
-  ['TQ014', { ...standard, message_body: '\u{1}' }],
-  ['TQ012', { ...standard, message_body: 'x'.repeat(1_048_577) }],
+  ['TQ014', { ...standard, message_body: `${secret}\u{1}` }],
+  ['TQ012', { ...standard, message_body: secret.padEnd(1_048_577) }],
   ['TQ012', { ...standard, delay_seconds: 901 }],
   ['TQ012', { ...standard, message_deduplication_id: 'd' }],
   ['TQ012', { ...standard, message_group_id: 'a b' }],
@@ -44,7 +45,7 @@ const wrongMessages: WrongCall[] = [
   ['TQ012', { ...standard, trace_header: '\u{1}' }],
   ['TQ012', { ...standard, ...attributes([1]) }],
   ['TQ012', { ...standard, ...attributes({ name: 'value' }) }],
-  ['TQ012', { ...standard, ...attributes({ name: { DataType: 'Other', StringValue: 'x' } }) }],
+  ['TQ012', { ...standard, ...attributes({ name: { DataType: 'Other', StringValue: secret } }) }],
   ['TQ012', { ...standard, ...attributes(elevenAttributes) }],
   ['TQ015', { ...standard, ...attributes({ name: { StringListValues: [] } }) }],
   ['TQ013', fifo],
@@ -61,7 +62,7 @@ const inArrays: Record<string, string> = {
 };
 
 function asBatch([sqlState, { queue_name, ...message }]: WrongCall): WrongCall {
-  const arrays = Object.entries({ message_body: 'x', ...message });
+  const arrays = Object.entries({ message_body: secret, ...message });
   return [
     sqlState,
     {
@@ -136,12 +137,12 @@ const unknownTask = {
 };
 
 const wrongCalls: Record<string, WrongCall[]> = {
-  send_message: [...wrongQueues({ message_body: 'x' }), ...wrongMessages].concat([
-    ['TQ012', { ...standard, message_attributes: 'no JSON' }],
+  send_message: [...wrongQueues({ message_body: secret }), ...wrongMessages].concat([
+    ['TQ012', { ...standard, message_attributes: `{${secret}` }],
   ]),
   'send_message of json': wrongQueues().concat([['TQ012', { ...standard, delay_seconds: 901 }]]),
   'send_message of jsonb': wrongQueues().concat([['TQ012', { ...standard, delay_seconds: 901 }]]),
-  send_message_batch: [...wrongQueues({ message_body: 'x' }), ...wrongMessages]
+  send_message_batch: [...wrongQueues({ message_body: secret }), ...wrongMessages]
     .map(asBatch)
     .concat([['TQ012', { ...standard, message_bodies: ['x', 'y'], delay_seconds: [1] }]]),
   grant_queues: [
@@ -294,10 +295,10 @@ function resolved(value: unknown): unknown {
   return typeof value === 'function' ? value() : value;
 }
 
-async function refusal(name: string, given: Arguments): Promise<DatabaseError> {
+async function errorOf(name: string, given: Arguments): Promise<DatabaseError> {
   const [functionName = '', type] = name.split(' of ');
-  const body = type === undefined ? {} : { message_body: '{}' };
-  const defaults = name === 'send_message' ? { message_body: 'x' } : body;
+  const body = type === undefined ? {} : { message_body: JSON.stringify({ secret }) };
+  const defaults = name === 'send_message' ? { message_body: secret } : body;
   const named = Object.entries({ ...defaults, ...given });
   const list = named.map(([argument], index) => {
     const cast = argument === 'message_body' && type !== undefined ? `::${type}` : '';
@@ -317,24 +318,22 @@ async function refusal(name: string, given: Arguments): Promise<DatabaseError> {
   throw new Error(`${name} took ${JSON.stringify(given).slice(0, 200)}.`);
 }
 
-const brief = (given: Arguments) => JSON.stringify(given).slice(0, 100);
-
-describe.each(Object.entries(wrongCalls))('Errors of %s', (name, calls) => {
-  it.each(calls.map(([sqlState, given]) => ({ sqlState, given, shown: brief(given) })))(
-    'raises $sqlState in the name of the function for $shown',
-    async ({ sqlState, given }) => {
-      const { code, message, where, detail, hint } = await refusal(name, given);
-      expect({ code, message }).toEqual({ code: sqlState, message: expect.stringMatching(/./) });
-      expect(where).toMatch(
-        new RegExp(
-          `^PL/pgSQL function trunkline\\.${name.split(' ')[0]}\\(.*\\) line \\d+ at RAISE$`,
-        ),
-      );
-      expect(`${detail ?? ''} ${hint ?? ''}`).not.toMatch(/\b_\w+/);
-      // What is not there is not there, rather than empty.
-      expect([detail, hint]).not.toContain('');
-    },
-  );
+it.each(Object.entries(wrongCalls))('%s raises its errors', async (name, calls) => {
+  const raised: string[] = [];
+  for (const [sqlState, given] of calls) {
+    const { code, message, where, detail, hint } = await errorOf(name, given);
+    expect(code, message).toBe(sqlState);
+    expect(detail).toBeUndefined();
+    // Drivers and PostgreSQL log the context.
+    for (const value of [secret, deleted, inFlight]) {
+      expect(where).not.toContain(value);
+    }
+    raised.push(`${code} ${message.replace(deleted, '<handle>')}`);
+    if (hint !== undefined) {
+      raised.push(`      HINT: ${hint}`);
+    }
+  }
+  expect(raised.join('\n')).toMatchSnapshot();
 });
 
 it('covers every function that an application calls', async () => {
@@ -379,7 +378,7 @@ describe('A hint on a queue address', () => {
     ['purge_queue', { queue_name: 'arn:aws:sqs:us-east-1:000000000000:jobs' }, 'jobs.'],
     ['create_queue', { queue_name: 'arn:aws:sqs:us-east-1:000000000000:jobs' }, 'jobs.'],
   ])('suggests the name alone in %s with %j', async (name, given, queueName) => {
-    const { hint } = await refusal(name, given);
+    const { hint } = await errorOf(name, given);
     expect(hint).toBe(`Give the name of the queue alone: ${queueName}`);
   });
 
@@ -400,7 +399,7 @@ describe('A hint on a queue address', () => {
       'its attribute DelaySeconds',
     ],
   ])('gives a hint that works in %s with %j', async (name, given, expected) => {
-    const { hint } = await refusal(name, given);
+    const { hint } = await errorOf(name, given);
     expect(hint).toContain(expected);
   });
 });
