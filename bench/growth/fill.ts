@@ -44,7 +44,7 @@ export async function fillStandard(
         from generate_series($1::integer, $2::integer)
       ) as given
       cross join trunkline.queues as queue
-      cross join lateral trunkline._send_messages(
+      cross join lateral trunkline._send_standard_messages(
         queue, given.message_ids, given.bodies, given.sizes, given.delays, null, null, given.groups, given.senders
       )`,
       [from, to, messageBody, delaySeconds, groupId],

@@ -36,9 +36,9 @@ export class StandardStatements implements MessageStatements {
 
   async send(queueId: QueueId, messages: readonly MessageToSend[]): Promise<SendOutcome[]> {
     const messageIds = messages.map(() => randomUUID());
-    const [row] = await this.#statements.run<{ maximum_message_size_bytes: number }>(
-      `select trunkline._send_messages(trunkline._require_queue($1), $2, $3, $4, $5, $6, $7, $8, $9)
-        as maximum_message_size_bytes`,
+    const [row] = await this.#statements.run<{ exceeded_limits: (number | null)[] | null }>(
+      `select trunkline._send_standard_messages(trunkline._require_queue($1), $2, $3, $4, $5, $6, $7, $8, $9)
+        as exceeded_limits`,
       [
         queueId,
         messageIds,
@@ -51,12 +51,12 @@ export class StandardStatements implements MessageStatements {
         messages.map((message) => message.senderId),
       ],
     );
-    const maximumMessageSizeBytes = row?.maximum_message_size_bytes ?? 0;
-    return messages.map(({ sizeBytes }, index) =>
-      sizeBytes <= maximumMessageSizeBytes
-        ? { outcome: 'sent', messageId: messageIds[index] ?? '', sequenceNumber: undefined }
-        : { outcome: 'too_long', maximumMessageSizeBytes },
-    );
+    return messageIds.map((messageId, index) => {
+      const exceededLimit = row?.exceeded_limits?.[index] ?? null;
+      return exceededLimit === null
+        ? { outcome: 'sent', messageId, sequenceNumber: undefined }
+        : { outcome: 'too_long', maximumMessageSizeBytes: exceededLimit };
+    });
   }
 
   /** Receives for all requesters together, and shares the messages out: the first requesters get all they asked for. */

@@ -74,7 +74,7 @@ export async function setAttributes(
   );
 }
 
-export const sendCall = `trunkline._send_messages(
+export const sendCall = `trunkline._send_standard_messages(
   trunkline._require_queue($1), $2, $3, $4, $5, null, null, null, $6, $7
 )`;
 

@@ -93,11 +93,11 @@ it('answers a request that waits for a migration although the function that it c
   await migration.query('begin; lock table trunkline.queues in access exclusive mode');
   const sent = sqs.sendMessage({ QueueUrl: 'replaced', MessageBody: 'b' });
   sent.catch(() => {});
-  await expect.poll(() => isWaiting('trunkline', '_send_messages')).toBe(true);
+  await expect.poll(() => isWaiting('trunkline', '_send_standard_messages')).toBe(true);
   const { rows } = await migration.query<{ signature: string; definition: string }>(
     `select oid::regprocedure::text as signature, pg_get_functiondef(oid) as definition
     from pg_proc
-    where pronamespace = 'trunkline'::regnamespace and proname = '_send_messages'`,
+    where pronamespace = 'trunkline'::regnamespace and proname = '_send_standard_messages'`,
   );
   await migration.query(`drop function ${rows[0]?.signature}`);
   await migration.query(rows[0]?.definition ?? '');

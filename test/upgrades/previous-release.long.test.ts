@@ -1,13 +1,17 @@
+import { execFileSync } from 'node:child_process';
 import { expect, it, onTestFinished } from 'vitest';
+import { migrate } from '../../src/db/migrate.ts';
 import { version } from '../../src/version.ts';
 import { startServerProcess, useCompiledServer } from '../support/compiled-server.ts';
 import { useDatabase } from '../support/database.ts';
+import { openSession } from '../support/sessions.ts';
 import { buildCommit, isInHistory } from './released-build.ts';
 import { bySender, Traffic } from './traffic.ts';
 
 const previous = { version: '0.1.0', commit: '837c1f8b3dd8386854e66ff46de040b016f94e7c' };
 
 const database = useDatabase({ isMigrated: false });
+const busy = useDatabase({ isMigrated: false });
 const current = useCompiledServer();
 
 const hasHistory = isInHistory(previous.commit);
@@ -59,3 +63,47 @@ it.runIf(hasHistory)(
     }
   },
 );
+
+it.runIf(hasHistory)('completes SQL calls that were waiting for the upgrade', async () => {
+  const { command } = await buildCommit(previous.commit);
+  execFileSync(process.execPath, [command, 'migrate'], { env: { DATABASE_URL: busy.url } });
+  await busy.pool.query(
+    `select trunkline.create_queue('jobs'), trunkline.create_queue('jobs.fifo', '{"FifoQueue": true}')`,
+  );
+  const calls = [
+    `send_message('jobs', 'a')`,
+    `send_message('jobs.fifo', 'a', message_group_id => 'g', message_deduplication_id => 'd')`,
+    `send_message_batch('jobs', array['a'], array[1])`,
+    `receive_message('jobs')`,
+    `receive_message('jobs.fifo')`,
+    `delete_message_batch('jobs', '{}')`,
+    `change_message_visibility_batch('jobs', '{}', '{}')`,
+    `tag_queue('jobs', '{"a": "b"}')`,
+  ].map((call) => `select from trunkline.${call}`);
+  const callers = [];
+  for (const call of calls) {
+    const session = await openSession(busy);
+    await session.query(call);
+    callers.push(() => session.query(call));
+  }
+
+  // Pauses the upgrade just before it commits, until every call is inside its old function body.
+  await busy.pool.query(`
+    create function pause() returns trigger language plpgsql as $$
+    begin
+      lock table trunkline.queues;
+      while (select count(*) from pg_locks where relation = 'trunkline.queues'::regclass and not granted)
+        < ${calls.length}
+      loop
+        perform pg_sleep(0.01);
+      end loop;
+      return null;
+    end $$;
+    create trigger pause after delete on trunkline.installed_files execute function pause()`);
+  const paused = `select from pg_stat_activity where datname = current_database() and wait_event = 'PgSleep'`;
+  const upgrade = migrate(busy.url);
+  upgrade.catch(() => {});
+  await expect.poll(async () => (await busy.pool.query(paused)).rowCount).toBe(1);
+  const results = await Promise.allSettled([upgrade, ...callers.map((call) => call())]);
+  expect(results.filter(({ status }) => status === 'rejected')).toEqual([]);
+});

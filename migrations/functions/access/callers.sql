@@ -129,9 +129,9 @@ begin
 end
 $$;
 
--- Returns the refusal of a caller who has no grant for a queue.
-create or replace function trunkline._refuse_caller(p_account_id text, p_queue_name text, p_privilege text)
-returns trunkline.refusal
+-- Raises 42501 unless the caller has the privilege on a queue of this name.
+create or replace function trunkline._require_privilege(p_account_id text, p_queue_name text, p_privilege text)
+returns void
 language plpgsql
 stable
 set search_path = pg_catalog, pg_temp
@@ -139,47 +139,42 @@ as $$
 declare
   v_role constant name := trunkline._caller();
 begin
-  if p_privilege = 'send' and trunkline._has_indirect_grant(v_role, p_account_id, p_queue_name) then
-    return trunkline._refusal(
-      '42501',
-      format('The role %s may not send to the queue %s of account %s.', v_role, p_queue_name, p_account_id),
-      'send_indirect has no effect for a role that can execute the send functions itself. Revoke that, or grant send.'
-    );
+  if trunkline._is_granted(p_account_id, coalesce(p_queue_name, ''), p_privilege) then
+    return;
+  elsif p_privilege = 'send' and trunkline._has_indirect_grant(v_role, p_account_id, p_queue_name) then
+    raise exception 'The role % may not send to the queue % of account %.', v_role, p_queue_name, p_account_id
+      using errcode = '42501',
+        hint = 'send_indirect has no effect for a role that can execute the send functions itself. Revoke that, or grant send.';
   end if;
-  return trunkline._refusal(
-    '42501',
-    format(
-      'The role %s may not %s the queue %s of account %s.',
-      v_role,
-      case p_privilege
-        when 'send' then 'send to'
-        when 'receive' then 'receive from'
-        when 'peek' then 'look into'
-        when 'manage' then 'manage'
-        else 'see'
-      end,
-      p_queue_name,
-      p_account_id
-    ),
-    format(
-      'An administrator can allow it: select trunkline.grant_queues(%L, %L, %L, %L);',
-      v_role,
-      p_queue_name,
-      array[case
-        when p_privilege = 'any' then 'receive'
-        when p_privilege = 'send' and not has_schema_privilege(v_role, 'trunkline', 'usage') then 'send_indirect'
-        else p_privilege
-      end],
-      p_account_id
-    )
-  );
+  raise exception 'The role % may not % the queue % of account %.',
+    v_role,
+    case p_privilege
+      when 'send' then 'send to'
+      when 'receive' then 'receive from'
+      when 'peek' then 'look into'
+      when 'manage' then 'manage'
+      else 'see'
+    end,
+    coalesce(p_queue_name, ''),
+    p_account_id
+    using errcode = '42501',
+      hint = format(
+        'An administrator can allow it: select trunkline.grant_queues(%L, %L, %L, %L);',
+        v_role,
+        p_queue_name,
+        array[case
+          when p_privilege = 'any' then 'receive'
+          when p_privilege = 'send' and not has_schema_privilege(v_role, 'trunkline', 'usage') then 'send_indirect'
+          else p_privilege
+        end],
+        p_account_id
+      );
 end
 $$;
 
--- Returns the refusal of a caller who may not grant queues of an account. Returns null for the owner of the schema and
--- for a role that manages all queues of the account.
-create or replace function trunkline._refuse_grants(p_account_id text)
-returns trunkline.refusal
+-- Raises 42501 unless the caller owns the schema or manages all queues of the account.
+create or replace function trunkline._require_grant_option(p_account_id text)
+returns void
 language plpgsql
 stable
 set search_path = pg_catalog, pg_temp
@@ -192,12 +187,9 @@ begin
     from trunkline._grants_of(v_role) as given
     where given.account_id = p_account_id and given.queue_name_pattern = '*' and given.may_manage
   ) then
-    return null;
+    return;
   end if;
-  return trunkline._refusal(
-    '42501',
-    format('The role %s may not grant queues of account %s.', v_role, p_account_id),
-    'That takes the privilege to manage all queues of the account.'
-  );
+  raise exception 'The role % may not grant queues of account %.', v_role, p_account_id
+    using errcode = '42501', hint = 'That takes the privilege to manage all queues of the account.';
 end
 $$;

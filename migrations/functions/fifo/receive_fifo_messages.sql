@@ -17,10 +17,6 @@
 -- under the same handles and hides them anew. When one of them was deleted, changed or received again since, it raises
 -- TQ005. With p_is_autocommit a repeat does not wait for a transaction that has the attempt or its messages, and raises
 -- TQ006.
---
--- The context of an error names every function that it passes. So the public function passes false for
--- p_raises_refusals and raises TQ005 itself. For this it gets one row more than the limit, each with 0 for
--- requester_number and nulls for the rest.
 create or replace function trunkline._receive_fifo_messages(
   p_queue trunkline.queues,
   p_limits integer[],
@@ -28,7 +24,6 @@ create or replace function trunkline._receive_fifo_messages(
   p_in_flight_limit integer,
   p_attempt_id text default null,
   p_is_autocommit boolean default false,
-  p_raises_refusals boolean default true,
   p_now timestamptz default null
 )
 returns setof trunkline.received_message
@@ -51,18 +46,6 @@ declare
 begin
   if p_attempt_id is not null then
     v_ids := trunkline._repeat_receive(p_queue, p_attempt_id, v_timeout, p_is_autocommit, p_now);
-    if v_ids is null then
-      if not p_raises_refusals then
-        v_row.requester_number := 0;
-        for v_ignored in 0..p_limits[1] loop
-          return next v_row;
-        end loop;
-        return;
-      end if;
-      raise exception 'Value % for parameter ReceiveRequestAttemptId is invalid. Reason: The receiveRequestAttemptId is not valid anymore since the receive call is not retryable.',
-        p_attempt_id
-        using errcode = 'TQ005';
-    end if;
     if v_ids <> '{}' then
       return query
       select

@@ -1,6 +1,6 @@
 -- Repeats an earlier receive by its attempt id: hides the same messages anew and returns their ids. Returns an empty
--- array when there is no such attempt, and null when a message of the attempt was deleted, changed or received again
--- since, or has expired.
+-- array when there is no such attempt. Raises TQ005 when a message of the attempt has since been deleted, changed or
+-- received again, or has expired.
 --
 -- Takes the lock of the attempt until the transaction ends: a repeat that comes while the first receive is still
 -- running has to wait for it, to find what it returned. With p_is_autocommit it does not wait for the lock, or for a
@@ -58,7 +58,9 @@ begin
     raise exception 'Another transaction has messages of this receive attempt.' using errcode = 'TQ006';
   end if;
   if cardinality(v_tids) < cardinality(v_attempt.ids) then
-    return null;
+    raise exception 'Value % for parameter ReceiveRequestAttemptId is invalid. Reason: The receiveRequestAttemptId is not valid anymore since the receive call is not retryable.',
+      p_attempt_id
+      using errcode = 'TQ005';
   end if;
 
   update trunkline.messages as message

@@ -7,7 +7,7 @@
 --   'no_deduplication_id'  none given, and the queue does not make them from the content
 --   'busy'                 another transaction sends to the group; only with p_is_autocommit
 --
--- A null sender and empty texts mean what they mean in _send_messages.
+-- A null sender and empty texts mean what they mean in _send_standard_messages.
 --
 -- A group's messages are in the order in which their transactions commit, because the send lock of the group is taken
 -- before a sequence number is drawn, and held until the commit.

@@ -41,17 +41,14 @@ begin atomic
   end;
 end;
 
--- Returns the refusal of a number of messages that a call cannot return.
-create or replace function trunkline._refuse_number_of_messages(p_number bigint)
-returns trunkline.refusal
-language sql
-immutable
+create or replace function trunkline._raise_invalid_number_of_messages(p_number bigint)
+returns void
+language plpgsql
 set search_path = pg_catalog, pg_temp
 as $$
-  select trunkline._refusal(
-    'TQ012',
-    format(
-      'Value %s for parameter MaxNumberOfMessages is invalid. Reason: Must be between 1 and 1000, if provided.', p_number
-    )
-  )
+begin
+  raise exception 'Value % for parameter MaxNumberOfMessages is invalid. Reason: Must be between 1 and 1000, if provided.',
+    coalesce(p_number::text, '')
+    using errcode = 'TQ012';
+end
 $$;

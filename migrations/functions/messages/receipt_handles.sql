@@ -92,24 +92,20 @@ begin atomic
   order by handle.ordinality;
 end;
 
--- Returns the refusal of a text that is not a receipt handle of the queue: TQ013 for null, else TQ007.
-create or replace function trunkline._refuse_receipt_handle(p_receipt_handle text)
-returns trunkline.refusal
+create or replace function trunkline._raise_invalid_receipt_handle(p_receipt_handle text)
+returns void
 language plpgsql
-immutable
 set search_path = pg_catalog, pg_temp
 as $$
+declare
+  v_message constant text := format('The input receipt handle "%s" is not a valid receipt handle.', p_receipt_handle);
 begin
   if p_receipt_handle is null then
-    return trunkline._refusal('TQ013', 'The request must contain the parameter ReceiptHandle.');
+    raise exception 'The request must contain the parameter ReceiptHandle.' using errcode = 'TQ013';
+  elsif p_receipt_handle ~* '^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$' then
+    raise exception using errcode = 'TQ007', message = v_message,
+      hint = 'This is the id of a message. Each receive answers a receipt handle for it.';
   end if;
-  return trunkline._refusal(
-    'TQ007',
-    format('The input receipt handle "%s" is not a valid receipt handle.', p_receipt_handle),
-    case
-      when p_receipt_handle ~* '^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$'
-        then 'This is the id of a message. Each receive answers a receipt handle for it.'
-    end
-  );
+  raise exception using errcode = 'TQ007', message = v_message;
 end
 $$;

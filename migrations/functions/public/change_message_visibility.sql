@@ -9,17 +9,8 @@ language plpgsql
 security definer
 set search_path = pg_catalog, pg_temp
 as $$
-declare
-  v_refusal constant trunkline.refusal := trunkline._change_in_queue(
-    queue_name, array[receipt_handle], array[visibility_timeout]
-  );
 begin
-  if not v_refusal is null then
-    if v_refusal.hint is null then
-      raise exception using errcode = v_refusal.sql_state, message = v_refusal.message;
-    end if;
-    raise exception using errcode = v_refusal.sql_state, message = v_refusal.message, hint = v_refusal.hint;
-  end if;
+  perform trunkline.change_message_visibility_batch(queue_name, array[receipt_handle], array[visibility_timeout]);
 end
 $$;
 
@@ -40,15 +31,52 @@ security definer
 set search_path = pg_catalog, pg_temp
 as $$
 declare
-  v_refusal constant trunkline.refusal := trunkline._change_in_queue(
-    queue_name, receipt_handles, visibility_timeouts
-  );
+  v_queue constant trunkline.queues := trunkline._find_queue(queue_name, 'receive');
+  v_limit_seconds constant integer := (select settings.visibility_timeout_limit_seconds from trunkline.settings);
+  v_outcomes text[];
+  v_wrong bigint;
+  v_failed record;
 begin
-  if not v_refusal is null then
-    if v_refusal.hint is null then
-      raise exception using errcode = v_refusal.sql_state, message = v_refusal.message;
-    end if;
-    raise exception using errcode = v_refusal.sql_state, message = v_refusal.message, hint = v_refusal.hint;
+  if num_nulls(variadic visibility_timeouts) > 0 then
+    raise exception 'The request must contain the parameter VisibilityTimeout.' using errcode = 'TQ013';
+  elsif 0 > any (visibility_timeouts) or v_limit_seconds < any (visibility_timeouts) then
+    select given.seconds
+    into v_wrong
+    from unnest(visibility_timeouts) with ordinality as given (seconds, ordinality)
+    where given.seconds not between 0 and v_limit_seconds
+    order by given.ordinality
+    limit 1;
+    raise exception 'Value % for parameter VisibilityTimeout is invalid. Reason: Must be between 0 and %.',
+      v_wrong, v_limit_seconds
+      using errcode = 'TQ012';
+  elsif coalesce(cardinality(visibility_timeouts), 0) <> coalesce(cardinality(receipt_handles), 0) then
+    raise exception 'There must be one visibility timeout for each receipt handle.' using errcode = 'TQ012';
   end if;
+
+  v_outcomes := case
+    when v_queue.is_fifo
+      then trunkline._change_fifo_visibility(v_queue, receipt_handles, visibility_timeouts::integer[])
+    else trunkline._change_visibility(v_queue, receipt_handles, visibility_timeouts::integer[])
+  end;
+  if 'changed' = all (v_outcomes) then
+    return;
+  end if;
+  select changed.receipt_handle, changed.seconds, changed.outcome
+  into v_failed
+  from unnest(receipt_handles, visibility_timeouts, v_outcomes) with ordinality
+    as changed (receipt_handle, seconds, outcome, ordinality)
+  where changed.outcome <> 'changed'
+  order by changed.ordinality
+  limit 1;
+  if v_failed.outcome = 'invalid' then
+    perform trunkline._raise_invalid_receipt_handle(v_failed.receipt_handle);
+  elsif v_failed.outcome = 'too_long' then
+    raise exception 'Value % for parameter VisibilityTimeout is invalid. Reason: Total VisibilityTimeout for the message is beyond the limit [% seconds]',
+      v_failed.seconds, v_limit_seconds
+      using errcode = 'TQ012';
+  end if;
+  raise exception 'Value % for parameter ReceiptHandle is invalid. Reason: Message does not exist or is not available for visibility timeout change.',
+    v_failed.receipt_handle
+    using errcode = 'TQ008';
 end
 $$;

@@ -11,26 +11,13 @@ set search_path = pg_catalog, pg_temp
 as $$
 declare
   v_queue constant trunkline.queues := trunkline._find_queue(queue_name, 'receive');
-  v_outcomes text[];
-  v_refusal trunkline.refusal;
+  v_outcome constant text := trunkline._dead_letter_message(v_queue, receipt_handle, reason);
 begin
-  if v_queue.id is not null then
-    v_outcomes := array[trunkline._dead_letter_message(v_queue, receipt_handle, reason)];
+  if v_outcome = 'no_dead_letter_queue' then
+    raise exception 'The queue has no dead-letter queue.'
+      using errcode = 'TQ016', hint = 'Its RedrivePolicy must name another queue of the same type, which exists.';
+  elsif v_outcome <> 'deleted' then
+    perform trunkline._raise_failed_delete(array[receipt_handle], array[v_outcome]);
   end if;
-  if 'deleted' = all (v_outcomes) then
-    return;
-  end if;
-  v_refusal := case
-    when 'no_dead_letter_queue' = all (v_outcomes) then trunkline._refusal(
-      'TQ016',
-      'The queue has no dead-letter queue.',
-      'Its RedrivePolicy must name another queue of the same type, which exists.'
-    )
-    else trunkline._refuse_deletes(queue_name, array[receipt_handle], v_outcomes, true)
-  end;
-  if v_refusal.hint is null then
-    raise exception using errcode = v_refusal.sql_state, message = v_refusal.message;
-  end if;
-  raise exception using errcode = v_refusal.sql_state, message = v_refusal.message, hint = v_refusal.hint;
 end
 $$;

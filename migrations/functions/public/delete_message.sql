@@ -7,16 +7,10 @@ set search_path = pg_catalog, pg_temp
 as $$
 declare
   v_outcomes constant text[] := trunkline._delete_from_queue(queue_name, array[receipt_handle]);
-  v_refusal trunkline.refusal;
 begin
-  if 'deleted' = all (v_outcomes) then
-    return;
+  if 'deleted' <> any (v_outcomes) then
+    perform trunkline._raise_failed_delete(array[receipt_handle], v_outcomes);
   end if;
-  v_refusal := trunkline._refuse_deletes(queue_name, array[receipt_handle], v_outcomes, true);
-  if v_refusal.hint is null then
-    raise exception using errcode = v_refusal.sql_state, message = v_refusal.message;
-  end if;
-  raise exception using errcode = v_refusal.sql_state, message = v_refusal.message, hint = v_refusal.hint;
 end
 $$;
 
@@ -34,16 +28,10 @@ set search_path = pg_catalog, pg_temp
 as $$
 declare
   v_outcomes constant text[] := trunkline._delete_from_queue(queue_name, receipt_handles);
-  v_refusal trunkline.refusal;
 begin
-  if 'deleted' = all (v_outcomes) then
-    return;
+  if 'deleted' <> any (v_outcomes) then
+    perform trunkline._raise_failed_delete(receipt_handles, v_outcomes);
   end if;
-  v_refusal := trunkline._refuse_deletes(queue_name, receipt_handles, v_outcomes, true);
-  if v_refusal.hint is null then
-    raise exception using errcode = v_refusal.sql_state, message = v_refusal.message;
-  end if;
-  raise exception using errcode = v_refusal.sql_state, message = v_refusal.message, hint = v_refusal.hint;
 end
 $$;
 
@@ -57,14 +45,9 @@ set search_path = pg_catalog, pg_temp
 as $$
 declare
   v_outcomes constant text[] := trunkline._delete_from_queue(queue_name, array[receipt_handle]);
-  v_refusal trunkline.refusal;
 begin
-  if v_outcomes is null or 'invalid' = any (v_outcomes) then
-    v_refusal := trunkline._refuse_deletes(queue_name, array[receipt_handle], v_outcomes, false);
-    if v_refusal.hint is null then
-      raise exception using errcode = v_refusal.sql_state, message = v_refusal.message;
-    end if;
-    raise exception using errcode = v_refusal.sql_state, message = v_refusal.message, hint = v_refusal.hint;
+  if v_outcomes[1] = 'invalid' then
+    perform trunkline._raise_invalid_receipt_handle(receipt_handle);
   end if;
   return v_outcomes[1] = 'deleted';
 end
@@ -80,19 +63,56 @@ set search_path = pg_catalog, pg_temp
 as $$
 declare
   v_outcomes constant text[] := trunkline._delete_from_queue(queue_name, receipt_handles);
-  v_refusal trunkline.refusal;
 begin
-  if v_outcomes is null or 'invalid' = any (v_outcomes) then
-    v_refusal := trunkline._refuse_deletes(queue_name, receipt_handles, v_outcomes, false);
-    if v_refusal.hint is null then
-      raise exception using errcode = v_refusal.sql_state, message = v_refusal.message;
-    end if;
-    raise exception using errcode = v_refusal.sql_state, message = v_refusal.message, hint = v_refusal.hint;
+  if 'invalid' = any (v_outcomes) then
+    perform trunkline._raise_invalid_receipt_handle(given.handle)
+    from unnest(receipt_handles, v_outcomes) as given (handle, outcome)
+    where given.outcome = 'invalid';
   end if;
   return array(
     select handle.outcome = 'deleted'
     from unnest(v_outcomes) with ordinality as handle (outcome, ordinality)
     order by handle.ordinality
   );
+end
+$$;
+
+-- Returns the outcomes of _delete_messages or _delete_fifo_messages.
+create or replace function trunkline._delete_from_queue(p_queue_name text, p_receipt_handles text[])
+returns text[]
+language plpgsql
+set search_path = pg_catalog, pg_temp
+as $$
+declare
+  v_queue constant trunkline.queues := trunkline._find_queue(p_queue_name, 'receive');
+begin
+  return case
+    when v_queue.is_fifo then trunkline._delete_fifo_messages(v_queue, p_receipt_handles)
+    else trunkline._delete_messages(v_queue, p_receipt_handles)
+  end;
+end
+$$;
+
+-- Raises the error for the first handle whose message was not deleted.
+create or replace function trunkline._raise_failed_delete(p_receipt_handles text[], p_outcomes text[])
+returns void
+language plpgsql
+set search_path = pg_catalog, pg_temp
+as $$
+declare
+  v_failed record;
+begin
+  select * into v_failed
+  from unnest(p_receipt_handles, p_outcomes) with ordinality as given (receipt_handle, outcome, ordinality)
+  where given.outcome <> 'deleted'
+  order by given.ordinality
+  limit 1;
+  if v_failed.outcome = 'invalid' then
+    perform trunkline._raise_invalid_receipt_handle(v_failed.receipt_handle);
+  end if;
+  raise exception 'Value % for parameter ReceiptHandle is invalid. Reason: The receipt handle has expired.',
+    v_failed.receipt_handle
+    using errcode = 'TQ008',
+      hint = 'The message was deleted already or another receive has it now. Roll back the work done for it.';
 end
 $$;

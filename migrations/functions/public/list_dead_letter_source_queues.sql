@@ -8,19 +8,9 @@ set search_path = pg_catalog, pg_temp
 as $$
 declare
   v_queue constant trunkline.queues := trunkline._find_queue(queue_name, 'any');
-  v_refusal constant trunkline.refusal := case
-    when v_queue.id is null then trunkline._refuse_queue(queue_name, 'any')
-  end;
   -- The owner, and a role that may use all queues, need no check of each name.
   v_is_all constant boolean := trunkline._is_granted(v_queue.account_id, '*', 'any');
 begin
-  if not v_refusal is null then
-    if v_refusal.hint is null then
-      raise exception using errcode = v_refusal.sql_state, message = v_refusal.message;
-    end if;
-    raise exception using errcode = v_refusal.sql_state, message = v_refusal.message, hint = v_refusal.hint;
-  end if;
-
   return query
   select source.name
   from trunkline._list_dead_letter_source_queues(v_queue.account_id, v_queue.name) as source (name)

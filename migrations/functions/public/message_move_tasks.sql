@@ -15,11 +15,10 @@ declare
   v_region constant text := (select settings.region from trunkline.settings);
   v_source trunkline.queues;
   v_destination trunkline.queues;
-  v_refusal trunkline.refusal;
 begin
-  v_source := trunkline._require_managed_queue(source_queue_name);
+  v_source := trunkline._find_queue(source_queue_name, 'manage');
   if destination_queue_name is not null then
-    v_destination := trunkline._require_managed_queue(destination_queue_name);
+    v_destination := trunkline._find_queue(destination_queue_name, 'manage');
   end if;
   return trunkline._start_message_move_task(
     trunkline._queue_arn(v_source.account_id, v_source.name, v_region),
@@ -27,16 +26,6 @@ begin
     max_number_of_messages_per_second,
     v_region
   );
--- Raised again from here, so that the error names no private function.
-exception when others then
-  get stacked diagnostics
-    v_refusal.sql_state = returned_sqlstate, v_refusal.message = message_text, v_refusal.hint = pg_exception_hint;
-  if v_refusal.sql_state !~ '^(TQ...|42501)$' then
-    raise;
-  elsif v_refusal.hint = '' then
-    raise exception using errcode = v_refusal.sql_state, message = v_refusal.message;
-  end if;
-  raise exception using errcode = v_refusal.sql_state, message = v_refusal.message, hint = v_refusal.hint;
 end
 $$;
 
@@ -60,9 +49,8 @@ as $$
 declare
   v_region constant text := (select settings.region from trunkline.settings);
   v_source trunkline.queues;
-  v_refusal trunkline.refusal;
 begin
-  v_source := trunkline._require_managed_queue(source_queue_name);
+  v_source := trunkline._find_queue(source_queue_name, 'manage');
   return query
   select
     task.task_handle,
@@ -76,16 +64,6 @@ begin
   from trunkline._list_message_move_tasks(
     trunkline._queue_arn(v_source.account_id, v_source.name, v_region), max_results, v_region
   ) as task;
--- Raised again from here, so that the error names no private function.
-exception when others then
-  get stacked diagnostics
-    v_refusal.sql_state = returned_sqlstate, v_refusal.message = message_text, v_refusal.hint = pg_exception_hint;
-  if v_refusal.sql_state !~ '^(TQ...|42501)$' then
-    raise;
-  elsif v_refusal.hint = '' then
-    raise exception using errcode = v_refusal.sql_state, message = v_refusal.message;
-  end if;
-  raise exception using errcode = v_refusal.sql_state, message = v_refusal.message, hint = v_refusal.hint;
 end
 $$;
 
@@ -99,26 +77,12 @@ set search_path = pg_catalog, pg_temp
 as $$
 declare
   v_source_arn text;
-  v_refusal trunkline.refusal;
   v_region constant text := (select settings.region from trunkline.settings);
 begin
   v_source_arn := (trunkline._read_task_handle(task_handle)).source_arn;
-  if v_source_arn is not null
-    and not trunkline._is_granted(split_part(v_source_arn, ':', 5), split_part(v_source_arn, ':', 6), 'manage')
-  then
-    v_refusal := trunkline._refuse_caller(split_part(v_source_arn, ':', 5), split_part(v_source_arn, ':', 6), 'manage');
-    raise exception using errcode = v_refusal.sql_state, message = v_refusal.message, hint = v_refusal.hint;
+  if v_source_arn is not null then
+    perform trunkline._require_privilege(split_part(v_source_arn, ':', 5), split_part(v_source_arn, ':', 6), 'manage');
   end if;
   return trunkline._cancel_message_move_task(task_handle, v_region);
--- Raised again from here, so that the error names no private function.
-exception when others then
-  get stacked diagnostics
-    v_refusal.sql_state = returned_sqlstate, v_refusal.message = message_text, v_refusal.hint = pg_exception_hint;
-  if v_refusal.sql_state !~ '^(TQ...|42501)$' then
-    raise;
-  elsif v_refusal.hint = '' then
-    raise exception using errcode = v_refusal.sql_state, message = v_refusal.message;
-  end if;
-  raise exception using errcode = v_refusal.sql_state, message = v_refusal.message, hint = v_refusal.hint;
 end
 $$;

@@ -35,27 +35,14 @@ as $$
 #variable_conflict use_column
 declare
   v_queue constant trunkline.queues := trunkline._find_queue(queue_name, 'peek');
-  v_refusal trunkline.refusal;
   v_now timestamptz := clock_timestamp();
 begin
-  if v_queue.id is null then
-    v_refusal := trunkline._refuse_queue(queue_name, 'peek');
-  elsif max_number_of_messages is null or max_number_of_messages not between 1 and 1000 then
-    v_refusal := trunkline._refuse_number_of_messages(max_number_of_messages);
+  if max_number_of_messages is null or max_number_of_messages not between 1 and 1000 then
+    perform trunkline._raise_invalid_number_of_messages(max_number_of_messages);
   elsif message_state not in ('visible', 'in_flight', 'delayed') then
-    v_refusal := trunkline._refusal(
-      'TQ012',
-      format(
-        'Value %s for parameter MessageState is invalid. Reason: Must be visible, in_flight or delayed, if provided.',
-        message_state
-      )
-    );
-  end if;
-  if not v_refusal is null then
-    if v_refusal.hint is null then
-      raise exception using errcode = v_refusal.sql_state, message = v_refusal.message;
-    end if;
-    raise exception using errcode = v_refusal.sql_state, message = v_refusal.message, hint = v_refusal.hint;
+    raise exception 'Value % for parameter MessageState is invalid. Reason: Must be visible, in_flight or delayed, if provided.',
+      message_state
+      using errcode = 'TQ012';
   end if;
 
   return query

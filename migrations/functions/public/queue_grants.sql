@@ -19,11 +19,9 @@ as $$
 #variable_conflict use_column
 declare
   v_account_id constant text := coalesce(account_id, trunkline._account_id());
-  v_refusal constant trunkline.refusal := trunkline._refuse_grants(v_account_id);
 begin
-  if not v_refusal is null then
-    raise exception using errcode = v_refusal.sql_state, message = v_refusal.message, hint = v_refusal.hint;
-  elsif to_regrole(quote_ident(role_name)) is null then
+  perform trunkline._require_grant_option(v_account_id);
+  if to_regrole(quote_ident(role_name)) is null then
     raise exception 'The role % does not exist.', coalesce(role_name, 'null') using errcode = '42704';
   elsif coalesce(queue_name_pattern, '') !~ '^[A-Za-z0-9_.*-]{1,80}$' then
     raise exception 'Value % for parameter QueueNamePattern is invalid. Reason: It is a queue name, in which * stands for any characters.',
@@ -78,12 +76,9 @@ as $$
 #variable_conflict use_column
 declare
   v_account_id constant text := coalesce(account_id, trunkline._account_id());
-  v_refusal constant trunkline.refusal := trunkline._refuse_grants(v_account_id);
   v_revoked bigint;
 begin
-  if not v_refusal is null then
-    raise exception using errcode = v_refusal.sql_state, message = v_refusal.message, hint = v_refusal.hint;
-  end if;
+  perform trunkline._require_grant_option(v_account_id);
   delete from trunkline.queue_grants as given
   where given.role_name = revoke_queues.role_name
     and given.account_id = v_account_id

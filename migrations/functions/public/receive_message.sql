@@ -35,33 +35,27 @@ as $$
 declare
   v_queue constant trunkline.queues := trunkline._find_queue(queue_name, 'receive');
   v_settings constant trunkline.settings := (select settings from trunkline.settings);
-  v_refusal trunkline.refusal;
-  v_count bigint;
 begin
-  if v_queue.id is null then
-    v_refusal := trunkline._refuse_queue(queue_name, 'receive');
-  elsif v_queue.forwards_to is not null then
-    v_refusal := trunkline._refuse_forwarding_queue(v_queue);
+  if v_queue.forwards_to is not null then
+    raise exception 'The specified queue does not exist.'
+      using errcode = 'TQ001',
+        hint = format(
+          'The queue %s lives in the database %s. What is sent to it here is forwarded there. Receive from it there, or through a server.',
+          v_queue.name, v_queue.forwards_to
+        );
   elsif max_number_of_messages is null or max_number_of_messages not between 1 and 1000 then
-    v_refusal := trunkline._refuse_number_of_messages(max_number_of_messages);
+    perform trunkline._raise_invalid_number_of_messages(max_number_of_messages);
   elsif visibility_timeout not between 0 and v_settings.visibility_timeout_limit_seconds then
-    v_refusal := trunkline._refusal(
-      'TQ012',
-      format(
-        'Value %s for parameter VisibilityTimeout is invalid. Reason: Must be >= 0 and <= %s, if provided.',
-        visibility_timeout,
-        v_settings.visibility_timeout_limit_seconds
-      )
-    );
+    raise exception 'Value % for parameter VisibilityTimeout is invalid. Reason: Must be >= 0 and <= %, if provided.',
+      visibility_timeout, v_settings.visibility_timeout_limit_seconds
+      using errcode = 'TQ012';
   elsif not trunkline._is_message_identifier(receive_request_attempt_id) then
-    v_refusal := trunkline._refusal(
-      'TQ012',
-      format(
-        'Value %s for parameter ReceiveRequestAttemptId is invalid. Reason: ReceiveRequestAttemptId can only include alphanumeric and punctuation characters. 1 to 128 in length.',
-        receive_request_attempt_id
-      )
-    );
-  elsif v_queue.is_fifo then
+    raise exception 'Value % for parameter ReceiveRequestAttemptId is invalid. Reason: ReceiveRequestAttemptId can only include alphanumeric and punctuation characters. 1 to 128 in length.',
+      receive_request_attempt_id
+      using errcode = 'TQ012';
+  end if;
+
+  if v_queue.is_fifo then
     return query
     select
       received.message_id, received.receipt_handle, received.body, received.attributes, received.sender_id,
@@ -73,21 +67,10 @@ begin
       array[max_number_of_messages]::integer[],
       visibility_timeout::integer,
       v_settings.in_flight_limit_fifo,
-      receive_request_attempt_id,
-      p_raises_refusals => false
+      receive_request_attempt_id
     ) as received
     -- The row without a number says that the call is unfinished, or that messages have moved to the dead-letter queue.
     where received.requester_number is not null;
-    get diagnostics v_count = row_count;
-    if v_count > max_number_of_messages then
-      v_refusal := trunkline._refusal(
-        'TQ005',
-        format(
-          'Value %s for parameter ReceiveRequestAttemptId is invalid. Reason: The receiveRequestAttemptId is not valid anymore since the receive call is not retryable.',
-          receive_request_attempt_id
-        )
-      );
-    end if;
   else
     return query
     select
@@ -99,24 +82,10 @@ begin
       v_queue,
       max_number_of_messages::integer,
       visibility_timeout::integer,
-      v_settings.in_flight_limit_standard,
-      p_raises_refusals => false
+      v_settings.in_flight_limit_standard
     ) as received
     -- Without the row that says that messages have moved to the dead-letter queue.
     where received.dead_letter_queue_id is null;
-    get diagnostics v_count = row_count;
-    if v_count > max_number_of_messages then
-      v_refusal := trunkline._refusal(
-        'TQ002',
-        format('Too many messages in flight: %s is the maximum for this queue.', v_settings.in_flight_limit_standard)
-      );
-    end if;
-  end if;
-  if not v_refusal is null then
-    if v_refusal.hint is null then
-      raise exception using errcode = v_refusal.sql_state, message = v_refusal.message;
-    end if;
-    raise exception using errcode = v_refusal.sql_state, message = v_refusal.message, hint = v_refusal.hint;
   end if;
 end
 $$;

@@ -24,8 +24,7 @@ declare
   v_bodies text[];
   v_now timestamptz;
   v_id_seed constant text := trunkline._message_id_seed();
-  v_sent trunkline.send_outcome;
-  v_refusal trunkline.refusal;
+  v_sent record;
 begin
   -- A cast from a type of the caller would run with the rights of the owner.
   if pg_typeof(message_bodies) <> all ('{text[], character varying[], json[], jsonb[]}'::regtype[]) then
@@ -65,16 +64,8 @@ begin
   end if;
 
   v_sent := trunkline._send_to_queue(
-    v_queue, queue_name, v_bodies, delay_seconds, message_attributes, message_group_ids, message_deduplication_ids,
-    trace_headers
+    v_queue, v_bodies, delay_seconds, message_attributes, message_group_ids, message_deduplication_ids, trace_headers
   );
-  v_refusal := v_sent.refusal;
-  if not v_refusal is null then
-    if v_refusal.hint is null then
-      raise exception using errcode = v_refusal.sql_state, message = v_refusal.message;
-    end if;
-    raise exception using errcode = v_refusal.sql_state, message = v_refusal.message, hint = v_refusal.hint;
-  end if;
 
   return query
   select sent.message_id, trunkline._sequence_number(sent.sequence_number)

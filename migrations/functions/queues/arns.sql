@@ -14,3 +14,15 @@ language sql
 stable
 parallel safe
 return split_part(p_arn, ':', 4) = p_region or not (select settings.is_region_explicit from trunkline.settings);
+
+-- Returns a hint for the URL or ARN of a queue that was given in place of its name, null for any other text.
+create or replace function trunkline._hint_on_queue_address(p_name text)
+returns text
+language sql
+immutable
+parallel safe
+set search_path = pg_catalog, pg_temp
+as $$
+  select 'Give the name of the queue alone: ' || substring(p_name from '([^/:]+)/?$') || '.'
+  where p_name ~ '^(https?://|arn:)'
+$$;

@@ -63,8 +63,7 @@ end
 $$;
 
 -- Returns the queue that the caller means by a name, if the caller has the privilege: 'send', 'receive', 'peek',
--- 'manage' or 'any'. Returns nulls when there is no such queue or the caller may not use it; _refuse_queue has the
--- refusal.
+-- 'manage' or 'any'. Otherwise see _raise_queue_not_found.
 create or replace function trunkline._find_queue(p_name text, p_privilege text)
 returns trunkline.queues
 language plpgsql
@@ -86,7 +85,7 @@ begin
     ) then
       v_account_id := trunkline._account_id();
       if not trunkline._is_granted(v_account_id, p_name, p_privilege) then
-        return null;
+        perform trunkline._raise_queue_not_found(p_name, p_privilege);
       end if;
     end if;
   end if;
@@ -98,33 +97,40 @@ begin
       nullif(current_setting('trunkline.account_id', true), ''),
       (select settings.account_id from trunkline.settings)
     );
+  if not found then
+    perform trunkline._raise_queue_not_found(p_name, p_privilege);
+  end if;
   return v_queue;
 end
 $$;
 
--- Returns the queue that the caller means by a name and may manage. Raises the refusal.
-create or replace function trunkline._require_managed_queue(p_name text)
-returns trunkline.queues
+-- Raises TQ013 for a null name; 42501 if the caller lacks the privilege, whether or not the queue exists; else TQ001.
+create or replace function trunkline._raise_queue_not_found(p_name text, p_privilege text)
+returns void
 language plpgsql
 stable
 set search_path = pg_catalog, pg_temp
 as $$
 declare
-  v_queue constant trunkline.queues := trunkline._find_queue(p_name, 'manage');
-  v_refusal trunkline.refusal;
+  v_account_id constant text := trunkline._account_id();
+  v_hint constant text := trunkline._hint_on_queue_address(p_name);
 begin
-  if v_queue.id is not null then
-    return v_queue;
+  if p_name is null then
+    raise exception 'The request must contain the parameter QueueName.' using errcode = 'TQ013';
+  elsif v_hint is null then
+    perform trunkline._require_privilege(v_account_id, p_name, p_privilege);
   end if;
-  v_refusal := trunkline._refuse_queue(p_name, 'manage');
-  if v_refusal.hint is null then
-    raise exception using errcode = v_refusal.sql_state, message = v_refusal.message;
-  end if;
-  raise exception using errcode = v_refusal.sql_state, message = v_refusal.message, hint = v_refusal.hint;
+  raise exception 'The specified queue does not exist.'
+    using errcode = 'TQ001',
+      hint = coalesce(
+        v_hint,
+        format('There is no queue named %s in account %s.', p_name, v_account_id)
+          || case when p_name not like '%.fifo' then ' The name of a FIFO queue ends with .fifo.' else '' end
+      );
 end
 $$;
 
--- Returns the queue as _require_managed_queue does, and locks it until the transaction ends, as _require_locked_queue.
+-- Returns a queue that the caller may manage, and locks it until the transaction ends, as _require_locked_queue.
 --
 -- It waits for the row by the queue's name, because a purge gives the queue another id. When the queue was deleted
 -- meanwhile, it finds one that was created in its place. Under repeatable read it raises 40001 after a wait.
@@ -138,7 +144,7 @@ declare
 begin
   -- Repeats only after another transaction's commit, and ends when the queue is gone.
   loop
-    v_queue := trunkline._require_managed_queue(p_name);
+    v_queue := trunkline._find_queue(p_name, 'manage');
     select * into v_queue
     from trunkline.queues as queue
     where queue.account_id = v_queue.account_id and queue.name = p_name

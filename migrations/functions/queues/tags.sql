@@ -3,7 +3,7 @@
 -- Keys have 1 to 128 and values up to 256 characters, all of them letters, digits, spaces or some symbols. Beyond ASCII
 -- it goes by blocks of Unicode without letters, because the classes of regular expressions depend on the locale of the
 -- database. So it accepts some rare symbols.
-create or replace function trunkline._refuse_tag(p_key text, p_value text)
+create or replace function trunkline._tag_error(p_key text, p_value text)
 returns text
 language plpgsql
 immutable
@@ -36,18 +36,18 @@ immutable
 set search_path = pg_catalog, pg_temp
 as $$
 declare
-  v_refusal text;
+  v_error text;
 begin
   if (select count(*) from jsonb_object_keys(coalesce((p_queue).tags, '{}') || p_tags)) > 50 then
     raise exception 'Too many tags added for queue %.', (p_queue).name using errcode = 'TQ012';
   end if;
-  select trunkline._refuse_tag(tag.key, case when jsonb_typeof(tag.value) = 'string' then tag.value #>> '{}' end)
-  into v_refusal
+  select trunkline._tag_error(tag.key, case when jsonb_typeof(tag.value) = 'string' then tag.value #>> '{}' end)
+  into v_error
   from jsonb_each(p_tags) as tag (key, value)
   order by 1
   limit 1;
-  if v_refusal is not null then
-    raise exception using errcode = 'TQ012', message = v_refusal;
+  if v_error is not null then
+    raise exception using errcode = 'TQ012', message = v_error;
   end if;
 end
 $$;
@@ -80,14 +80,14 @@ as $$
 declare
   v_queue constant trunkline.queues := trunkline._require_locked_queue(p_queue_id);
   v_keys constant text[] := array(select unnest(p_tag_keys));
-  v_refusal text;
+  v_error text;
 begin
-  select trunkline._refuse_tag(given.key, '') into v_refusal
+  select trunkline._tag_error(given.key, '') into v_error
   from unnest(case when v_keys = '{}' then array[''] else v_keys end) as given (key)
   order by 1
   limit 1;
-  if v_refusal is not null then
-    raise exception using errcode = 'TQ012', message = v_refusal;
+  if v_error is not null then
+    raise exception using errcode = 'TQ012', message = v_error;
   end if;
   update trunkline.queues set tags = v_queue.tags - v_keys where id = p_queue_id;
 end

@@ -2,17 +2,13 @@
 -- order. While the queue has noisy groups, preferred messages come first (_claim_fairly).
 --
 -- Hides them for the visibility timeout (null: the queue's) and gives them the nonce of this receive. Skips messages
--- that another transaction has locked. When p_in_flight_limit messages are in flight it raises TQ002. The public
--- function passes false for p_raises_refusals and raises the error itself (_receive_fifo_messages has the reason). For
--- this it gets one row more than p_limit, each with 0 for requester_number and nulls for the rest.
+-- that another transaction has locked. When p_in_flight_limit messages are in flight it raises TQ002.
 --
 -- Moves exhausted messages that it meets to the dead-letter queue. A last row, null but for dead_letter_queue_id, says
 -- so (_claim_live_messages).
 --
 -- The statement that changes messages locks them first, in a query of its own, and finds them again by their TIDs. That
--- is the cheapest way. A locked row keeps its TID. A TID names a row of one table only, so every change by TID also
--- names the queue: if the tables are ever partitioned, each partition has the same TIDs. It is `queue_id + 0` because
--- the planner would scan the index of the queue for a bare queue_id.
+-- is the cheapest way. For `queue_id + 0`, see "Idioms" in migrations/README.md.
 --
 -- The planner settings make every plan scan messages_visible_at_idx from the low-water mark on, also while statistics
 -- are stale: a sort or bitmap of a large backlog would take seconds. Up to PostgreSQL 17 a plan that needs what is
@@ -23,7 +19,6 @@ create or replace function trunkline._receive_messages(
   p_limit integer,
   p_visibility_timeout_seconds integer,
   p_in_flight_limit integer,
-  p_raises_refusals boolean default true,
   p_now timestamptz default null
 )
 returns setof trunkline.received_message
@@ -63,13 +58,6 @@ begin
     p_limit, coalesce(v_headroom, trunkline._counted_headroom((p_queue).id, p_in_flight_limit, v_now))
   );
   if v_limit <= 0 then
-    if not p_raises_refusals then
-      v_row.requester_number := 0;
-      for v_ignored in 0..p_limit loop
-        return next v_row;
-      end loop;
-      return;
-    end if;
     raise exception 'Too many messages in flight: % is the maximum for this queue.', p_in_flight_limit
       using errcode = 'TQ002';
   end if;
@@ -131,8 +119,8 @@ begin
   if found and coalesce(v_watched_until < v_now, true) then
     perform trunkline._watch_queue((p_queue).id, v_folded_through);
   end if;
-  v_row.dead_letter_queue_id := v_dead_letter_queue_id;
   if v_dead_letter_queue_id is not null then
+    v_row.dead_letter_queue_id := v_dead_letter_queue_id;
     return next v_row;
   end if;
 end

@@ -1,9 +1,10 @@
--- Stores messages in a standard queue, without those over its maximum size. Returns that size in bytes.
+-- Stores messages in a standard queue, except those over its maximum size. Returns null if all were stored. Otherwise
+-- it returns an element for each message: null if it was stored, else the size limit in bytes that it exceeds.
 --
 -- A null delay means the queue's, and a null sender its account. A null array stands for an array of nulls. The server
 -- passes -1 and empty texts in place of null elements: a driver writes an array as text, in which they arrive as the
 -- text NULL where array_nulls is off.
-create or replace function trunkline._send_messages(
+create or replace function trunkline._send_standard_messages(
   p_queue trunkline.queues,
   p_message_ids uuid[],
   p_bodies text[],
@@ -15,7 +16,7 @@ create or replace function trunkline._send_messages(
   p_sender_ids text[],
   p_now timestamptz default null
 )
-returns integer
+returns integer[]
 language plpgsql
 set search_path = pg_catalog, pg_temp
 as $$
@@ -63,6 +64,12 @@ begin
   if v_stored > 0 then
     insert into trunkline.count_deltas (queue_id, added, removed) values ((p_queue).id, v_stored, 0);
   end if;
-  return (p_queue).maximum_message_size_bytes;
+  if v_stored = cardinality(p_message_ids) then
+    return null;
+  end if;
+  return array(
+    select case when size_bytes > (p_queue).maximum_message_size_bytes then (p_queue).maximum_message_size_bytes end
+    from unnest(p_sizes_bytes) as size_bytes
+  );
 end
 $$;

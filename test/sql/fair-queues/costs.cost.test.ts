@@ -16,7 +16,7 @@ const { pool } = database;
 vi.setConfig({ testTimeout: 120_000 });
 
 const receiveCall = 'trunkline._receive_messages(trunkline._require_queue($1), 10, 600, 120000)';
-const sendCall = `trunkline._send_messages(
+const sendCall = `trunkline._send_standard_messages(
   trunkline._require_queue($1), array[gen_random_uuid()], array['body'], array[4], null, null, null, array['quiet'],
   array['sender']
 )`;

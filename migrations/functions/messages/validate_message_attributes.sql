@@ -26,12 +26,12 @@ begin
 end
 $$;
 
--- Returns the refusal of message attributes that SQS does not accept, TQ012 or TQ015. Their form is {"name":
+-- Raises TQ012 or TQ015 for message attributes that SQS does not accept. Their form is {"name":
 -- {"DataType": "String", "StringValue": "value"}}, with "BinaryValue" in base64.
 --
 -- src/sqs/message-attribute-checks.ts has the same rules for requests over HTTP.
-create or replace function trunkline._check_message_attributes(p_attributes jsonb)
-returns trunkline.refusal
+create or replace function trunkline._validate_message_attributes(p_attributes jsonb)
+returns void
 language plpgsql
 immutable
 set search_path = pg_catalog, pg_temp
@@ -48,23 +48,22 @@ declare
   v_reason text;
 begin
   if jsonb_typeof(p_attributes) <> 'object' then
-    return trunkline._refusal('TQ012', 'Message attributes must be a JSON object.');
+    raise exception 'Message attributes must be a JSON object.' using errcode = 'TQ012';
   end if;
   select count(*) into v_count from jsonb_object_keys(p_attributes);
   if v_count > 10 then
-    return trunkline._refusal(
-      'TQ012', format('Number of message attributes [%s] exceeds the allowed maximum [10].', v_count)
-    );
+    raise exception 'Number of message attributes [%] exceeds the allowed maximum [10].', v_count
+      using errcode = 'TQ012';
   end if;
 
   for v_name, v_attribute in select * from jsonb_each(p_attributes) loop
     if v_attribute ? 'StringListValues' or v_attribute ? 'BinaryListValues' then
-      return trunkline._refusal('TQ015', 'Message attribute list values in SendMessage operation are not supported.');
+      raise exception 'Message attribute list values in SendMessage operation are not supported.'
+        using errcode = 'TQ015';
     end if;
     if jsonb_typeof(v_attribute) <> 'object' then
-      return trunkline._refusal(
-        'TQ012', format('Message (user) attribute ''%s'' must be a JSON object.', v_name), v_form_hint
-      );
+      raise exception 'Message (user) attribute ''%'' must be a JSON object.', v_name
+        using errcode = 'TQ012', hint = v_form_hint;
     end if;
     v_type := v_attribute ->> 'DataType';
     v_prefix := substring(v_type from '^(String|Number|Binary)(?:[.]|$)');
@@ -120,9 +119,8 @@ begin
         then format('Can''t cast the value of message (user) attribute ''%s'' to a number.', v_name)
     end;
     if v_reason is not null then
-      return trunkline._refusal('TQ012', v_reason);
+      raise exception using errcode = 'TQ012', message = v_reason;
     end if;
   end loop;
-  return null;
 end
 $$;
