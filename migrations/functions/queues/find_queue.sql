@@ -78,11 +78,12 @@ begin
   -- account of the server. They are checked first, so that the calls of most programs do not read grants. Each
   -- expression costs time, even a variable. So the role is found here as in _caller, without a call.
   if not pg_has_role(coalesce(nullif(current_setting('role'), 'none')::name, session_user), current_user, 'usage') then
-    if not (
+    -- The condition is null when trunkline_messages does not exist.
+    if (
       p_privilege <> 'manage'
       and nullif(current_setting('trunkline.account_id', true), '') is null
       and pg_has_role(trunkline._caller(), to_regrole('trunkline_messages'), 'usage')
-    ) then
+    ) is not true then
       v_account_id := trunkline._account_id();
       if not trunkline._is_granted(v_account_id, p_name, p_privilege) then
         perform trunkline._raise_queue_not_found(p_name, p_privilege);

@@ -10,7 +10,6 @@ const { pool } = database;
 const account = '000000000000';
 const otherAccount = '111111111111';
 const thirdAccount = '222222222222';
-/** The context of an error names no private function. */
 const noPermission = { code: '42501' };
 /** Of PostgreSQL itself. */
 const mayNotExecute = { code: '42501', message: expect.stringContaining('permission denied') };
@@ -270,4 +269,15 @@ it('checks the login where the session has no other role', async () => {
   await expect(session.query(sending('other'))).rejects.toMatchObject(noPermission);
   await session.query('reset session authorization');
   await call(session, 'list_queues', {});
+});
+
+it('enforces grants when the built-in roles do not exist', async () => {
+  const role = await createRole();
+  await grant(role, await createNamed('granted'));
+  await createNamed('not-granted');
+  const session = await openSession(database);
+  // Never committed, so other tests still see the role.
+  await session.query(`begin; alter role trunkline_messages rename to ${role}_renamed`);
+  await session.query(`set local role ${role}; ${sending('granted')}`);
+  await expect(session.query(sending('not-granted'))).rejects.toMatchObject(noPermission);
 });
