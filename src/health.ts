@@ -1,3 +1,5 @@
+import pTimeout from 'p-timeout';
+
 /** Returns why the server cannot do its work, or undefined when it can. */
 export type HealthCheck = () => Promise<string | undefined>;
 
@@ -21,7 +23,10 @@ export class Health {
     this.#running ??= this.#run().finally(() => {
       this.#running = undefined;
     });
-    const reason = await within(this.#running);
+    const reason = await pTimeout(this.#running, {
+      milliseconds: limitMs,
+      fallback: () => `The database has not answered for ${limitMs / 1000} s.`,
+    });
     if (reason !== undefined) {
       throw new Error(reason);
     }
@@ -45,16 +50,4 @@ function explainLostConnection(error: unknown): string {
     return `The database cannot be reached (${error.code}).`;
   }
   throw error;
-}
-
-async function within(reason: Promise<string | undefined>): Promise<string | undefined> {
-  let timer: NodeJS.Timeout | undefined;
-  const late = new Promise<string>((resolve) => {
-    timer = setTimeout(resolve, limitMs, `The database has not answered for ${limitMs / 1000} s.`);
-  });
-  try {
-    return await Promise.race([reason, late]);
-  } finally {
-    clearTimeout(timer);
-  }
 }

@@ -1,4 +1,5 @@
 import type { Worker } from 'node:cluster';
+import pTimeout from 'p-timeout';
 import type { MonitoredServer } from './admin-server.ts';
 import { Health } from './health.ts';
 import { type Metric, withLabel } from './metrics/metric.ts';
@@ -54,15 +55,13 @@ class Questions {
   ): Promise<Answers[Subject] | undefined> {
     this.#lastId += 1;
     const id = this.#lastId;
-    let timer: NodeJS.Timeout | undefined;
+    const response = new Promise<Answers[Subject] | undefined>((resolve) => {
+      this.#open.set(id, resolve);
+      this.#worker.send({ id, subject }, (error) => error && resolve(undefined));
+    });
     try {
-      return await new Promise((resolve) => {
-        this.#open.set(id, resolve);
-        timer = setTimeout(() => resolve(undefined), limitMs);
-        this.#worker.send({ id, subject }, (error) => error && resolve(undefined));
-      });
+      return await pTimeout(response, { milliseconds: limitMs, message: false });
     } finally {
-      clearTimeout(timer);
       this.#open.delete(id);
     }
   }

@@ -1,4 +1,4 @@
-import { setTimeout as sleep } from 'node:timers/promises';
+import pTimeout from 'p-timeout';
 import { SqsError } from '../sqs/errors.ts';
 
 const limitMs = 2_000;
@@ -9,11 +9,13 @@ const limitMs = 2_000;
  * @throws {SqsError} ServiceUnavailable when it does not come within two seconds
  */
 export async function unlessSilent<Answer>(answer: Promise<Answer>): Promise<Answer> {
-  const late = sleep(limitMs, undefined, { ref: false }).then(() => {
-    throw new SqsError(
-      'ServiceUnavailable',
-      'A database does not answer at the moment. Try again.',
-    );
+  return await pTimeout(answer, {
+    milliseconds: limitMs,
+    fallback() {
+      throw new SqsError(
+        'ServiceUnavailable',
+        'A database does not answer at the moment. Try again.',
+      );
+    },
   });
-  return await Promise.race([answer, late]);
 }

@@ -1,3 +1,5 @@
+import pMap from 'p-map';
+
 /**
  * Does work on each item, on a limited number at a time. When one fails, no more are begun, and the error is thrown
  * once the others have ended.
@@ -7,22 +9,12 @@ export async function forEachAtOnce<Item>(
   items: Iterable<Item>,
   work: (item: Item) => Promise<void>,
 ): Promise<void> {
-  const left = [...items].values();
-  let hasFailed = false;
-  const lane = async () => {
-    for (const item of left) {
-      if (hasFailed) {
-        return;
-      }
-      await work(item).catch((error: unknown) => {
-        hasFailed = true;
-        throw error;
-      });
-    }
+  // On its own, pMap rejects at the first error, while other calls may still be moving messages.
+  const started: Promise<void>[] = [];
+  const start = (item: Item): Promise<void> => {
+    const call = work(item);
+    started.push(call);
+    return call;
   };
-  const outcomes = await Promise.allSettled(Array.from({ length: limit }, lane));
-  const failure = outcomes.find((outcome) => outcome.status === 'rejected');
-  if (failure !== undefined) {
-    throw failure.reason;
-  }
+  await pMap(items, start, { concurrency: limit }).finally(() => Promise.allSettled(started));
 }
