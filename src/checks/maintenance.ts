@@ -1,3 +1,5 @@
+import { type SqlBool, sql } from 'kysely';
+import { typedDatabase } from '../db/typed-database.ts';
 import type { CheckedDatabase, Finding } from './finding.ts';
 
 /** With this many count deltas waiting, the database is clearly in use. */
@@ -5,30 +7,43 @@ const manyDeltas = 1_000;
 
 interface Status {
   ageSeconds: number | null;
-  runBy: 'server' | 'sql' | null;
-  isOverdue: boolean;
+  runBy: string | null;
+  isOverdue: boolean | null;
   recentError: string | null;
   deltas: number;
-  hasMessages: boolean;
+  hasMessages: SqlBool;
   /** Servers of 0.1.0 do maintenance without recording it. */
-  wasFoldedRecently: boolean;
+  wasFoldedRecently: SqlBool;
 }
 
 export async function checkMaintenance({ pool }: CheckedDatabase): Promise<Finding[]> {
-  const { rows } = await pool.query<Status>(
-    `select
-      extract(epoch from clock_timestamp() - last_run_at)::integer as "ageSeconds",
-      last_run_by as "runBy",
-      is_overdue as "isOverdue",
-      case when last_error_at > now() - interval '5 minutes' then last_error end as "recentError",
-      (select count(*)::integer from (select from trunkline.count_deltas limit $1) as delta) as deltas,
-      exists (select from trunkline.messages) as "hasMessages",
-      last_run_at is null and exists (
-        select from trunkline.commit_horizon where horizon_at > now() - interval '5 minutes'
-      ) as "wasFoldedRecently"
-    from trunkline.maintenance_status`,
-    [manyDeltas],
-  );
+  const recently = sql<Date>`now() - interval '5 minutes'`;
+  const database = typedDatabase(pool);
+  const deltas = database.selectFrom('trunkline.count_deltas').select('id').limit(manyDeltas);
+  const messages = database.selectFrom('trunkline.messages').select('id');
+  const recentFolds = database
+    .selectFrom('trunkline.commit_horizon')
+    .select('version')
+    .where('horizon_at', '>', recently);
+  const rows = await database
+    .selectFrom('trunkline.maintenance_status')
+    .select((eb) => [
+      sql<
+        number | null
+      >`extract(epoch from clock_timestamp() - ${eb.ref('last_run_at')})::integer`.as('ageSeconds'),
+      'last_run_by as runBy',
+      'is_overdue as isOverdue',
+      eb
+        .case()
+        .when('last_error_at', '>', recently)
+        .then(eb.ref('last_error'))
+        .end()
+        .as('recentError'),
+      sql<number>`(select count(*)::integer from ${deltas} as delta)`.as('deltas'),
+      eb.exists(messages).as('hasMessages'),
+      eb('last_run_at', 'is', null).and(eb.exists(recentFolds)).as('wasFoldedRecently'),
+    ])
+    .execute();
   return rows.map((status) => ({ about: 'maintenance', ...assess(status) }));
 }
 

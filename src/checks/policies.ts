@@ -1,16 +1,10 @@
 import { setImmediate } from 'node:timers/promises';
+import { type NotNull, sql } from 'kysely';
 import { compilePolicy } from '../access/policy/policy.ts';
 import { findWarnings, type PolicyWarning } from '../access/policy/warnings.ts';
 import { readStoredSettings } from '../db/stored-settings.ts';
+import { typedDatabase } from '../db/typed-database.ts';
 import type { CheckedDatabase, Finding } from './finding.ts';
-
-interface StoredPolicy {
-  accountId: string;
-  /** A queue name or an access key ID. */
-  name: string;
-  isQueue: boolean;
-  document: string;
-}
 
 const about = 'policies';
 const maxListed = 10;
@@ -18,15 +12,23 @@ const maxListed = 10;
 /** Finds stored policies that are invalid, or that have statements which do not do what they appear to. */
 export async function checkPolicies({ pool, config }: CheckedDatabase): Promise<Finding[]> {
   const settings = await readStoredSettings(pool, config);
-  const { rows } = await pool.query<StoredPolicy>(
-    `select account_id as "accountId", name, true as "isQueue", policy as document
-    from trunkline.queues
-    where policy is not null and forwards_to is null
-    union all
-    select account_id, access_key_id, false, policy
-    from trunkline.access_keys
-    order by "isQueue", "accountId", name`,
-  );
+  const database = typedDatabase(pool);
+  const keyPolicies = database
+    .selectFrom('trunkline.access_keys')
+    .select(['account_id as accountId', 'access_key_id as name', 'policy as document'])
+    .select(sql.lit<boolean>(false).as('isQueue'));
+  const rows = await database
+    .selectFrom('trunkline.queues')
+    .select(['account_id as accountId', 'name', 'policy as document'])
+    .select(sql.lit<boolean>(true).as('isQueue'))
+    .where('policy', 'is not', null)
+    .where('forwards_to', 'is', null)
+    .$narrowType<{ document: NotNull }>()
+    .unionAll(keyPolicies)
+    .orderBy('isQueue')
+    .orderBy('accountId')
+    .orderBy('name')
+    .execute();
   const problems: string[] = [];
   const warnings: PolicyWarning[] = [];
   for (const { accountId, name, isQueue, document } of rows) {

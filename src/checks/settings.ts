@@ -1,4 +1,5 @@
 import { describeDifferences, readStoredSettings } from '../db/stored-settings.ts';
+import { typedDatabase } from '../db/typed-database.ts';
 import type { CheckedDatabase, Finding } from './finding.ts';
 
 export async function checkStoredSettings({ pool, config }: CheckedDatabase): Promise<Finding[]> {
@@ -10,13 +11,12 @@ export async function checkStoredSettings({ pool, config }: CheckedDatabase): Pr
     const text = `They differ from this configuration. A server that starts with it changes ${differences.join(', ')}.`;
     findings.push({ level: 'notice', about, text });
   }
-  const { rows } = await pool.query<{ account_id: string }>(
-    `select account_id
-    from trunkline.queues
-    where forwards_to is null and not exists (select from trunkline.queues where account_id = $1)
-    limit 1`,
-    [stored.accountId],
-  );
+  const queues = typedDatabase(pool).selectFrom('trunkline.queues').select('account_id');
+  const rows = await queues
+    .where('forwards_to', 'is', null)
+    .where(({ not, exists }) => not(exists(queues.where('account_id', '=', stored.accountId))))
+    .limit(1)
+    .execute();
   for (const { account_id: other } of rows) {
     const text = `Queue names refer to account ${stored.accountId}, which has no queues, while account ${other} has some. If that is unintended, run \`trunkline migrate\` with TRUNKLINE_ACCOUNT_ID=${other} and restart the servers.`;
     findings.push({ level: 'notice', about, text });

@@ -1,7 +1,9 @@
 import { clearScreenDown, cursorTo } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { type Expression, type NotNull, sql } from 'kysely';
 import type { Pool } from 'pg';
 import type { Argv } from 'yargs';
+import { typedDatabase } from '../db/typed-database.ts';
 import { duration } from '../duration.ts';
 import { withEachDatabase, withSchema } from './command-database.ts';
 import { explain } from './command-error.ts';
@@ -45,23 +47,27 @@ async function readBacklogs(prefix: string): Promise<QueueBacklog[]> {
 }
 
 async function readBacklogsOf(pool: Pool, prefix: string): Promise<QueueBacklog[]> {
-  const { rows } = await pool.query<QueueBacklog>(
-    `select
-      account_id as "accountId",
-      queue_name as "queueName",
-      visible::double precision,
-      in_flight::double precision as "inFlight",
-      delayed::double precision,
-      extract(epoch from oldest_visible_age)::double precision as "oldestVisibleSeconds",
-      in_per_minute::double precision as "inPerMinute",
-      out_per_minute::double precision as "outPerMinute",
-      extract(epoch from estimated_drain_time)::double precision as "drainSeconds"
-    from trunkline.queue_backlog
-    where starts_with(queue_name, $1) and (forwards_to is null or visible + in_flight + delayed > 0)
-    order by account_id, queue_name`,
-    [prefix],
-  );
-  return rows;
+  const seconds = (interval: Expression<unknown>) =>
+    sql<number | null>`extract(epoch from ${interval})::float8`;
+  return await typedDatabase(pool)
+    .selectFrom('trunkline.queue_backlog')
+    .select(({ cast, ref }) => [
+      'account_id as accountId',
+      'queue_name as queueName',
+      cast<number>('visible', 'float8').as('visible'),
+      cast<number>('in_flight', 'float8').as('inFlight'),
+      cast<number>('delayed', 'float8').as('delayed'),
+      seconds(ref('oldest_visible_age')).as('oldestVisibleSeconds'),
+      cast<number | null>('in_per_minute', 'float8').as('inPerMinute'),
+      cast<number | null>('out_per_minute', 'float8').as('outPerMinute'),
+      seconds(ref('estimated_drain_time')).as('drainSeconds'),
+    ])
+    .where(({ fn, val }) => fn('starts_with', ['queue_name', val(prefix)]))
+    .where((eb) => eb('forwards_to', 'is', null).or(sql`visible + in_flight + delayed`, '>', 0))
+    .orderBy('account_id')
+    .orderBy('queue_name')
+    .$narrowType<{ accountId: NotNull; queueName: NotNull }>()
+    .execute();
 }
 
 function tableOfBacklogs(backlogs: readonly QueueBacklog[]): string {

@@ -20,14 +20,14 @@ export async function listMessageGroups(
   { blocked, search, limit }: { blocked?: boolean; search: string; limit: number },
 ): Promise<MessageGroup[]> {
   if (!queue.isFifo) {
-    const noisy = await statements.run<{ group_id: string }>(
-      `select group_id
-      from trunkline.noisy_groups
-      where queue_id = $1 and starts_with(group_id, $2)
-      order by noisy_since
-      limit $3`,
-      [queue.id, search, limit],
-    );
+    const noisy = await statements.typed
+      .selectFrom('trunkline.noisy_groups')
+      .select('group_id')
+      .where('queue_id', '=', queue.id)
+      .where(({ fn, val }) => fn('starts_with', ['group_id', val(search)]))
+      .orderBy('noisy_since')
+      .limit(limit)
+      .execute();
     return blocked
       ? []
       : noisy.map(({ group_id }) => ({ ...unknown, messageGroupId: group_id, isNoisy: true }));

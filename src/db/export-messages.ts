@@ -1,9 +1,31 @@
+import { sql } from 'kysely';
 import type { Pool } from 'pg';
 import { escapeC1Controls } from '../sqs/text.ts';
 import type { QueueId } from './queue-store.ts';
+import { typedDatabase } from './typed-database.ts';
 
 /** Messages may have several MiB. */
 const readAtOnce = 100;
+
+const sendParameters = sql<string>`json_strip_nulls(json_build_object(
+  'MessageBody', message.body,
+  'MessageAttributes', message.attributes,
+  'MessageGroupId', message.group_id,
+  'MessageDeduplicationId', case when queue.is_fifo then message.message_id end,
+  'DelaySeconds', case
+    when queue.is_fifo then null
+    when trunkline._message_state(message, statement_timestamp()) = 'delayed'
+      then ceil(extract(epoch from message.visible_at - statement_timestamp()))
+    else 0
+  end,
+  'MessageSystemAttributes', case when message.trace_header is not null then
+    json_build_object(
+      'AWSTraceHeader', json_build_object('DataType', 'String', 'StringValue', message.trace_header)
+    )
+  end
+))::text`;
+
+const retainedSince = sql<Date>`statement_timestamp() - make_interval(secs => queue.message_retention_seconds)`;
 
 /**
  * Yields the messages of a queue as lines of text, in the order in which they were sent. Each has the parameters of
@@ -15,37 +37,17 @@ export async function* exportMessages(
   pool: Pool,
   queueId: QueueId | undefined,
 ): AsyncGenerator<string[]> {
+  const messages = typedDatabase(pool)
+    .selectFrom('trunkline.messages as message')
+    .innerJoin('trunkline.queues as queue', 'queue.id', 'message.queue_id')
+    .select(['message.id', sendParameters.as('line')])
+    .where('message.queue_id', '=', queueId ?? null)
+    .where('message.sent_at', '>', retainedSince)
+    .orderBy('message.id')
+    .limit(readAtOnce);
   let lastId = '0';
   for (;;) {
-    const { rows } = await pool.query<{ id: string; line: string }>(
-      `select
-        message.id,
-        json_strip_nulls(json_build_object(
-          'MessageBody', message.body,
-          'MessageAttributes', message.attributes,
-          'MessageGroupId', message.group_id,
-          'MessageDeduplicationId', case when queue.is_fifo then message.message_id end,
-          'DelaySeconds', case
-            when queue.is_fifo then null
-            when trunkline._message_state(message, statement_timestamp()) = 'delayed'
-              then ceil(extract(epoch from message.visible_at - statement_timestamp()))
-            else 0
-          end,
-          'MessageSystemAttributes', case when message.trace_header is not null then
-            json_build_object(
-              'AWSTraceHeader', json_build_object('DataType', 'String', 'StringValue', message.trace_header)
-            )
-          end
-        ))::text as line
-      from trunkline.messages as message
-      join trunkline.queues as queue on queue.id = message.queue_id
-      where message.queue_id = $1
-        and message.id > $2
-        and message.sent_at > statement_timestamp() - make_interval(secs => queue.message_retention_seconds)
-      order by message.id
-      limit $3`,
-      [queueId, lastId, readAtOnce],
-    );
+    const rows = await messages.where('message.id', '>', lastId).execute();
     const last = rows.at(-1);
     if (last === undefined) {
       return;

@@ -1,7 +1,9 @@
+import { sql } from 'kysely';
 import { type Client, DatabaseError } from 'pg';
 import { MigrationError } from './migration-error.ts';
 import { snapshotPrivileges } from './roles.ts';
 import type { SchemaFile, SchemaFiles } from './schema-files.ts';
+import { typedDatabase } from './typed-database.ts';
 
 /** Installs functions and views with their settings and rights, and records that. Returns what it dropped. */
 export async function installFiles(
@@ -16,22 +18,23 @@ export async function installFiles(
     await client.query(text);
   }
   const files = [...definitions, ...afterwards];
-  await client.query(
-    `insert into trunkline.installed_files as installed (name, checksum, makes)
-    select file.name, file.checksum, string_to_array(file.makes, ' ')
-    from unnest($1::text[], $2::text[], $3::text[]) as file (name, checksum, makes)
-    on conflict (name) do update
-    set checksum = excluded.checksum, makes = excluded.makes, installed_at = clock_timestamp()
-    where installed.checksum <> excluded.checksum`,
-    [
-      files.map(({ name }) => name),
-      files.map(({ checksum }) => checksum),
-      files.map(({ makes }) => makes.join(' ')),
-    ],
-  );
-  await client.query('delete from trunkline.installed_files where name <> all ($1)', [
-    files.map(({ name }) => name),
-  ]);
+  const database = typedDatabase(client);
+  await database
+    .insertInto('trunkline.installed_files')
+    .values(files.map(({ name, checksum, makes }) => ({ name, checksum, makes })))
+    .onConflict((conflict) =>
+      conflict
+        .column('name')
+        .doUpdateSet(({ ref }) => ({
+          checksum: ref('excluded.checksum'),
+          makes: ref('excluded.makes'),
+          installed_at: sql`clock_timestamp()`,
+        }))
+        .whereRef('trunkline.installed_files.checksum', '<>', 'excluded.checksum'),
+    )
+    .execute();
+  const names = files.map(({ name }) => name);
+  await database.deleteFrom('trunkline.installed_files').where('name', 'not in', names).execute();
   return dropped;
 }
 

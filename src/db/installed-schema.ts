@@ -1,5 +1,7 @@
+import { compareVersions } from 'compare-versions';
 import type { ClientBase } from 'pg';
-import { compareVersions, type Release } from './release.ts';
+import type { Release } from './release.ts';
+import { typedDatabase } from './typed-database.ts';
 
 /** A file that an earlier migration installed, and the names of the functions and views that it made. */
 export interface InstalledFile {
@@ -27,25 +29,29 @@ export async function readInstalled(client: ClientBase): Promise<InstalledSchema
       to_regclass('trunkline.schema_migrations') is not null as has_migrations,
       to_regclass('trunkline.installed_files') is not null as has_files`,
   );
+  // The schema may be of another version, so these queries name only columns that every version has.
+  const database = typedDatabase(client);
   const migrations = found[0]?.has_migrations
-    ? await client.query<{ name: string }>('select name from trunkline.schema_migrations')
-    : { rows: [] };
+    ? await database.selectFrom('trunkline.schema_migrations').select('name').execute()
+    : [];
   const files = found[0]?.has_files
-    ? await client.query<InstalledFile>(
-        'select name, checksum, makes from trunkline.installed_files',
-      )
-    : { rows: [] };
+    ? await database
+        .selectFrom('trunkline.installed_files')
+        .select(['name', 'checksum', 'makes'])
+        .execute()
+    : [];
   const versions = found[0]?.has_files
-    ? await client.query<{ version: string; oldest_server_version: string }>(
-        'select version, oldest_server_version from trunkline.schema_version',
-      )
-    : { rows: [] };
+    ? await database
+        .selectFrom('trunkline.schema_version')
+        .select(['version', 'oldest_server_version'])
+        .execute()
+    : [];
   return {
     isFormat1: found[0]?.is_format_1 === true,
-    migrations: migrations.rows.map((row) => row.name),
-    files: files.rows,
-    version: versions.rows[0]?.version,
-    oldestServerVersion: versions.rows[0]?.oldest_server_version,
+    migrations: migrations.map((row) => row.name),
+    files,
+    version: versions[0]?.version,
+    oldestServerVersion: versions[0]?.oldest_server_version,
   };
 }
 

@@ -1,7 +1,8 @@
 // First, so that a bundle fails with our explanation before a dependency fails without one.
 import '../package-directory.ts';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { sql } from 'kysely';
 import { runner } from 'node-pg-migrate';
+import pTimeout from 'p-timeout';
 import type { Client, Pool } from 'pg';
 import { installFiles } from './file-installer.ts';
 import { convertFormat1, format1Notice, requireOldServersStopped } from './format-1.ts';
@@ -19,6 +20,7 @@ import { PostgresClient } from './postgres-client.ts';
 import { type Release, thisRelease } from './release.ts';
 import { reportMissingRoles } from './roles.ts';
 import { readMigrationNames } from './schema-files.ts';
+import { typedDatabase } from './typed-database.ts';
 
 export { MigrationError };
 
@@ -79,6 +81,17 @@ async function actAsOwner(client: Client): Promise<void> {
   );
 }
 
+async function recordVersion(client: Client, release: Release): Promise<void> {
+  const row = { version: release.version, oldest_server_version: release.oldestServerVersion };
+  await typedDatabase(client)
+    .insertInto('trunkline.schema_version')
+    .values(row)
+    .onConflict((conflict) =>
+      conflict.column('is_only_row').doUpdateSet({ ...row, installed_at: sql`clock_timestamp()` }),
+    )
+    .execute();
+}
+
 async function bringUpToDate(
   client: Client,
   watch: MigrationWatch,
@@ -119,15 +132,7 @@ async function bringUpToDate(
     if (format1) {
       await client.query(format1.after.text);
     }
-    await client.query(
-      `insert into trunkline.schema_version (version, oldest_server_version)
-      values ($1, $2)
-      on conflict (is_only_row) do update
-      set version = excluded.version,
-          oldest_server_version = excluded.oldest_server_version,
-          installed_at = clock_timestamp()`,
-      [release.version, release.oldestServerVersion],
-    );
+    await recordVersion(client, release);
   });
   if (repair && !format1) {
     log('Restored the migration history and initial rows, which the schema lacked.');
@@ -184,10 +189,8 @@ export async function migrate(
     }
     await lockHolder.query('commit');
   } finally {
-    await Promise.race([
-      Promise.allSettled([client.end(), lockHolder.end()]),
-      sleep(endLimitMs, undefined, { ref: false }),
-    ]);
+    const ended = Promise.allSettled([client.end(), lockHolder.end()]);
+    await pTimeout(ended, { milliseconds: endLimitMs, message: false });
   }
 }
 
@@ -212,20 +215,17 @@ export async function reasonAgainstUse(
   if (!tables[0]?.is_installed) {
     return 'The database has no schema trunkline yet. Start a server or run `trunkline migrate`, which sets it up.';
   }
-  const { rows } = await pool.query<{
-    is_read_only: boolean;
-    migrations: string[];
-    version: string;
-    oldest_server_version: string;
-  }>(
-    `select
-      current_setting('transaction_read_only')::boolean as is_read_only,
-      array(select name from trunkline.schema_migrations) as migrations,
-      version,
-      oldest_server_version
-    from trunkline.schema_version`,
-  );
-  const [found] = rows;
+  const database = typedDatabase(pool);
+  const migrations = database.selectFrom('trunkline.schema_migrations').select('name');
+  const found = await database
+    .selectFrom('trunkline.schema_version')
+    .select([
+      sql<boolean>`current_setting('transaction_read_only')::boolean`.as('is_read_only'),
+      sql<string[]>`array${migrations}`.as('migrations'),
+      'version',
+      'oldest_server_version',
+    ])
+    .executeTakeFirst();
   if (found?.is_read_only && !onlyReads) {
     return 'The database takes no changes: it is a standby, or set to read only. Set DATABASE_URL to the primary.';
   }

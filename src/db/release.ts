@@ -19,17 +19,3 @@ export const thisRelease: Release = {
   oldestServerVersion: '0.1.0',
   migrationsDirectory: join(packageDirectory, 'migrations'),
 };
-
-/** Below 0 when `a` is the earlier version. A pre-release such as 1.0.0-rc.1 comes before its release. */
-export function compareVersions(a: string, b: string): number {
-  const [numbersA = '', prereleaseA = ''] = a.split(/-(.*)/);
-  const [numbersB = '', prereleaseB = ''] = b.split(/-(.*)/);
-  const isRelease = Number(prereleaseA === '') - Number(prereleaseB === '');
-  return (
-    compareNumeric(numbersA, numbersB) || isRelease || compareNumeric(prereleaseA, prereleaseB)
-  );
-}
-
-function compareNumeric(a: string, b: string): number {
-  return a.localeCompare(b, 'en', { numeric: true });
-}

@@ -1,7 +1,10 @@
+import { sql, type Updateable } from 'kysely';
 import type { Pool } from 'pg';
 import type { OperatorLimits } from '../sqs/limits.ts';
 import { MigrationError } from './migration-error.ts';
+import type { DB } from './schema.ts';
 import { StatementRunner } from './statement.ts';
+import { typedDatabase } from './typed-database.ts';
 
 /** The settings in `trunkline.settings`, which every server, command and SQL caller of a database shares. */
 export interface StoredSettings {
@@ -37,7 +40,7 @@ function toRow({ accountId, region, isRegionExplicit, inFlightLimits, limits }: 
     visibility_timeout_limit_seconds: limits?.visibilityTimeoutSeconds,
     message_size_limit_bytes: limits?.messageSizeBytes,
     retention_limit_seconds: limits?.retentionSeconds,
-  };
+  } satisfies Optional<Updateable<DB['trunkline.settings']>>;
 }
 
 /** Returns the columns that have a value, with their values. */
@@ -51,9 +54,10 @@ export async function readStoredSettings(
   overrides: GivenSettings = {},
 ): Promise<StoredSettings> {
   // As text, because an application's pool may have its own type parsers.
-  const { rows } = await pool.query<{ json: string }>(
-    'select to_json(settings)::text as json from trunkline.settings',
-  );
+  const rows = await typedDatabase(pool)
+    .selectFrom('trunkline.settings')
+    .select(sql<string>`to_json(settings)::text`.as('json'))
+    .execute();
   const stored = JSON.parse(rows[0]?.json ?? '{}');
   if (stored.is_region_explicit === undefined) {
     throw new MigrationError('The schema trunkline is not up to date. Run `trunkline migrate`.');
@@ -88,16 +92,17 @@ export async function storeSettings(
   log: Log,
 ): Promise<StoredSettings> {
   const before = await readStoredSettings(pool);
-  const row = toRow(given);
-  const columns = Object.keys(row);
-  const values = columns.map((column, index) => `coalesce($${index + 1}, ${column})`);
-  const updated = await new StatementRunner(pool).run(
-    `update trunkline.settings
-    set (${columns}) = (${values})
-    where (${columns}) is distinct from (${values})
-    returning true`,
-    Object.values(row),
+  const changes = Object.entries(toRow(given)).map(
+    ([column, value]) => [column, sql`coalesce(${value}, ${sql.ref(column)})`] as const,
   );
+  const updated = await new StatementRunner(pool).typed
+    .updateTable('trunkline.settings')
+    .set(Object.fromEntries(changes))
+    .where((eb) =>
+      eb.or(changes.map(([column, value]) => eb(sql.ref(column), 'is distinct from', value))),
+    )
+    .returning('is_only_row')
+    .execute();
   const after = await readStoredSettings(pool, given);
   if (updated.length > 0) {
     for (const difference of describeDifferences(before, given)) {
@@ -133,8 +138,11 @@ export async function copySettings(
 }
 
 async function hasQueues(pool: Pool, accountId: string): Promise<boolean> {
-  const { rows } = await pool.query('select from trunkline.queues where account_id = $1 limit 1', [
-    accountId,
-  ]);
+  const rows = await typedDatabase(pool)
+    .selectFrom('trunkline.queues')
+    .select('account_id')
+    .where('account_id', '=', accountId)
+    .limit(1)
+    .execute();
   return rows.length > 0;
 }

@@ -1,5 +1,6 @@
-import { setTimeout as sleep } from 'node:timers/promises';
+import { sql } from 'kysely';
 import { LRUCache } from 'lru-cache';
+import pTimeout from 'p-timeout';
 import { Counter, Gauge, Registry } from 'prom-client';
 import type { StatementRunner } from '../db/statement.ts';
 import type { Metric } from './metric.ts';
@@ -44,24 +45,33 @@ function findDeadLetterQueues(
   maxQueues: number,
 ): Promise<QueueName[]> {
   const queues = rows.filter((row) => row.account_id !== null);
-  return statements.run<QueueName>(
-    `select account_id, queue_name
-    from (
-      select * from unnest($1::text[], $2::text[])
-      union
-      (select account_id, name from trunkline.queues where forwards_to is not null limit $3)
-    ) as target (account_id, queue_name)
-    cross join lateral (
-      select
-      from trunkline.queues as source
-      where source.account_id = target.account_id
-        and source.dead_letter_target_arn is not null
-        and split_part(source.dead_letter_target_arn, ':', 6) = target.queue_name
-      order by source.name collate "C" -- Keeps the planner on the index queues_dead_letter_target.
-      limit 1
-    ) as first_source`,
-    [queues.map((queue) => queue.account_id), queues.map((queue) => queue.queue_name), maxQueues],
-  );
+  const reported = sql<QueueName>`unnest(
+    ${queues.map((queue) => queue.account_id)}::text[], ${queues.map((queue) => queue.queue_name)}::text[]
+  )`.as<'reported'>(sql`reported (account_id, queue_name)`);
+  const forwarding = statements.typed
+    .selectFrom('trunkline.queues')
+    .select(['account_id', 'name as queue_name'])
+    .where('forwards_to', 'is not', null)
+    .limit(maxQueues);
+  const targets = statements.typed
+    .selectFrom(reported)
+    .select(['account_id', 'queue_name'])
+    .union(({ parens }) => parens(forwarding));
+  return statements.typed
+    .selectFrom(targets.as('target'))
+    .crossJoinLateral(({ selectFrom }) =>
+      selectFrom('trunkline.queues as source')
+        .select('source.name')
+        .whereRef('source.account_id', '=', 'target.account_id')
+        .where('source.dead_letter_target_arn', 'is not', null)
+        .whereRef(sql`split_part(source.dead_letter_target_arn, ':', 6)`, '=', 'target.queue_name')
+        // Keeps the planner on the index queues_dead_letter_target.
+        .orderBy('source.name', (order) => order.collate('C'))
+        .limit(1)
+        .as('first_source'),
+    )
+    .select(['account_id', 'queue_name'])
+    .execute();
 }
 
 const queueLabels = ['account', 'queue'] as const;
@@ -141,8 +151,8 @@ export class QueueMetrics {
 
   /** Leaves queues out when the database does not answer. */
   async collect(): Promise<Metric[]> {
-    const late = sleep(limitMs, undefined, { ref: false });
-    const found = await Promise.race([this.#rows.fetch('rows'), late]).catch(() => {});
+    const fetched = this.#rows.fetch('rows');
+    const found = await pTimeout(fetched, { milliseconds: limitMs }).catch(() => {});
     this.#registry.resetMetrics();
     this.#databaseUp.set(found === undefined ? 0 : 1);
     // Gauges without labels are 0 after a reset, which would end an alert.

@@ -1,11 +1,12 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { compareVersions } from 'compare-versions';
 import { Client } from 'pg';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { AccessKeyStore } from '../../src/db/access-key-store.ts';
 import { typedDatabase } from '../../src/db/database.ts';
 import { migrate } from '../../src/db/migrate.ts';
-import { compareVersions, thisRelease } from '../../src/db/release.ts';
+import { thisRelease } from '../../src/db/release.ts';
 import { StatementRunner } from '../../src/db/statement.ts';
 import { moveMessagesService } from '../../src/maintenance/move-messages.ts';
 import { noisyGroupsService } from '../../src/maintenance/noisy-groups.ts';
@@ -45,6 +46,7 @@ function readServerSource(): string {
   return readdirSync(root, { recursive: true, encoding: 'utf8' })
     .filter((file) => file.endsWith('.ts') && !/^(client|cli)\//.test(file))
     .map((file) => readFileSync(join(root, file), 'utf8'))
+    .filter((source) => !source.startsWith('// Generated'))
     .join('\n');
 }
 

@@ -1,7 +1,8 @@
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { compareVersions } from 'compare-versions';
 import { expect } from 'vitest';
-import { compareVersions, thisRelease } from '../../src/db/release.ts';
+import { thisRelease } from '../../src/db/release.ts';
 
 export const releasesDirectory = join(import.meta.dirname, 'releases');
 

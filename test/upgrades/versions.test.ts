@@ -1,6 +1,7 @@
 import { afterEach, describe, expect, it } from 'vitest';
+import { isOfLaterVersion } from '../../src/db/installed-schema.ts';
 import { migrate } from '../../src/db/migrate.ts';
-import { compareVersions } from '../../src/db/release.ts';
+import { thisRelease } from '../../src/db/release.ts';
 import { version } from '../../src/version.ts';
 import { startServerProcess, useCompiledServer } from '../support/compiled-server.ts';
 import { useDatabase } from '../support/database.ts';
@@ -38,7 +39,12 @@ async function views(): Promise<unknown[]> {
 
 it('orders versions by their numbers, and pre-releases before their release', () => {
   const ordered = ['0.9.0', '0.10.0-rc.2', '0.10.0-rc.10', '0.10.0', '0.10.1', '1.0.0'];
-  expect([...ordered].reverse().sort(compareVersions)).toEqual(ordered);
+  for (const [index, version] of ordered.entries()) {
+    const later = ordered.filter((other) =>
+      isOfLaterVersion({ version: other, oldestServerVersion: other }, { ...thisRelease, version }),
+    );
+    expect(later).toEqual(ordered.slice(index + 1));
+  }
 });
 
 describe('On a schema of a later version that works with this one', () => {

@@ -1,4 +1,6 @@
+import { type OrderByDirection, sql } from 'kysely';
 import type { Databases } from '../../databases/databases.ts';
+import type { QueueDatabase } from '../../databases/queue-database.ts';
 import type { QueueAddress } from '../../sqs/queue-address.ts';
 
 /** A queue that could move, and how many messages it has got within the statistics that are kept. */
@@ -10,43 +12,41 @@ export interface PlacedQueue extends QueueAddress {
 }
 
 export async function readPlacedQueues(databases: Databases): Promise<PlacedQueue[]> {
-  const placed = await Promise.all(
-    databases.all.map(({ name, statements }) =>
-      statements.run<PlacedQueue>(
-        `select
-          $1::text as "databaseName",
-          queue.account_id as "accountId",
-          queue.name,
-          coalesce(split_part(queue.dead_letter_target_arn, ':', 6), queue.name) as "deadLetterQueueName",
-          greatest(
-            coalesce(
-              latest.added_total - case when earliest.queue_id = latest.queue_id then earliest.added_total else 0 end,
-              0
-            ),
-            0
-          )::double precision as messages
-        from trunkline.queues as queue
-        left join lateral (
-          select sample.queue_id, sample.added_total
-          from trunkline.queue_statistics as sample
-          where sample.account_id = queue.account_id and sample.queue_name = queue.name
-          order by sample.sampled_at desc
-          limit 1
-        ) as latest on true
-        left join lateral (
-          select sample.queue_id, sample.added_total
-          from trunkline.queue_statistics as sample
-          where sample.account_id = queue.account_id and sample.queue_name = queue.name
-          order by sample.sampled_at
-          limit 1
-        ) as earliest on true
-        where queue.forwards_to is null and queue.moves_from is null and queue.detour_id is null
-        order by queue.account_id, queue.name`,
-        [name],
-      ),
-    ),
-  );
+  const placed = await Promise.all(databases.all.map(readQueuesOf));
   return placed.flat();
+}
+
+async function readQueuesOf({ name, statements }: QueueDatabase): Promise<PlacedQueue[]> {
+  const firstSample = (direction: OrderByDirection) =>
+    statements.typed
+      .selectFrom('trunkline.queue_statistics')
+      .select(['queue_id', 'added_total'])
+      .whereRef('account_id', '=', sql.ref('queue.account_id'))
+      .whereRef('queue_name', '=', sql.ref('queue.name'))
+      .orderBy('sampled_at', direction)
+      .limit(1);
+  return await statements.typed
+    .selectFrom('trunkline.queues as queue')
+    .leftJoinLateral(firstSample('desc').as('latest'), (join) => join.onTrue())
+    .leftJoinLateral(firstSample('asc').as('earliest'), (join) => join.onTrue())
+    .select(({ ref }) => [
+      sql<string>`${name}::text`.as('databaseName'),
+      'account_id as accountId',
+      'name',
+      sql<string>`coalesce(split_part(${ref('dead_letter_target_arn')}, ':', 6), name)`.as(
+        'deadLetterQueueName',
+      ),
+      sql<number>`greatest(
+        latest.added_total - case when earliest.queue_id = latest.queue_id then earliest.added_total else 0 end,
+        0
+      )::float8`.as('messages'),
+    ])
+    .where('forwards_to', 'is', null)
+    .where('moves_from', 'is', null)
+    .where('detour_id', 'is', null)
+    .orderBy('account_id')
+    .orderBy('name')
+    .execute();
 }
 
 /**
