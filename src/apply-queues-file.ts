@@ -1,6 +1,7 @@
 import type { Config } from './config.ts';
 import { databasesOf, mapDatabases } from './databases/database-settings.ts';
 import { Databases } from './databases/databases.ts';
+import { deadLetterTarget } from './databases/placement.ts';
 import { createQueueDatabase, type QueueDatabase } from './databases/queue-database.ts';
 import { PostgresPool } from './db/postgres-client.ts';
 import { isConnectionFailure } from './db/sqlstate.ts';
@@ -31,6 +32,11 @@ export async function applyQueuesFile(
   try {
     const changes: QueueChange[] = [];
     for (const [home, queues] of await groupByHome(databases, declared, config)) {
+      const targets = queues.flatMap(
+        ({ attributes }) =>
+          deadLetterTarget(attributeTexts(attributes, config)['RedrivePolicy']) ?? [],
+      );
+      await databases.reconcile(isDryRun ? [] : targets, home);
       try {
         changes.push(...(await applyQueues(home.pools.requests, queues, { ...config, isDryRun })));
       } catch (error) {
@@ -40,6 +46,8 @@ export async function applyQueuesFile(
         log(`The database ${home.name} cannot be reached, so its queues stay as they are.`);
       }
     }
+    const changed = changes.map(({ name }) => ({ accountId: config.accountId, name }));
+    await databases.reconcile(isDryRun ? [] : changed);
     return changes;
   } finally {
     await Promise.all(databases.all.map(({ pools }) => pools.requests.end()));

@@ -1,4 +1,5 @@
 import type { DatabaseSettings } from './databases/database-settings.ts';
+import type { Databases } from './databases/databases.ts';
 import {
   createQueueDatabase,
   type QueueDatabase,
@@ -10,18 +11,13 @@ import { StatementRunner } from './db/statement.ts';
 import { WakeChannel } from './db/wake-channel.ts';
 import { CommitHorizonLag } from './maintenance/commit-horizon-lag.ts';
 import { CommonLook } from './maintenance/common-look.ts';
-import {
-  type FindQueuesToForward,
-  forwardMessagesService,
-  queuesToForward,
-} from './maintenance/forward-messages.ts';
+import { forwardMessagesService, queuesToForward } from './maintenance/forward-messages.ts';
 import { Maintenance } from './maintenance/maintenance.ts';
 import { moveMessagesService } from './maintenance/move-messages.ts';
 import { noisyGroupsService } from './maintenance/noisy-groups.ts';
 import { recordRunsServices } from './maintenance/record-runs.ts';
 import {
   commitHorizonService,
-  endDetoursService,
   expireService,
   finishReceivesService,
   reapDeduplicationsService,
@@ -46,7 +42,7 @@ export class DatabaseService {
   readonly #commitHorizonLag: CommitHorizonLag;
   readonly #maintenance: Maintenance;
   readonly #maintenanceStatements: StatementRunner;
-  readonly #findQueuesToForward: FindQueuesToForward;
+  readonly #look: CommonLook;
   readonly #options: DatabaseServiceOptions;
 
   /** @param pools to be ended after the service is closed, by whoever opened them */
@@ -92,13 +88,11 @@ export class DatabaseService {
       [
         look.gate(commitHorizonService(maintenanceStatements, this.#commitHorizonLag), 'is_in_use'),
         look.gate(finishReceivesService(maintenanceStatements), 'has_unfinished_receives'),
-        look.gate(endDetoursService(maintenanceStatements), 'has_detours'),
         expireService(maintenanceStatements),
         reapDeduplicationsService(maintenanceStatements),
         reapFifoHistoryService(maintenanceStatements),
         reapTombstonesService(maintenanceStatements),
         reapTransfersService(maintenanceStatements),
-        look.gate(moveMessagesService(maintenanceStatements, database.wakePolls), 'has_move_tasks'),
         statisticsService(maintenanceStatements),
         look.gate(noisyGroupsService(maintenanceStatements), 'is_in_use', 'has_preference_scans'),
         ...recordRunsServices(maintenanceStatements, look),
@@ -109,28 +103,34 @@ export class DatabaseService {
       (service, error) => warn({ err: error, service }, 'A maintenance run failed.'),
     );
     this.#maintenanceStatements = maintenanceStatements;
-    this.#findQueuesToForward = queuesToForward(maintenanceStatements);
+    this.#look = look;
     this.#wakeChannel = wakeChannel;
     this.#options = options;
   }
 
-  /** Transfers to another database what belongs to queues there. Called before the service is opened. */
-  forwardTo(other: DatabaseService): void {
-    this.#maintenance.add(
-      forwardMessagesService({
-        source: this.#maintenanceStatements,
-        findQueues: this.#findQueuesToForward,
-        sourceName: this.database.name,
-        target: other.#maintenanceStatements,
-        targetName: other.database.name,
-        onMessages: other.database.wakePolls,
-        onMissingQueue: (queueName) =>
-          this.#options.warn(
-            { queueName, target: other.database.name },
-            'Messages wait for a queue that is not in the other database.',
-          ),
-      }),
+  /** Adds the maintenance that depends on the other databases. Called before the service is opened. */
+  join(databases: Databases, others: readonly DatabaseService[]): void {
+    const { database } = this;
+    const source = this.#maintenanceStatements;
+    const moves = moveMessagesService(
+      source,
+      database.wakePolls,
+      others.length > 0 ? (queue) => databases.route(database, queue) : undefined,
     );
+    this.#maintenance.add(this.#look.gate(moves, 'has_move_tasks'));
+    const findQueues = queuesToForward(source);
+    for (const other of others) {
+      this.#maintenance.add(
+        forwardMessagesService({
+          source,
+          findQueues,
+          sourceName: database.name,
+          target: other.#maintenanceStatements,
+          targetName: other.database.name,
+          onMessages: other.database.wakePolls,
+        }),
+      );
+    }
   }
 
   async open(): Promise<void> {

@@ -11,15 +11,14 @@ export class QueueService {
 
   constructor(databases: OfDatabases<DatabaseService>, options: ServiceOptions) {
     this.#databases = databases;
+    const all = new Databases(mapDatabases(databases, ({ database }) => database));
     for (const database of databases) {
-      for (const other of databases.filter((one) => one !== database)) {
-        database.forwardTo(other);
-      }
+      database.join(
+        all,
+        databases.filter((other) => other !== database),
+      );
     }
-    this.services = createServices(
-      new Databases(mapDatabases(databases, ({ database }) => database)),
-      options,
-    );
+    this.services = createServices(all, options);
   }
 
   /** Answers waiting polls empty, so that a server that closes need not wait for them. */

@@ -11,6 +11,8 @@ import { copySettings } from './db/stored-settings.ts';
 import { buildApp } from './http/app.ts';
 import { followCertificate, readCertificate } from './http/certificate.ts';
 import { throwListenError } from './listen-address.ts';
+import { Maintenance } from './maintenance/maintenance.ts';
+import { ReconcileService } from './maintenance/reconcile.ts';
 import { ServerMetrics } from './metrics/server-metrics.ts';
 import { QueueService } from './queue-service.ts';
 import { storeConfig } from './resolve-config.ts';
@@ -50,20 +52,26 @@ export async function startServer(given: GivenConfig, connectionString: string):
     config,
   );
   const { databases } = service.services;
+  const reconciler = new ReconcileService(databases, log.warn);
+  const reconciling = new Maintenance(all.length > 1 ? [reconciler] : [], (name, error) =>
+    log.warn({ err: error, service: name }, 'A maintenance run failed.'),
+  );
   const { encryptionKeys, ...access } = config.access;
   const accessKeys = new AccessKeys(
     new AccessKeyStore(databases.main.statements, typedDatabase(databases.main.pools.requests)),
     encryptionKeys && new SecretCipher(encryptionKeys),
     log.warn,
   );
-  const metrics = config.admin && new ServerMetrics(config.admin.metricsQueueLimit);
+  const metrics =
+    config.admin &&
+    new ServerMetrics(config.admin.metricsQueueLimit, () => reconciler.unreconciledCount);
   const app = buildApp({
     ...config,
     certificate,
     services: service.services,
     metrics,
     accessControl: new KeyAccessControl({ ...config, ...access }, accessKeys),
-    checkHealth: () => checkDatabases(all),
+    checkHealth: async () => [...(await checkDatabases(all)), ...reconciler.warnings()],
     service,
   });
   for (const change of changes) {
@@ -75,6 +83,7 @@ export async function startServer(given: GivenConfig, connectionString: string):
 
   async function close(): Promise<void> {
     await app.close();
+    await reconciling.stop();
     await Promise.all(all.map((database) => database.close()));
   }
 
@@ -97,6 +106,7 @@ export async function startServer(given: GivenConfig, connectionString: string):
         }),
       ),
     );
+    reconciling.start();
     const url = await app
       .listen({ host: config.host, port: config.port, backlog: connectionBacklog })
       .catch(throwListenError);

@@ -17,12 +17,12 @@ declare
       _message_low_water_mark _move_next_messages _next_transfer _oldest_message _open_message_groups _peek_ids
       _preferred_low_water_mark _queues_to_examine _queues_to_forward _reap_deduplications _reap_fifo_history
       _reap_queue_tombstones _reap_statistics _receive_fifo_messages _receive_messages _refresh_message_groups
-      _report_group_head _report_in_flight _search_ids message_peek _maintenance_state _save_maintenance_state'
+      _deduplications_to_copy _places _report_group_head _report_in_flight _search_ids message_peek _maintenance_state _save_maintenance_state'
     ],
     -- Scans in the order of an index and look-ups, of which some sort a few rows.
     [
       v_indexes || ' set enable_bitmapscan = off',
-      '_changed_queues _delete_messages _end_detour _expire_messages _last_on_detour _list_message_groups
+      '_changed_queues _delete_messages _drain_detour _expire_messages _last_on_detour _list_message_groups
       _list_queue_figures _lock_group_rows _look_for_work _queue_counts _queue_metrics _report_backlog
       _report_group_depth _run_message_move_task _sample_statistics _sampled_figures _sampled_visible _show_messages'
     ],

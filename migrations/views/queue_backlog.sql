@@ -28,7 +28,9 @@ select
   ) as left_to_move,
   queue.forwards_to
 from trunkline.queues as queue
-cross join lateral trunkline._report_backlog(queue.id, statement_timestamp()) as backlog;
+cross join lateral trunkline._report_backlog(queue.id, statement_timestamp()) as backlog
+-- Retired forwarding queues belong to queues that were deleted.
+where not starts_with(queue.account_id, '//');
 
 comment on view trunkline.queue_backlog is
   'Every queue and what waits in it, as of the start of the statement.';

@@ -1,6 +1,5 @@
 import type { Argv } from 'yargs';
 import type { Databases } from '../databases/databases.ts';
-import { forwardFrom } from '../databases/forwarding.ts';
 import type { QueueDatabase } from '../databases/queue-database.ts';
 import { queueDoesNotExist } from '../sqs/errors.ts';
 import { withDatabases } from './command-database.ts';
@@ -51,7 +50,7 @@ export function moveCommands<Options extends { json: boolean }>(parser: Argv<Opt
           if (queue === undefined) {
             throw queueDoesNotExist();
           }
-          await forwardFrom(requireDatabase(databases, from), queue);
+          await databases.route(requireDatabase(databases, from), queue);
           report(
             json,
             { queueName: name, database: queue.home.name },

@@ -1,7 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Pool } from 'pg';
 import type { Argv } from 'yargs';
-import { forwardMovedMessages } from '../databases/forwarding.ts';
 import { withLocatedQueue, withQueueDatabase } from './command-database.ts';
 import { CommandError } from './command-error.ts';
 import { queueName, wholeNumber } from './options.ts';
@@ -36,8 +35,8 @@ export function redriveCommand(parser: Argv<{ json: boolean }>) {
       }),
     async ({ queue, to, rate, wait, json }) => {
       await withLocatedQueue(queue, (source, databases) =>
-        forwardMovedMessages(
-          databases,
+        databases.routeSources(
+          source.home,
           source,
           to === undefined ? to : { accountId: source.accountId, name: to },
         ),

@@ -3,11 +3,15 @@ import { unlessSilent } from '../db/unless-silent.ts';
 import { SqsError } from '../sqs/errors.ts';
 import type { QueueAddress } from '../sqs/queue-address.ts';
 import type { OfDatabases } from './database-settings.ts';
-import { forwardDeadLetters, withForwardingQueues } from './forwarding.ts';
-import { type NewQueue, Placement } from './placement.ts';
+import { deadLetterTarget, type NewQueue, Placement } from './placement.ts';
+import type { Place } from './places.ts';
+import { homeOf } from './plan.ts';
 import type { LocatedQueue, QueueDatabase } from './queue-database.ts';
-import { QueueHomes, requireDatabase } from './queue-homes.ts';
+import { databaseNeeded, QueueHomes } from './queue-homes.ts';
+import { Reconciler } from './reconciler.ts';
 import { Reservations } from './reservations.ts';
+
+const maxSources = 1_000;
 
 interface NamePage {
   after: string | undefined;
@@ -20,19 +24,30 @@ export class Databases {
   readonly all: OfDatabases<QueueDatabase>;
   /** The first one, which has the access keys and the reservations of names. */
   readonly main: QueueDatabase;
-  readonly #homes: QueueHomes;
+  readonly #homes = new QueueHomes(this);
   readonly #placement = new Placement(this);
-  readonly #reservations: Reservations;
+  readonly reservations: Reservations;
 
   constructor(all: OfDatabases<QueueDatabase>) {
     this.all = all;
     this.main = all[0];
-    this.#homes = new QueueHomes(all);
-    this.#reservations = new Reservations(this.main.statements);
+    this.reservations = new Reservations(this.main.statements);
   }
 
   get(name: string): QueueDatabase | undefined {
     return this.all.find((database) => database.name === name);
+  }
+
+  /** @throws {SqsError} ServiceUnavailable for a database that this server does not know */
+  require(name: string): QueueDatabase {
+    const database = this.get(name);
+    if (database === undefined) {
+      throw new SqsError(
+        'ServiceUnavailable',
+        `The queue is in the database ${name}, which is missing from this server's TRUNKLINE_DATABASES.`,
+      );
+    }
+    return database;
   }
 
   /**
@@ -45,7 +60,58 @@ export class Databases {
     address: QueueAddress,
     { isPatient = true } = {},
   ): Promise<LocatedQueue | undefined> {
-    return await this.#homes.findQueue(address, { isPatient });
+    return await this.#homes.findQueue(address, isPatient);
+  }
+
+  /** Propagates changes of queues to the databases that are up, ahead of maintenance. */
+  async reconcile(queues: readonly QueueAddress[], wantedIn?: QueueDatabase): Promise<void> {
+    if (this.all.length > 1) {
+      const reconciler = new Reconciler(this, wantedIn && { wantedIn: wantedIn.name });
+      for (const { queue } of await reconciler.findUnreconciled(queues)) {
+        await reconciler.reconcile(queue);
+      }
+    }
+  }
+
+  /**
+   * Makes a queue reachable in a database, and returns whether the queue exists.
+   *
+   * @throws {SqsError} ServiceUnavailable
+   */
+  async route(from: QueueDatabase, address: QueueAddress): Promise<boolean> {
+    const queue = await this.findQueue(address);
+    if (queue === undefined || queue.home === from) {
+      return queue !== undefined;
+    }
+    const { places } = await new Reconciler(this, { wantedIn: from.name }).reconcile(address);
+    const role = places.find(({ database }) => database === from.name)?.role;
+    if (role !== 'route' && role !== 'home') {
+      throw databaseNeeded(address, homeOf(places) ? from.name : queue.home.name);
+    }
+    return true;
+  }
+
+  /** Makes the dead-letter queue of a redrive policy reachable in a database. */
+  async routeDeadLetters(from: QueueDatabase, redrivePolicy: string | undefined): Promise<void> {
+    const target = this.all.length > 1 ? deadLetterTarget(redrivePolicy) : undefined;
+    if (target !== undefined) {
+      await this.route(from, target);
+    }
+  }
+
+  /** Makes the source queues of a dead-letter queue, and another destination of a move task, reachable. */
+  async routeSources(
+    from: QueueDatabase,
+    queue: QueueAddress,
+    other?: QueueAddress,
+  ): Promise<void> {
+    if (this.all.length > 1) {
+      const page = { after: undefined, limit: maxSources };
+      const names = await this.listDeadLetterSourceNames(queue, page);
+      const sources = names.map((name) => ({ accountId: queue.accountId, name }));
+      await this.reconcile(sources, from);
+      await (other && this.route(from, other));
+    }
   }
 
   /** Creates a queue in the database that the rules say, unless there is one of the name. */
@@ -69,17 +135,14 @@ export class Databases {
       }
     }
     const { home, isNew } = await this.#reserve(address, request, isFree);
-    if (isFree) {
-      // They have what was sent to a queue that was deleted.
-      await withForwardingQueues(this, address, ({ store }, queueId) => store.deleteQueue(queueId));
-    }
-    await forwardDeadLetters(this, home, request.attributes['RedrivePolicy']);
+    await this.routeDeadLetters(home, request.attributes['RedrivePolicy']);
     await home.store.createQueue(address, request).catch(async (error: unknown) => {
       if (isNew && !isUnavailable(error)) {
-        await this.#reservations.letEnd(address, home.name);
+        await this.reservations.letEnd(address, home.name);
       }
       throw error;
     });
+    await this.reconcile([address]);
   }
 
   /** Returns the home of a queue or, if there is none, reserves the name in the database that the rules say. */
@@ -94,15 +157,16 @@ export class Databases {
   /** Returns the home of a queue that exists or is being created. */
   async findReserved(address: QueueAddress): Promise<QueueDatabase | undefined> {
     const queue = await this.findQueue(address, { isPatient: false });
-    return queue?.home ?? this.get((await this.#reservations.find(address)) ?? '');
+    return queue?.home ?? this.get((await this.reservations.find(address)) ?? '');
   }
 
   /** Removes all messages of a queue, also those that are on their way to it. */
   async purgeQueue(queue: LocatedQueue): Promise<void> {
     // Fails while that is down. Else its messages would still arrive.
     await queue.findOldPlace?.();
+    const places = this.all.length > 1 ? (await new Reconciler(this).read(queue)).places : [];
     await queue.home.store.purgeQueue(queue.id);
-    await withForwardingQueues(this, queue, ({ store }, queueId) => store.purgeQueue(queueId));
+    await this.#clearRoutes(places, '_purge_queue');
   }
 
   async deleteQueue(queue: LocatedQueue): Promise<void> {
@@ -112,21 +176,17 @@ export class Databases {
     }
     // Fails while that is down. Else its messages would arrive in the next queue of the name.
     await queue.findOldPlace?.();
+    // Completes an interrupted handover, which could bring the queue back.
+    const { places } = await new Reconciler(this).reconcile(queue);
     // While the main database is down, nobody can create the queue elsewhere.
-    await unlessSilent(this.#reservations.letEnd(queue, queue.home.name)).catch(() => {});
+    await unlessSilent(this.reservations.letEnd(queue, queue.home.name)).catch(() => {});
     await queue.home.store.deleteQueue(queue.id);
-    await withForwardingQueues(
-      this,
-      queue,
-      ({ store }, queueId) => store.deleteQueue(queueId),
-      // A move that was interrupted has left one.
-      (other) => other.isForwarding || other.movesFrom === queue.home.name,
-    );
+    await this.#clearRoutes(places, '_delete_queue');
   }
 
   /** Reserves the names of the queues that a database has, so that nobody creates them elsewhere while it is down. */
   async reserveNames(database: QueueDatabase): Promise<void> {
-    await this.#reservations.add(database.name, await database.store.listAddresses());
+    await this.reservations.add(database.name, await database.store.listAddresses());
   }
 
   /** Returns the names of an account's queues in order. Leaves out those of databases that are down. */
@@ -177,8 +237,36 @@ export class Databases {
 
   async #reserve(address: QueueAddress, request: NewQueue, isFree: boolean) {
     const { name } = await this.#placement.choose(address, request);
-    const { databaseName, isNew } = await this.#reservations.reserve(address, name, isFree);
-    return { home: requireDatabase(this.all, databaseName), isNew };
+    const { databaseName, isNew } = await this.reservations.reserve(address, name, isFree);
+    const home = this.require(databaseName);
+    // A forwarding queue that could not be removed would pass for the new queue.
+    if ((await home.store.findQueue(address, { orForwarding: true }))?.isForwarding) {
+      throw new SqsError(
+        'ServiceUnavailable',
+        `The database ${home.name} still forwards ${address.name} to another one. Try again.`,
+      );
+    }
+    return { home, isNew };
+  }
+
+  /**
+   * Purges or deletes the forwarding queues that are unchanged since they were read. This only frees space early: the
+   * home discards their messages on arrival.
+   */
+  async #clearRoutes(
+    places: readonly Place[],
+    action: '_purge_queue' | '_delete_queue',
+  ): Promise<void> {
+    const text = `select trunkline.${action}(id)
+      from trunkline._limit_lock_waits(500), trunkline.queues
+      where id = $1 and xmin = $2`;
+    await Promise.allSettled(
+      places
+        .filter(({ role }) => role === 'route')
+        .map(({ database, id, version }) =>
+          this.require(database).statements.run(text, [id, version]),
+        ),
+    );
   }
 
   async #mergeNames(

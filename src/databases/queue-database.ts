@@ -26,6 +26,8 @@ export interface LocatedQueue extends Queue {
   home: QueueDatabase;
   /** Finds the place from which the queue is moving to its home. Undefined: it is not moving. */
   findOldPlace: (() => Promise<LocatedQueue | undefined>) | undefined;
+  /** Finds the same place, also after the move. */
+  findPreviousHome?: LocatedQueue['findOldPlace'];
 }
 
 export interface QueueDatabaseOptions extends Pick<MessagesOptions, 'inFlightLimits'> {

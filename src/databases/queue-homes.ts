@@ -3,9 +3,11 @@ import type { Queue } from '../db/queue-store.ts';
 import { unlessSilent } from '../db/unless-silent.ts';
 import { SqsError } from '../sqs/errors.ts';
 import type { QueueAddress } from '../sqs/queue-address.ts';
-import type { OfDatabases } from './database-settings.ts';
-import { firstFound } from './first-found.ts';
+import type { Databases } from './databases.ts';
+import { keyOf } from './places.ts';
+import { homeOf } from './plan.ts';
 import type { LocatedQueue, QueueDatabase } from './queue-database.ts';
+import { Reconciler } from './reconciler.ts';
 
 /** How long the home of a queue is known, unless the queue is not there any more. */
 const homeKnownForMs = 300_000;
@@ -13,90 +15,110 @@ const maxKnownHomes = 100_000;
 
 /** Finds out in which database each queue lives. */
 export class QueueHomes {
-  readonly #all: OfDatabases<QueueDatabase>;
+  readonly #databases: Databases;
   readonly #known = new LRUCache<string, QueueDatabase>({
     max: maxKnownHomes,
     ttl: homeKnownForMs,
   });
 
-  constructor(all: OfDatabases<QueueDatabase>) {
-    this.#all = all;
+  constructor(databases: Databases) {
+    this.#databases = databases;
   }
 
   /** As {@link Databases.findQueue}. */
-  async findQueue(
-    address: QueueAddress,
-    { isPatient }: { isPatient: boolean },
-  ): Promise<LocatedQueue | undefined> {
-    if (this.#all.length === 1) {
-      return await this.#findIn(this.#all[0], address);
+  async findQueue(address: QueueAddress, isPatient: boolean): Promise<LocatedQueue | undefined> {
+    const { all, main } = this.#databases;
+    const known = all.length === 1 ? main : this.#known.get(keyOf(address));
+    const there = known && (await this.#findIn(known, address));
+    if (there?.isForwarding === false) {
+      return there;
     }
-    const key = keyOf(address);
-    const home = this.#known.get(key);
-    const queue =
-      (home && (await this.#findIn(home, address))) ??
-      (await this.#search(address, isPatient)) ??
-      // A queue that moves may have left one database after another one was asked.
-      (await this.#search(address, isPatient));
-    if (queue !== undefined && queue.home !== home) {
-      this.#known.set(key, queue.home);
-    }
+    const queue = all.length === 1 ? undefined : await this.#search(address, isPatient);
+    this.#known.set(keyOf(address), queue?.home);
     return queue;
   }
 
   async #search(address: QueueAddress, isPatient: boolean): Promise<LocatedQueue | undefined> {
-    const searches = this.#all.map((database) => this.#findIn(database, address));
+    const searches = this.#databases.all.map((database) => this.#findIn(database, address));
     // A silent database delays nobody whose queue is in another one.
-    const quick = await firstFound(searches.map(unlessSilent));
-    const { queue, failure } =
-      quick.failure !== undefined && isPatient ? await firstFound(searches) : quick;
-    if (failure !== undefined) {
+    const quick = await firstHome(searches.map(unlessSilent));
+    const { queue, hasRoute, failure } =
+      quick.failure !== undefined && isPatient ? await firstHome(searches) : quick;
+    const found = queue ?? (hasRoute ? await this.#findMoved(address) : undefined);
+    if (found === undefined && failure !== undefined) {
       throw failure;
     }
-    return queue;
+    return found;
   }
 
-  async #findIn(database: QueueDatabase, address: QueueAddress): Promise<LocatedQueue | undefined> {
-    const queue = await database.store.findQueue(address);
-    return (
-      queue && Object.assign(queue, { home: database, findOldPlace: this.#oldPlaceFinder(queue) })
-    );
+  /** Only forwarding queues were found, so the queue was deleted or is being handed over. */
+  async #findMoved(address: QueueAddress): Promise<LocatedQueue | undefined> {
+    const reconciler = new Reconciler(this.#databases);
+    const { places, steps } = await reconciler.reconcile(address);
+    const home = homeOf(places);
+    const queue = home && (await this.#findIn(this.#databases.require(home.database), address));
+    if (queue?.isForwarding === false) {
+      return queue;
+    }
+    const step = steps.find(({ kind }) => kind !== 'remove route');
+    const database = step?.place.forwardsTo ?? home?.database ?? reconciler.unavailable[0];
+    if (database !== undefined) {
+      throw databaseNeeded(address, this.#databases.require(database).name);
+    }
+    return undefined;
   }
 
-  #oldPlaceFinder(queue: Queue): LocatedQueue['findOldPlace'] {
-    const { movesFrom } = queue;
-    if (movesFrom === undefined) {
+  /** Finds a queue or a forwarding queue. */
+  async #findIn(home: QueueDatabase, address: QueueAddress): Promise<LocatedQueue | undefined> {
+    const queue = await home.store.findQueue(address, { orForwarding: true });
+    if (queue === undefined) {
       return undefined;
     }
-    let place: Promise<LocatedQueue | undefined> | undefined;
-    return () => {
-      place ??= this.#findOldPlace(queue, movesFrom);
-      return place;
+    const findOldPlace = this.#placeFinder(queue, queue.movesFrom);
+    const findPreviousHome = this.#placeFinder(queue, queue.previousHome);
+    // If 0.1.0 began the move, only the old place knows whether it has given the queue up.
+    if (!findPreviousHome && (await findOldPlace?.())?.isForwarding === false) {
+      return undefined;
+    }
+    return Object.assign(queue, { home, findOldPlace, findPreviousHome });
+  }
+
+  #placeFinder(queue: Queue, database: string | undefined): LocatedQueue['findOldPlace'] {
+    if (database === undefined) {
+      return undefined;
+    }
+    let place: Promise<Queue | undefined> | undefined;
+    return async () => {
+      const home = this.#databases.require(database);
+      place ??= home.store.findQueue(queue, { orForwarding: true });
+      const found = await place;
+      return found && Object.assign(found, { home, findOldPlace: undefined });
     };
   }
-
-  async #findOldPlace(
-    address: QueueAddress,
-    databaseName: string,
-  ): Promise<LocatedQueue | undefined> {
-    const home = requireDatabase(this.#all, databaseName);
-    const queue = await home.store.findQueue(address, { orForwarding: true });
-    return queue && Object.assign(queue, { home, findOldPlace: undefined });
-  }
 }
 
-/** @throws {SqsError} ServiceUnavailable for a database that this server does not know */
-export function requireDatabase(all: readonly QueueDatabase[], name: string): QueueDatabase {
-  const database = all.find((one) => one.name === name);
-  if (database === undefined) {
-    throw new SqsError(
-      'ServiceUnavailable',
-      `The queue is in the database ${name}, which this server does not know.`,
-    );
-  }
-  return database;
+export function databaseNeeded({ name }: QueueAddress, database: string): SqsError {
+  return new SqsError(
+    'ServiceUnavailable',
+    `The queue ${name} needs the database ${database} of TRUNKLINE_DATABASES, which is unavailable or busy. Try again.`,
+  );
 }
 
-function keyOf({ accountId, name }: QueueAddress): string {
-  return `${accountId}/${name}`;
+/** Returns the queue of the first database in which it lives, without waiting for later ones. */
+async function firstHome(
+  searches: readonly Promise<LocatedQueue | undefined>[],
+): Promise<{ queue?: LocatedQueue; hasRoute?: boolean; failure?: unknown }> {
+  let failure: unknown;
+  let hasRoute = false;
+  for (const pending of searches.map((search) => Promise.allSettled([search]))) {
+    const [result] = await pending;
+    if (result.status === 'rejected') {
+      failure ??= result.reason;
+    } else if (result.value?.isForwarding === false) {
+      return { queue: result.value };
+    } else {
+      hasRoute ||= result.value !== undefined;
+    }
+  }
+  return { hasRoute, failure };
 }

@@ -15,10 +15,11 @@ export async function sendMessages(
   queue: LocatedQueue,
   messages: readonly MessageToSend[],
 ): Promise<SendOutcome[]> {
-  const place = (queue.isFifo && (await queue.findOldPlace?.())) || queue;
-  if (queue.hasDetour) {
-    await untilDetourIsPassed(queue.home.statements, queue, messages);
+  if (!queue.hasDetour) {
+    return await queue.home.messages.send(queue, messages);
   }
+  const place = (await queue.findOldPlace?.()) ?? queue;
+  await untilDetourIsPassed(queue.home.statements, queue, messages);
   return await place.home.messages.send(place, messages);
 }
 
@@ -52,7 +53,12 @@ async function useHandles<Item, Outcome extends DeleteOutcome | ChangeOutcome>(
 ): Promise<Outcome[]> {
   const outcomes = await use(queue, items);
   const invalid = items.filter((_, index) => outcomes[index] === 'invalid');
-  const oldPlace = invalid.length > 0 ? await queue.findOldPlace?.() : undefined;
+  if (invalid.length === 0) {
+    return outcomes;
+  }
+  // After the move, the old place is only asked to tell an expired handle from an invalid one.
+  const oldPlace = await (queue.findOldPlace?.() ??
+    queue.findPreviousHome?.().catch(() => undefined));
   if (oldPlace === undefined) {
     return outcomes;
   }

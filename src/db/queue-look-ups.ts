@@ -23,6 +23,8 @@ export interface Queue extends QueueAddress {
   isForwarding: boolean;
   /** The name of the database from which the queue is moving. */
   movesFrom: string | undefined;
+  /** The name of the database that has handed the queue over. 0.1.0 does not record it. */
+  previousHome?: string | undefined;
   /** What programs store in the database takes a detour, because the queue is moving there or has just done so. */
   hasDetour: boolean;
 }
@@ -42,6 +44,7 @@ interface QueueRow extends QueryResultRow {
   visibility_timeout_limit_seconds: number;
   forwards_to: string | null;
   moves_from: string | null;
+  previous_home: string | null;
   has_detour: boolean;
 }
 
@@ -84,6 +87,7 @@ export class QueueLookUps {
         settings.visibility_timeout_limit_seconds,
         queue.forwards_to,
         queue.moves_from,
+        queue.previous_home,
         queue.detour_id is not null as has_detour
       from trunkline.settings
       cross join unnest($1::text[], $2::text[]) with ordinality as wanted (account_id, name, number)
@@ -119,6 +123,7 @@ function toQueue({ accountId, name }: QueueAddress, row: QueueRow): Queue {
     visibilityTimeoutLimitSeconds: row.visibility_timeout_limit_seconds,
     isForwarding: row.forwards_to !== null,
     movesFrom: row.moves_from ?? undefined,
+    previousHome: row.previous_home ?? undefined,
     hasDetour: row.has_detour,
   };
 }

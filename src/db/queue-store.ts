@@ -7,6 +7,9 @@ import type { StatementRunner } from './statement.ts';
 
 export type { Queue, QueueId } from './queue-look-ups.ts';
 
+/** Raises TQ001 if the queue has moved away since it was looked up. */
+const homeId = '(trunkline._require_locked_queue($1)).id';
+
 /**
  * Queues in the database. Each change of a queue is a call of an SQL function, and a transaction of its own. The files
  * of the functions say what they promise.
@@ -117,23 +120,6 @@ export class QueueStore {
     );
   }
 
-  /**
-   * Makes what is sent to a queue here go on to another database, where the queue lives. Gives the forwarding queue
-   * these attributes if there is one.
-   */
-  async forwardQueue(
-    { accountId, name }: QueueAddress,
-    attributes: Record<string, string>,
-    databaseName: string,
-  ): Promise<void> {
-    await this.#changes.run(`${accountId}/${name}`, '_create_forwarding_queue($1, $2, $3, $4)', [
-      accountId,
-      name,
-      JSON.stringify(attributes),
-      databaseName,
-    ]);
-  }
-
   /** Returns those of the named attributes that the queue has. Fails for a name that no attribute has. */
   async describeQueue(
     queueId: QueueId,
@@ -193,10 +179,10 @@ export class QueueStore {
   }
 
   async deleteQueue(queueId: QueueId): Promise<void> {
-    await this.#changes.run(queueId, '_delete_queue($1)', [queueId]);
+    await this.#changes.run(queueId, `_delete_queue(${homeId})`, [queueId]);
   }
 
   async purgeQueue(queueId: QueueId): Promise<void> {
-    await this.#changes.run(queueId, '_purge_queue($1)', [queueId]);
+    await this.#changes.run(queueId, `_purge_queue(${homeId})`, [queueId]);
   }
 }

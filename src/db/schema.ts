@@ -244,6 +244,10 @@ export interface TrunklineQueueHistory {
 
 export interface TrunklineQueueMoves {
   closed_at: Timestamp | null;
+  copied_through: string[] | null;
+  copy_until_id: Int8 | null;
+  handover_id: string | null;
+  is_drained: boolean | null;
   queue_id: Int8;
   started_at: Timestamp;
   until_id: Int8 | null;
@@ -278,6 +282,7 @@ export interface TrunklineQueueReservations {
 
 export interface TrunklineQueues {
   account_id: string;
+  cleared_at: Generated<Timestamp | null>;
   content_based_deduplication: Generated<boolean>;
   created_at: Generated<Timestamp>;
   dead_letter_target_arn: string | null;
@@ -288,8 +293,10 @@ export interface TrunklineQueues {
   forwards_to: string | null;
   has_changed_deduplication_scope: Generated<boolean>;
   has_noisy_groups: Generated<boolean>;
+  home_columns: Json | null;
   id: Generated<Int8>;
   is_fifo: Generated<boolean>;
+  is_relay: boolean | null;
   is_sse_managed: Generated<boolean>;
   kms_data_key_reuse_seconds: number | null;
   kms_master_key_id: string | null;
@@ -301,10 +308,12 @@ export interface TrunklineQueues {
   moves_to: string | null;
   name: string;
   policy: string | null;
+  previous_home: string | null;
   purged_at: Timestamp | null;
   receipt_key: Generated<Buffer>;
   receive_wait_seconds: Generated<number>;
   redrive_allow_policy: string | null;
+  relayed_until_id: Int8 | null;
   tags: Generated<Json>;
   visibility_timeout_seconds: Generated<number>;
 }
@@ -383,6 +392,7 @@ export interface TrunklineStoredTransfers {
 }
 
 export interface TrunklineTransfers {
+  destination: string | null;
   id: string;
   messages: string | null;
   previous_id: string | null;

@@ -10,7 +10,6 @@ interface Work {
   has_unfinished_receives: boolean;
   has_move_tasks: boolean;
   has_preference_scans: boolean;
-  has_detours: boolean;
 }
 
 /** Finds out for several services whether there is something to do, in one query. */
@@ -43,7 +42,7 @@ export class CommonLook {
       this.#number = number;
       this.#work = this.#statements
         .run<Work & QueryResultRow>(
-          `select is_in_use, has_unfinished_receives, has_move_tasks, has_preference_scans, has_detours
+          `select is_in_use, has_unfinished_receives, has_move_tasks, has_preference_scans
           from trunkline._look_for_work()`,
           [],
         )

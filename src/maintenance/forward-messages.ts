@@ -22,6 +22,9 @@ interface Transfer extends QueryResultRow {
   is_fifo: boolean;
   /** A JSON text, which only the other database reads. */
   messages: string;
+  /** The route has changed since the transfer was addressed. */
+  is_rerouted: boolean;
+  source_time: string;
 }
 
 interface QueueToForward extends QueryResultRow {
@@ -60,8 +63,6 @@ export interface ForwardingOptions {
   targetName: string;
   /** Called for a queue of the target that has got messages. */
   onMessages(queueId: QueueId): void;
-  /** Called once for a queue that is not in the target. */
-  onMissingQueue(queueName: string): void;
 }
 
 /**
@@ -70,14 +71,19 @@ export interface ForwardingOptions {
  */
 export function forwardMessagesService(options: ForwardingOptions): BackgroundService {
   const { source, findQueues, sourceName, target, targetName } = options;
-  /** The last transfer of each queue that this server has taken, and whether it is stored. */
-  const taken = new Map<QueueId, { id: string; isStored: boolean }>();
-  /** Forwarding queues of which `onMissingQueue` was told. */
-  const missing = new Set<QueueId>();
+  /** The last transfer of each queue that this server has taken, and what became of it. */
+  const taken = new Map<QueueId, { id: string; outcome?: string | undefined }>();
 
-  async function store(transfer: Transfer): Promise<string | undefined> {
+  async function deliver(transfer: Transfer): Promise<string | undefined> {
+    if (transfer.is_rerouted) {
+      const [settled] = await target.run<{ is_stored: boolean }>(
+        'select trunkline._withdraw_transfer($1) as is_stored',
+        [transfer.id],
+      );
+      return settled?.is_stored ? 'stored' : 'withdrawn';
+    }
     const [row] = await target.run<{ queue_id: QueueId | null; outcome: string }>(
-      'select queue_id, outcome from trunkline._store_transfer($1, $2, $3, $4, $5, $6, $7)',
+      'select queue_id, outcome from trunkline._store_transfer($1, $2, $3, $4, $5, $6, $7, null, $8)',
       [
         transfer.id,
         transfer.previous_id,
@@ -86,6 +92,7 @@ export function forwardMessagesService(options: ForwardingOptions): BackgroundSe
         transfer.is_fifo,
         transfer.messages,
         sourceName,
+        transfer.source_time,
       ],
     );
     if (row?.outcome === 'stored' && row.queue_id !== null) {
@@ -98,75 +105,36 @@ export function forwardMessagesService(options: ForwardingOptions): BackgroundSe
   async function forward(queueId: QueueId): Promise<void> {
     const last = taken.get(queueId);
     const [transfer] = await source.run<Transfer>(
-      `select id, previous_id, account_id, queue_name, is_fifo, messages
-      from trunkline._next_transfer($1, $2, $3, $4, make_interval(secs => $5))`,
-      [queueId, last?.id, last?.isStored ?? false, messagesPerTransfer, takenForSeconds],
+      `select id, previous_id, account_id, queue_name, is_fifo, messages, is_rerouted,
+        to_json(source_time) as source_time
+      from trunkline._next_transfer($1, $2, $3, $4, make_interval(secs => $5), null, $6, $7)`,
+      [
+        queueId,
+        last?.id,
+        last?.outcome === 'stored',
+        messagesPerTransfer,
+        takenForSeconds,
+        targetName,
+        last?.outcome === 'withdrawn',
+      ],
     );
     taken.delete(queueId);
     if (transfer === undefined || transfer.id === null) {
       return;
     }
-    taken.set(queueId, { id: transfer.id, isStored: false });
-    const outcome = await store(transfer);
-    if (outcome === 'no_queue') {
-      // Any server tries again when the time is over for which this one has taken the transfer.
-      taken.delete(queueId);
-      if (!missing.has(queueId)) {
-        missing.add(queueId);
-        options.onMissingQueue(transfer.queue_name);
-      }
-    } else {
-      missing.delete(queueId);
-      taken.set(queueId, { id: transfer.id, isStored: outcome === 'stored' });
-    }
-  }
-
-  /** Ends the move of a queue to the target when nothing is left that servers or consumers know of. */
-  async function endMove(queueId: QueueId): Promise<void> {
-    const [queue] = await source.run<{ account_id: string; name: string; last_id: string }>(
-      `select queue.account_id, queue.name, move.until_id as last_id
-      from trunkline.queues as queue
-      join trunkline.queue_moves as move on move.queue_id = queue.id
-      where queue.id = $1 and trunkline._end_move(queue.id)`,
-      [queueId],
-    );
-    if (queue === undefined) {
-      return;
-    }
-    const address = [queue.account_id, queue.name];
-    // What was stored in the target came through here. Only the source can say whether the last of it did.
-    const [last] = await target.run<{ id: string | null }>(
-      'select trunkline._last_transfer_of_detour($1, $2) as id',
-      address,
-    );
-    const [here] = await source.run<{ is_stored: boolean | null }>(
-      'select trunkline._withdraw_transfer($1) as is_stored',
-      [last?.id],
-    );
-    const [move] = await target.run<{ is_over: boolean }>(
-      'select trunkline._finish_move($1, $2, $3, $4, $5, $6) as is_over',
-      [...address, sourceName, queue.last_id, last?.id, here?.is_stored],
-    );
-    if (move?.is_over) {
-      await source.run('select trunkline._forget_move($1)', [queueId]);
-    }
+    taken.set(queueId, { id: transfer.id });
+    taken.set(queueId, { id: transfer.id, outcome: await deliver(transfer) });
   }
 
   return {
     name: `forward messages to ${targetName}`,
     async runOnce() {
       const rows = (await findQueues()).filter((row) => row.database_name === targetName);
-      const due = new Set(rows.filter((row) => row.is_due).map((row) => row.queue_id));
-      const moving = new Set(rows.filter((row) => row.is_moving).map((row) => row.queue_id));
+      const due = rows.filter((row) => row.is_due).map((row) => row.queue_id);
       const failures: unknown[] = [];
-      for (const queueId of new Set([...taken.keys(), ...due, ...moving])) {
+      for (const queueId of new Set([...taken.keys(), ...due])) {
         try {
-          if (taken.has(queueId) || due.has(queueId)) {
-            await forward(queueId);
-          }
-          if (moving.has(queueId)) {
-            await endMove(queueId);
-          }
+          await forward(queueId);
         } catch (error) {
           if (isConnectionFailure(error)) {
             throw error;
@@ -179,10 +147,12 @@ export function forwardMessagesService(options: ForwardingOptions): BackgroundSe
       if (failures.length > 0) {
         throw failures[0];
       }
-      if ([...taken.values()].some(({ isStored }) => isStored)) {
+      if (
+        [...taken.values()].some(({ outcome }) => outcome === 'stored' || outcome === 'withdrawn')
+      ) {
         return pauseWithMoreMs;
       }
-      return taken.size > 0 || moving.size > 0 ? movingPauseMs : quietPauseMs;
+      return taken.size > 0 || rows.some((row) => row.is_moving) ? movingPauseMs : quietPauseMs;
     },
   };
 }

@@ -11,10 +11,6 @@ const horizonPauseMs = { traffic: 300, nothingFolded: 500, quiet: 2_000 };
 const deltasOfTraffic = 500;
 /** How often unfinished receives are looked for. */
 const receivesPauseMs = 2_000;
-/** The pause between two tries to end detours. An open transaction can keep one, and a try holds up others then. */
-const detoursPauseMs = 1_000;
-/** Messages that one run brings from a detour to its queue, as a transfer. */
-const messagesOfDetour = 500;
 const rescanPauseMs = 60_000;
 const reapPauseMs = 10_000;
 const transfersPauseMs = 600_000;
@@ -99,28 +95,6 @@ export function finishReceivesService(statements: StatementRunner): BackgroundSe
         [],
       );
       return run?.had_one ? pauseWithMoreMs : receivesPauseMs;
-    },
-  };
-}
-
-/** Ends the detours of queues that have moved here, one after the other. */
-export function endDetoursService(statements: StatementRunner): BackgroundService {
-  let afterId = '0';
-  return {
-    name: 'end detours',
-    async runOnce() {
-      const [run] = await statements.run<{ detour_id: string | null; brought: number }>(
-        'select detour_id, brought from trunkline._end_detour($1, $2)',
-        [afterId, messagesOfDetour],
-      );
-      if (run === undefined || run.detour_id === null) {
-        afterId = '0';
-        return detoursPauseMs;
-      }
-      if (run.brought < messagesOfDetour) {
-        afterId = run.detour_id;
-      }
-      return pauseWithMoreMs;
     },
   };
 }

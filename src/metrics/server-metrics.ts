@@ -40,7 +40,15 @@ export class ServerMetrics {
   readonly #queueReceives: QueueReceives;
 
   /** @param maxQueues that have series */
-  constructor(maxQueues: number) {
+  constructor(maxQueues: number, countUnreconciled: () => number = () => 0) {
+    new Gauge({
+      name: 'trunkline_unreconciled_queues',
+      help: 'Queues that are moving, or whose forwarding queues are missing, outdated or orphaned.',
+      registers: [this.#registry],
+      collect() {
+        this.set(countUnreconciled());
+      },
+    });
     this.#queueReceives = new QueueReceives(this.#registry, maxQueues);
     new Gauge({
       name: 'trunkline_build_info',

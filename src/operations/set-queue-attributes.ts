@@ -1,4 +1,3 @@
-import { forwardDeadLetters, forwardFrom, withForwardingQueues } from '../databases/forwarding.ts';
 import { requireStorableAttributes } from '../sqs/queue-attributes.ts';
 import { setQueueAttributes as shapes } from '../sqs/shapes/queues.ts';
 import { defineQueueOperation } from './operation.ts';
@@ -9,9 +8,9 @@ export const setQueueAttributes = defineQueueOperation({
   async run(context, queue, { Attributes = {} }) {
     requireStorableAttributes(Attributes);
     const { databases } = context;
-    await forwardDeadLetters(databases, queue.home, Attributes['RedrivePolicy']);
+    await databases.routeDeadLetters(queue.home, Attributes['RedrivePolicy']);
     await context.queues.change(queue, (store) => store.setQueueAttributes(queue.id, Attributes));
-    await withForwardingQueues(databases, queue, (database) => forwardFrom(database, queue));
+    await databases.reconcile([queue]);
     return {};
   },
 });

@@ -1,5 +1,4 @@
-import { forwardMovedMessages } from '../databases/forwarding.ts';
-import type { LocatedQueue } from '../databases/queue-database.ts';
+import type { LocatedQueue, QueueDatabase } from '../databases/queue-database.ts';
 import { addressFromArn, queueArn } from '../sqs/queue-address.ts';
 import { startMessageMoveTask as shapes } from '../sqs/shapes/message-move-tasks.ts';
 import { defineOperation, type RequestContext } from './operation.ts';
@@ -23,16 +22,22 @@ export const startMessageMoveTask = defineOperation({
     for (const arn of DestinationArn === undefined ? sourceArns : [DestinationArn]) {
       await requireOnArn(context, arn, 'SendMessage');
     }
-    if (source !== undefined) {
-      await forwardMovedMessages(context.databases, source, addressFromArn(DestinationArn ?? ''));
-    }
-    const { moveTasks } = source?.home ?? context.databases.main;
-    const TaskHandle = await moveTasks.start({
-      sourceArn: SourceArn,
-      destinationArn: DestinationArn,
-      maxMessagesPerSecond: MaxNumberOfMessagesPerSecond,
+    const start = async ({ moveTasks }: QueueDatabase) => ({
+      TaskHandle: await moveTasks.start({
+        sourceArn: SourceArn,
+        destinationArn: DestinationArn,
+        maxMessagesPerSecond: MaxNumberOfMessagesPerSecond,
+      }),
     });
-    return { TaskHandle };
+    const { databases } = context;
+    if (source === undefined) {
+      return await start(databases.main);
+    }
+    // The queue may have moved since it was cached.
+    return await context.queues.withQueue(source, async ({ home }) => {
+      await databases.routeSources(home, source, addressFromArn(DestinationArn ?? ''));
+      return await start(home);
+    });
   },
 });
 

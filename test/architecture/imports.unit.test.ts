@@ -16,7 +16,7 @@ const mayImport: Record<string, readonly string[]> = {
   databases: ['input', 'sqs', 'db', 'messages', 'polling', 'access', '.'],
   embedded: [],
   operations: ['sqs', 'protocol', 'contention', 'db', 'messages', 'databases', 'access'],
-  maintenance: ['sqs', 'db'],
+  maintenance: ['sqs', 'contention', 'db', 'databases'],
   access: ['sqs', 'db'],
   metrics: ['db', '.'],
   http: ['input', 'sqs', 'protocol', 'db', 'operations', 'access', 'metrics'],
@@ -35,7 +35,7 @@ const mayImport: Record<string, readonly string[]> = {
     '.',
   ],
   'declared-queues': ['input', 'sqs', 'client'],
-  checks: ['sqs', 'db', 'access', '.'],
+  checks: ['sqs', 'db', 'databases', 'access', '.'],
   cli: [
     'input',
     'sqs',

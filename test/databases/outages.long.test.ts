@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { Pool } from 'pg';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { query } from '../embedded/test-postgres.ts';
 import {
@@ -80,12 +81,56 @@ async function move(name: string, target: StoppablePostgres): Promise<void> {
   }
 }
 
-/** Lets moves end as after five minutes. By then nobody repeats a send from before the move. */
-async function endMoves(all: readonly RecordedClients[]): Promise<void> {
-  await Promise.all(all.map((clients) => clients.untilSent()));
-  const end = `update trunkline.queue_moves set started_at = '-infinity' where closed_at is null returning 1`;
-  const open = async () => (await Promise.all(databases.map(({ url }) => query(url, end)))).flat();
-  await expect.poll(open, { timeout: 60_000, interval: 500 }).toEqual([]);
+const everywhere = async (text: string) =>
+  (await Promise.all(databases.map(({ url }) => query(url, text)))).flat();
+
+/**
+ * Sends to a queue by SQL from every database, and changes its attributes, until the work is done. Each send is entered
+ * in a ledger in its transaction, so the queue must end up with exactly those messages.
+ */
+async function whileSentBySql(name: string, work: () => Promise<void>): Promise<void> {
+  await create(name, databases[0]);
+  for (const from of databases.slice(1)) {
+    await runCommand(compiled, ['queues', 'forward', name, '--from', from.name], environment());
+  }
+  await everywhere('drop table if exists ledger');
+  await everywhere('create table ledger (number serial)');
+  let isOver = false;
+  const senders = databases.map(async (from) => {
+    const body = `'${from.name}-' || number`;
+    const send = `with sent as (insert into ledger select from generate_series(1, 3) returning number)
+      select trunkline.send_message(
+        '${name}', ${body}, message_group_id => '${from.name}', message_deduplication_id => ${body}
+      ) from sent`;
+    const pool = new Pool({ connectionString: from.url, max: 1 }).on('error', () => {});
+    for (let count = 0; !isOver; count += 1) {
+      const change = { QueueUrl: name, Attributes: { VisibilityTimeout: `${count}` } };
+      await Promise.allSettled([
+        pool.query(send),
+        count % 10 === 0 && call(urls()[0] ?? '', 'SetQueueAttributes', change),
+        sleep(100),
+      ]);
+    }
+    await pool.end();
+  });
+  try {
+    await work();
+  } finally {
+    isOver = true;
+    await Promise.all(senders);
+  }
+  for (const from of databases) {
+    const sent = await query(
+      from.url,
+      `select '${from.name}-' || number from ledger order by number`,
+    );
+    const stored = `select body from trunkline.messages
+      where group_id = '${from.name}'
+        and queue_id = (select id from trunkline.queues where name = '${name}' and forwards_to is null)
+      order by id`;
+    expect(sent).not.toEqual([]);
+    await expect.poll(() => everywhere(stored), { interval: 500 }).toEqual(sent);
+  }
 }
 
 /** Returns the databases, beginning with another one each time. */
@@ -122,7 +167,11 @@ async function playRound(round: number): Promise<void> {
     for (const leg of minutes > 0 ? [0, 1, 2] : [0]) {
       const [here, next, last] = turned(round + leg);
       await progress();
-      const moves = [move(names.standard, here), move(names.fifo, next)];
+      const moves = [
+        move(names.standard, here),
+        move(names.fifo, next),
+        move(`sql-${round}.fifo`, last),
+      ];
       if (leg > 0) {
         moves.push(move(dead.standard, here), move(dead.fifo, next));
       }
@@ -135,7 +184,9 @@ async function playRound(round: number): Promise<void> {
       }
       await moved;
       if (minutes > 0) {
-        await endMoves(moving);
+        await expect
+          .poll(() => everywhere('select from trunkline.queue_moves'), { interval: 500 })
+          .toEqual([]);
       }
     }
     await progress();
@@ -169,7 +220,7 @@ it('keeps every guarantee while servers and databases go away and come back', {
   const endMs = performance.now() + minutes * 60_000;
   let round = 0;
   do {
-    await playRound(round);
+    await whileSentBySql(`sql-${round}.fifo`, () => playRound(round));
     round += 1;
   } while (performance.now() < endMs);
 });

@@ -199,10 +199,10 @@ it('does without a database that is down, and uses it as soon as it is back', as
 
 it('purges and deletes no queue whose old place is down, since its messages would still arrive', async () => {
   const QueueUrl = await create('arriving', inDatabase('second'));
-  await second.pool.query(
-    `update trunkline.queues set moves_from = 'third' where name = 'arriving'`,
-  );
   wayToThird.refuse(true);
+  await second.pool.query(
+    `update trunkline.queues set moves_from = 'third', previous_home = 'third' where name = 'arriving'`,
+  );
   onTestFinished(() => wayToThird.refuse(false));
   expect(await statusOf('PurgeQueue', { QueueUrl })).toBe(503);
   expect(await statusOf('DeleteQueue', { QueueUrl })).toBe(503);

@@ -1,10 +1,10 @@
 import { setImmediate } from 'node:timers/promises';
-import { Pool } from 'pg';
-import { expect, it, onTestFinished } from 'vitest';
+import type { QueryResultRow } from 'pg';
+import { expect, it } from 'vitest';
 import { StatementRunner } from '../../src/db/statement.ts';
 import { forwardMessagesService, queuesToForward } from '../../src/maintenance/forward-messages.ts';
 import type { BackgroundService } from '../../src/maintenance/maintenance.ts';
-import { type TestDatabase, useDatabase } from '../support/database.ts';
+import { useDatabase } from '../support/database.ts';
 import { storedIn } from '../support/dead-letters.ts';
 import { createFifoQueue, sendAll } from '../support/fifo-calls.ts';
 import { createQueue, send } from '../support/standard-calls.ts';
@@ -13,31 +13,31 @@ import { createPair, otherDatabase } from '../support/transfers.ts';
 const source = useDatabase();
 const target = useDatabase();
 
-const missing: string[] = [];
 const woken = new Set<string>();
 
-function openRunner(database: TestDatabase): StatementRunner {
-  const pool = new Pool({
-    connectionString: database.url,
-    max: 1,
-    application_name: 'trunkline forwarding',
-  });
-  // A connection that the test has cut.
-  pool.on('error', () => {});
-  onTestFinished(() => pool.end());
-  return new StatementRunner(pool);
+let statementCount = 0;
+
+/** Loses every seventh request and every eleventh response. */
+class CutRunner extends StatementRunner {
+  override async run<Row extends QueryResultRow>(text: string, values: unknown[]): Promise<Row[]> {
+    const number = ++statementCount;
+    const rows = number % 7 === 0 ? undefined : await super.run<Row>(text, values);
+    if (rows === undefined || number % 11 === 0) {
+      throw new Error('ECONNRESET');
+    }
+    return rows;
+  }
 }
 
-function openService(): BackgroundService {
-  const runner = openRunner(source);
+function openService(Runner = StatementRunner): BackgroundService {
+  const runner = new Runner(source.pool);
   return forwardMessagesService({
     source: runner,
     findQueues: queuesToForward(runner),
-    target: openRunner(target),
+    target: new Runner(target.pool),
     sourceName: 'main',
     targetName: otherDatabase,
     onMessages: (queueId) => woken.add(queueId),
-    onMissingQueue: (name) => missing.push(name),
   });
 }
 
@@ -58,7 +58,6 @@ it('transfers the messages of other queues when one is missing', async () => {
   await send(source.pool, lost.from, ['one']);
   await send(source.pool, from, ['two']);
   await openService().runOnce();
-  expect(missing).toHaveLength(1);
   expect(await storedIn(target.pool, to)).toHaveLength(1);
 });
 
@@ -74,9 +73,8 @@ it('transfers each message once, in order, while its connections are cut', async
   );
 
   let isOver = false;
-  let cut = 0;
   let failed = 0;
-  const running = [openService(), openService()].map(async (service) => {
+  const running = [openService(CutRunner), openService(CutRunner)].map(async (service) => {
     while (!isOver) {
       await service.runOnce().catch(() => {
         failed += 1;
@@ -89,13 +87,6 @@ it('transfers each message once, in order, while its connections are cut', async
   await expect
     .poll(
       async () => {
-        for (const { pool } of cut < 20 ? [source, target] : []) {
-          const { rowCount } = await pool.query(
-            `select pg_terminate_backend(pid) from pg_stat_activity
-            where datname = current_database() and application_name = 'trunkline forwarding' and state = 'active'`,
-          );
-          cut += rowCount ?? 0;
-        }
         // As after the time for which a server has taken a transfer.
         await source.pool.query(`update trunkline.transfers set taken_until = '-infinity'`);
         return [

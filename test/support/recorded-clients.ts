@@ -94,13 +94,6 @@ export class RecordedClients {
     await expect.poll(counts, patience).toBeGreaterThanOrEqual(count);
   }
 
-  /** Resolves when no client repeats a send any more that began before now. */
-  async untilSent(): Promise<void> {
-    const nowMs = performance.now();
-    const earliestMs = () => Math.min(...this.#sendingSinceMs.values());
-    await expect.poll(earliestMs, patience).toBeGreaterThan(nowMs);
-  }
-
   /** Resolves when the clients have ended, and rejects when one gets an answer that nothing explains. */
   async start(): Promise<void> {
     const { senders = 6, receivers = 6 } = this.#options;

@@ -50,11 +50,10 @@ export function useTwoDatabases() {
     await moveQueue(opened.databases, { accountId: '000000000000', name }, opened[target]);
   }
 
-  /** Lets queues that have left a database arrive, as after five minutes. */
+  /** Resolves when the queues that have left a database have arrived. */
   async function endMoves({ pool } = main): Promise<void> {
-    await pool.query(`update trunkline.queue_moves set started_at = '-infinity'`);
     const count = async () => (await pool.query('select from trunkline.queue_moves')).rowCount;
-    await expect.poll(count, { timeout: 30_000 }).toBe(0);
+    await expect.poll(count).toBe(0);
   }
 
   /** Creates a queue in the main database. */

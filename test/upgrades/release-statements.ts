@@ -5,13 +5,15 @@ import { expect } from 'vitest';
 import { statements as libraryStatements } from '../../src/client/statements.ts';
 import { mapDatabases, onlyDatabase } from '../../src/databases/database-settings.ts';
 import { Databases } from '../../src/databases/databases.ts';
+import type { Place } from '../../src/databases/places.ts';
 import { createQueueDatabase } from '../../src/databases/queue-database.ts';
+import { perform } from '../../src/databases/steps.ts';
 import type { AccessKeyStore } from '../../src/db/access-key-store.ts';
 import { typedDatabase } from '../../src/db/database.ts';
 import { QueueStore } from '../../src/db/queue-store.ts';
 import { StatementRunner } from '../../src/db/statement.ts';
 import { forwardMessagesService, queuesToForward } from '../../src/maintenance/forward-messages.ts';
-import { endDetoursService } from '../../src/maintenance/services.ts';
+import { ReconcileService } from '../../src/maintenance/reconcile.ts';
 import { untilDetourIsPassed } from '../../src/messages/detour.ts';
 import { defaults } from '../../src/sqs/defaults.ts';
 import type { Call } from '../console/console-port.ts';
@@ -240,14 +242,40 @@ export async function exerciseForwarding(pool: Pool): Promise<void> {
   const statements = new StatementRunner(pool);
   const accountId = '000000000000';
   const store = new QueueStore(statements, typedDatabase(pool));
-  for (const name of ['sent-to', 'moved']) {
-    await store.forwardQueue({ accountId, name }, { DelaySeconds: '0' }, 'other');
+  const pools = { requests: pool, polling: pool, maintenance: pool };
+  const databases = new Databases([
+    createQueueDatabase(onlyDatabase, pools, { ...defaults, warn() {} }),
+  ]);
+  await new ReconcileService(databases, () => {}).runOnce();
+  await pool.query(`select trunkline.create_queue('moved'), trunkline.send_message('moved', 'a')`);
+  await pool.query(`update trunkline.queues set moves_to = 'main' where name = 'moved'`);
+  // One database plays both sides, which is enough to record the statements.
+  for (const kind of [
+    'set route',
+    'give up',
+    'hand over',
+    'copy deduplication ids',
+    'end move',
+    'forget move',
+    'end detour',
+    'cancel move',
+    'stop relay',
+    'remove route',
+  ] as const) {
+    const address = { accountId, name: 'moved' };
+    const { id, version } = requireDefined(await store.findQueue(address, { orForwarding: true }));
+    const place: Place = { database: 'main', role: 'route', forwardsTo: 'main', id, version };
+    for (const one of [
+      { ...place, move: 'draining', version: '0' } as const,
+      ...(kind === 'set route' ? [] : [place]),
+    ]) {
+      await perform(databases, address, { kind, place: one, home: place, target: place });
+    }
   }
-  await pool.query(`select trunkline.send_message('sent-to', 'a')`);
   await pool.query(
-    `insert into trunkline.queue_moves (queue_id, started_at)
-    select id, '-infinity' from trunkline.queues where name = 'moved'`,
+    `select trunkline.create_queue('sent-to'), trunkline.send_message('sent-to', 'a')`,
   );
+  await pool.query(`update trunkline.queues set forwards_to = 'other' where name = 'sent-to'`);
   const service = forwardMessagesService({
     source: statements,
     findQueues: queuesToForward(statements),
@@ -255,12 +283,10 @@ export async function exerciseForwarding(pool: Pool): Promise<void> {
     target: statements,
     targetName: 'other',
     onMessages: () => {},
-    onMissingQueue: () => {},
   });
-  // The second run finds that nothing is left of the queue that has moved.
   await service.runOnce();
+  await pool.query(`update trunkline.queues set forwards_to = 'third' where name = 'sent-to'`);
   await service.runOnce();
-  await endDetoursService(statements).runOnce();
   await pool.query(`select trunkline.create_queue('moved-here')`);
   const queue = await store.findQueue({ accountId, name: 'moved-here' });
   await untilDetourIsPassed(statements, requireDefined(queue), []);

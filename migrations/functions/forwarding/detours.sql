@@ -4,11 +4,11 @@
 --
 -- The detour ends after the move:
 --
---   _finish_move    turns it round, when all that has gone to the old place has come back
---   _end_detour     brings what is left in it to the queue, and removes it
+--   _complete_move   points it at the queue, when all that has gone to the old place has come back
+--   _drain_detour    moves what is left in it to the queue, and removes it
 --
--- Whoever stores something in a detour holds a lock until the commit, which lets _end_detour wait for it. This wait is
--- short, and is repeated, so that open transactions do not keep others from sending.
+-- Whoever stores something in a detour holds a lock until the commit, which lets _drain_detour wait for it. This wait
+-- is short, and is repeated, so that open transactions do not keep others from sending.
 
 -- Returns the queue in which to store messages for a queue: its detour if it has one. Then the caller holds the lock.
 -- With p_is_autocommit it does not wait for the lock, and returns nulls when it cannot have it now.
@@ -56,11 +56,7 @@ declare
   v_until_id constant bigint := coalesce(p_until_id, 9223372036854775807);
   v_transfer text;
 begin
-  select latest.messages into v_transfer
-  from trunkline.transfers as latest
-  where latest.queue_id = v_queue.detour_id
-  order by latest.version desc
-  limit 1;
+  select pending.messages into v_transfer from trunkline._pending_transfer(v_queue.detour_id) as pending;
   -- To search the text takes a small part of the time to read it as JSON.
   if not exists (
     select from unnest(p_group_ids) as wanted (group_id) where strpos(v_transfer, to_json(wanted.group_id)::text) > 0
@@ -82,7 +78,7 @@ begin
         where message.queue_id = v_queue.detour_id
           and message.group_id = wanted.group_id
           and message.id <= v_until_id
-          and message.sent_at > clock_timestamp() - make_interval(secs => v_queue.message_retention_seconds)
+          and not trunkline._is_passed_over(message)
           and message.deduplication_id is not null
         order by message.group_id desc, message.id desc
         limit 1
@@ -92,123 +88,59 @@ begin
 end
 $$;
 
--- Returns the id of the last transfer from the detour of a queue.
-create or replace function trunkline._last_transfer_of_detour(p_account_id text, p_queue_name text)
-returns uuid
-language sql
-stable
-set search_path = pg_catalog, pg_temp
-as $$
-  select latest.id
-  from trunkline.queues as queue
-  join trunkline.transfers as latest on latest.queue_id = queue.detour_id
-  where queue.account_id = p_account_id and queue.name = p_queue_name
-  order by latest.version desc
-  limit 1
-$$;
-
--- Brings messages of a detour that ends to its queue: those that were taken out for a transfer, else the next ones.
--- Returns how many there were.
-create or replace function trunkline._take_from_detour(
-  p_detour trunkline.queues,
-  p_queue trunkline.queues,
-  p_limit integer,
-  p_now timestamptz
-)
+-- Moves the messages of a detour that has ended to its queue, and removes it. Stops after about p_limit messages, and
+-- keeps the detour while a transaction that has stored messages in it is open. Returns how many messages it moved.
+create or replace function trunkline._drain_detour(p_detour_id bigint, p_limit integer, p_now timestamptz default null)
 returns integer
 language plpgsql
 set search_path = pg_catalog, pg_temp
 as $$
 declare
-  v_messages json;
-begin
-  select latest.messages into v_messages
-  from trunkline.transfers as latest
-  where latest.queue_id = (p_detour).id
-  order by latest.version desc
-  limit 1;
-  if v_messages is null then
-    v_messages := trunkline._take_for_transfer(p_detour, p_limit, p_now);
-  else
-    delete from trunkline.transfers as transfer where transfer.queue_id = (p_detour).id;
-  end if;
-  if v_messages is null then
-    return 0;
-  end if;
-  perform trunkline._store_forwarded_messages(p_queue, v_messages, p_now);
-  return json_array_length(v_messages);
-end
-$$;
-
--- Removes a detour with all that is left in it, and lets what is stored here go to the queue itself. While transactions
--- are open that have stored something in the detour, it stays as it is.
-create or replace function trunkline._remove_detour(
-  p_detour trunkline.queues,
-  p_queue trunkline.queues,
-  p_limit integer,
-  p_now timestamptz
-)
-returns void
-language plpgsql
-set search_path = pg_catalog, pg_temp
-as $$
-begin
-  perform pg_advisory_xact_lock(hashtext('trunkline sends to moving queues'), hashint8((p_detour).id));
-  -- Transactions from before the move know the detour as an ordinary forwarding queue.
-  perform pg_advisory_xact_lock(trunkline._send_lock_space(), hashint8((p_detour).id));
-  while trunkline._take_from_detour(p_detour, p_queue, p_limit, p_now) > 0 loop
-  end loop;
-  if exists (select from trunkline.messages as message where message.queue_id = (p_detour).id) then
-    raise lock_not_available;
-  end if;
-  update trunkline.queues as queue set detour_id = null where queue.id = (p_queue).id;
-  delete from trunkline.queues as detour where detour.id = (p_detour).id;
-  perform trunkline._add_queue_tombstone(p_detour, false, coalesce(p_now, clock_timestamp()));
-exception when lock_not_available then
-  null;
-end
-$$;
-
--- Goes on with the next detour that ends, behind p_after_id: brings up to p_limit messages to its queue, and removes it
--- when there are no more. Returns its id, null when there is none, and how many messages that were.
-create or replace function trunkline._end_detour(
-  p_after_id bigint,
-  p_limit integer,
-  p_now timestamptz default null,
-  out detour_id bigint,
-  out brought integer
-)
-language plpgsql
-set search_path = pg_catalog, pg_temp
-as $$
-#variable_conflict use_column
-declare
   v_detour trunkline.queues;
   v_queue trunkline.queues;
+  v_pending record;
+  v_messages json;
+  v_is_locked boolean := false;
+  v_moved integer := 0;
 begin
-  brought := 0;
+  -- Keeps out other servers, a purge and a deletion.
   select * into v_detour
   from trunkline.queues as detour
-  where detour.forwards_to = '' and detour.id > p_after_id
-  order by detour.id
-  limit 1;
-  detour_id := v_detour.id;
-  -- Keeps out other servers, a purge and a deletion.
+  where detour.id = p_detour_id and detour.forwards_to = ''
+  for no key update skip locked;
   select * into v_queue
   from trunkline.queues as queue
-  where queue.account_id = ltrim(v_detour.account_id, '/')
-    and queue.name = v_detour.name
-    and queue.detour_id = v_detour.id
+  where queue.account_id = ltrim(v_detour.account_id, '/') and queue.name = v_detour.name
   for no key update skip locked;
-  if not found then
-    return;
+  select * into v_pending from trunkline._pending_transfer(p_detour_id);
+  if v_queue.id is null or v_pending.destination <> '' then
+    return 0;
   end if;
   perform trunkline._limit_lock_waits(100);
-  brought := trunkline._take_from_detour(v_detour, v_queue, p_limit, p_now);
-  if brought < p_limit then
-    perform trunkline._remove_detour(v_detour, v_queue, p_limit, p_now);
+  begin
+    perform pg_advisory_xact_lock(hashtext('trunkline sends to moving queues'), hashint8(p_detour_id));
+    -- Transactions from before the move know the detour as an ordinary forwarding queue.
+    perform pg_advisory_xact_lock(trunkline._send_lock_space(), hashint8(p_detour_id));
+    v_is_locked := true;
+  exception when lock_not_available then
+    null;
+  end;
+  delete from trunkline.transfers as transfer where transfer.queue_id = p_detour_id;
+  v_messages := v_pending.messages;
+  while v_moved < p_limit loop
+    v_messages := coalesce(v_messages, trunkline._take_for_transfer(v_detour, p_limit, p_now)::json);
+    exit when v_messages is null;
+    perform trunkline._store_forwarded_messages(v_queue, v_messages, p_now);
+    v_moved := v_moved + json_array_length(v_messages);
+    v_messages := null;
+  end loop;
+  if v_is_locked and not trunkline._has_waiting_messages(p_detour_id, 9223372036854775807) then
+    update trunkline.queues as queue set detour_id = null where queue.id = v_queue.id;
+    delete from trunkline.queues as detour where detour.id = p_detour_id;
+    perform trunkline._add_queue_tombstone(v_detour, false, coalesce(p_now, clock_timestamp()));
   end if;
+  return v_moved;
 exception when lock_not_available then
-  brought := 0;
+  return 0;
 end
 $$;

@@ -73,6 +73,10 @@ begin
       taken.id, taken.message_id, taken.sent_at, taken.first_received_at, taken.receive_count,
       taken.receive_count_on_arrival, taken.sender_id, taken.group_id, taken.deduplication_id, taken.trace_header,
       taken.dead_letter_source_arn, taken.attributes, taken.body,
+      -- A time at which the message was in this queue. A dead letter was sent before it got here.
+      coalesce(
+        taken.received_at, case when taken.dead_letter_source_arn is null then taken.sent_at else taken.visible_at end
+      ) as queued_at,
       -- A message that was sent here has claimed its deduplication id. A dead letter has not.
       (
         select known.expires_at
@@ -108,7 +112,10 @@ $$;
 -- Until then the queue has no other transfer, and each call returns the same one. So every step can be repeated, by any
 -- server, and messages arrive in order. For p_pause other servers leave the transfer to the one that has taken it.
 --
--- Returns nulls when there is nothing to transfer now, or another server does it.
+-- A transfer keeps its destination when the route changes. is_rerouted then tells the caller to settle it there with
+-- _withdraw_transfer. After p_is_withdrawn its messages take the new route, as a new transfer.
+--
+-- Returns nulls when there is nothing to transfer to p_destination now, or another server does it.
 create or replace function trunkline._next_transfer(
   p_queue_id bigint,
   p_taken_id uuid,
@@ -116,12 +123,16 @@ create or replace function trunkline._next_transfer(
   p_limit integer,
   p_pause interval,
   p_now timestamptz default null,
+  p_destination text default null,
+  p_is_withdrawn boolean default false,
   out id uuid,
   out previous_id uuid,
   out account_id text,
   out queue_name text,
   out is_fifo boolean,
-  out messages text
+  out messages text,
+  out is_rerouted boolean,
+  out source_time timestamptz
 )
 language plpgsql
 set search_path = pg_catalog, pg_temp
@@ -131,11 +142,13 @@ declare
   v_now timestamptz;
   v_queue trunkline.queues;
   v_latest trunkline.transfers;
+  v_was_pending boolean;
+  v_is_taken boolean;
 begin
   -- Keeps out other servers, a purge and a deletion. Messages can be added meanwhile.
   select * into v_queue
   from trunkline.queues as queue
-  where queue.id = p_queue_id and queue.forwards_to <> ''
+  where queue.id = p_queue_id and not starts_with(queue.account_id, '//')
   for no key update skip locked;
   if not found then
     return;
@@ -147,33 +160,54 @@ begin
   order by transfer.version desc
   limit 1;
 
+  v_was_pending := v_latest.messages is not null;
   if v_latest.taken_until > v_now and v_latest.id is distinct from p_taken_id then
     return;
-  elsif v_latest.messages is null or (p_is_stored and v_latest.id = p_taken_id) then
-    messages := trunkline._take_for_transfer(v_queue, p_limit, p_now);
-    if messages is null and v_latest.messages is null then
-      return;
-    elsif messages is not null then
+  elsif v_was_pending and v_latest.id = p_taken_id and p_is_withdrawn then
+    v_latest.id := gen_random_uuid();
+    v_latest.destination := v_queue.forwards_to;
+    if v_queue.forwards_to is null then
+      -- The queue has moved here.
+      perform trunkline._store_forwarded_messages(v_queue, v_latest.messages::json, p_now);
+      v_latest.messages := null;
+    end if;
+  elsif not v_was_pending or (p_is_stored and v_latest.id = p_taken_id) then
+    v_latest.messages := case
+      when coalesce(v_queue.forwards_to, '') = '' then null
+      when exists (
+        select
+        from trunkline.queue_moves as move
+        where move.queue_id = p_queue_id
+          and case when move.handover_id is null then trunkline._has_waiting_dead_letters(v_queue) else true end
+      ) then null
+      else trunkline._take_for_transfer(v_queue, p_limit, p_now)
+    end;
+    if v_latest.messages is not null then
       v_latest.previous_id := v_latest.id;
       v_latest.id := gen_random_uuid();
+      v_latest.destination := v_queue.forwards_to;
+    elsif not v_was_pending then
+      return;
     end if;
-    v_latest.messages := messages;
   end if;
-  v_latest.taken_until := case when v_latest.messages is null then v_now else v_now + p_pause end;
+  v_is_taken := v_latest.messages is not null
+    and v_latest.destination = coalesce(p_destination, nullif(v_latest.destination, ''));
+  v_latest.taken_until := case when v_is_taken then v_now + p_pause else v_now end;
 
   if v_latest.version is null then
-    insert into trunkline.transfers (queue_id, id, messages, taken_until)
-    values (p_queue_id, v_latest.id, v_latest.messages, v_latest.taken_until);
+    insert into trunkline.transfers (queue_id, id, destination, messages, taken_until)
+    values (p_queue_id, v_latest.id, v_latest.destination, v_latest.messages, v_latest.taken_until);
   else
     update trunkline.transfers as transfer
     set version = transfer.version + 1,
         id = v_latest.id,
         previous_id = v_latest.previous_id,
+        destination = v_latest.destination,
         messages = v_latest.messages,
         taken_until = v_latest.taken_until
     where transfer.queue_id = p_queue_id and transfer.version = v_latest.version;
   end if;
-  if v_latest.messages is not null then
+  if v_is_taken then
     id := v_latest.id;
     previous_id := v_latest.previous_id;
     -- That of a detour begins with a slash.
@@ -181,6 +215,8 @@ begin
     queue_name := v_queue.name;
     is_fifo := v_queue.is_fifo;
     messages := v_latest.messages;
+    is_rerouted := v_latest.destination is distinct from v_queue.forwards_to;
+    source_time := v_now;
   end if;
 end
 $$;

@@ -10,27 +10,23 @@ as $$
 declare
   v_now constant timestamptz := coalesce(p_now, clock_timestamp());
   v_queue_ids constant bigint[] := array(
-    select queue.id from trunkline.queues as queue where queue.forwards_to <> ''
+    select queue.id from trunkline.queues as queue where queue.forwards_to is not null
+    union all
+    select queue.id from trunkline.queues as queue where queue.moves_from is not null
   );
 begin
   return query
-  select queue.id, queue.forwards_to, found.is_due, found.is_moving
+  select queue.id, coalesce(pending.destination, queue.forwards_to), found.is_due, found.is_moving
   from unnest(v_queue_ids) as forwarding (queue_id)
   join trunkline.queues as queue on queue.id = forwarding.queue_id
   left join trunkline._check_due_messages(v_queue_ids, '0', v_now, true) as due using (queue_id)
   left join trunkline.queue_moves as move using (queue_id)
-  left join lateral (
-    select transfer.messages is not null and transfer.taken_until <= v_now as is_due
-    from trunkline.transfers as transfer
-    where transfer.queue_id = forwarding.queue_id
-    order by transfer.version desc
-    limit 1
-  ) as latest on true
+  left join trunkline._pending_transfer(forwarding.queue_id) as pending on true
   cross join lateral (
     select
-      coalesce(due.due_in_ms <= 0, false) or coalesce(latest.is_due, false) as is_due,
+      coalesce(due.due_in_ms <= 0, false) or coalesce(pending.taken_until <= v_now, false) as is_due,
       move.queue_id is not null or starts_with(queue.account_id, '/') as is_moving
   ) as found
-  where found.is_due or found.is_moving;
+  where (found.is_due or found.is_moving) and not starts_with(queue.account_id, '//');
 end
 $$;

@@ -171,7 +171,11 @@ $$;
 --
 --   stored     they are there, since now or an earlier call
 --   busy       another transaction has locked the queue, or sends to one of the message groups; try again
---   no_queue   there is no such queue
+--   no_queue   the queue does not live here
+--   withdrawn  the transfer will never be stored here
+--
+-- Messages from before the queue was created or purged are discarded. p_source_time is a recent reading of the source's
+-- clock, which cancels any skew. The older the reading, the more messages are kept.
 --
 -- The id of a transfer is kept until the next one of its queue has come and no statement can be left that would store
 -- it again. That of the last transfer is kept for longer than any message.
@@ -184,6 +188,7 @@ create or replace function trunkline._store_transfer(
   p_messages json,
   p_source text,
   p_now timestamptz default null,
+  p_source_time timestamptz default null,
   out queue_id bigint,
   out outcome text
 )
@@ -196,7 +201,9 @@ declare
   v_queue trunkline.queues := v_lookup.locked;
   v_now constant timestamptz := coalesce(p_now, clock_timestamp());
 begin
-  if v_queue.is_fifo is distinct from p_is_fifo then
+  if v_queue.is_fifo is distinct from p_is_fifo
+    or (v_queue.forwards_to <> p_source and v_queue.is_relay is null)
+  then
     outcome := case when v_lookup.is_busy then 'busy' else 'no_queue' end;
     return;
   end if;
@@ -210,7 +217,7 @@ begin
   on conflict do nothing;
   if not found then
     if (select stored.is_withdrawn from trunkline.stored_transfers as stored where stored.id = p_id) then
-      outcome := 'busy';
+      outcome := 'withdrawn';
     end if;
     return;
   end if;
@@ -218,7 +225,14 @@ begin
   set keep_until = v_now + interval '1 hour'
   where stored.id = p_previous_id;
 
-  if v_queue.forwards_to = p_source then
+  if v_queue.forwards_to is null and v_queue.cleared_at is not null and p_source_time is not null then
+    select json_agg(listed.message) into p_messages
+    from json_array_elements(p_messages) as listed (message)
+    where (p_source_time - (listed.message ->> 'queued_at')::timestamptz > v_now - v_queue.cleared_at) is not true;
+  end if;
+  if p_messages is null then
+    return;
+  elsif v_queue.forwards_to = p_source then
     -- From the detour of a queue that moves there. It may come through here until the move ends.
     perform trunkline._require_moving_queue(v_queue.id);
   elsif p_source is distinct from v_queue.moves_from then

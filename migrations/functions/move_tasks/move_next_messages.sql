@@ -35,19 +35,23 @@ $$;
 --   is_done         nothing is left to move
 --   is_retry        the rest is locked, or a queue is: try again later
 --
+-- _run_message_move_task explains p_missing_destinations and unknown_destination.
+--
 -- Messages that are in flight or delayed stay. In a FIFO queue a message that stays keeps those behind it in its group.
 create or replace function trunkline._move_next_messages(
   p_task trunkline.message_move_tasks,
   p_progress trunkline.message_move_progress,
   p_limit integer,
   p_now timestamptz,
+  p_missing_destinations text[],
   out queue_ids bigint[],
   out moved bigint,
   out after_id bigint,
   out locked_id bigint,
   out failure_reason text,
   out is_done boolean,
-  out is_retry boolean
+  out is_retry boolean,
+  out unknown_destination text
 )
 language plpgsql
 set search_path = pg_catalog, pg_temp
@@ -83,7 +87,10 @@ begin
   locked_id := p_progress.locked_id;
   failure_reason := p_progress.failure_reason;
   is_done := false;
-  is_retry := false;
+  is_retry := p_task.until_id = 0;
+  if is_retry then
+    return;
+  end if;
 
   v_lookup := trunkline._try_lock_queue(p_task.account_id, p_task.source_name);
   v_source := v_lookup.locked;
@@ -133,6 +140,11 @@ begin
         when v_are_busy[v_number] then 'locked'
         when (v_destinations[v_number]).id is null then 'has no queue'
       end;
+      v_key := p_task.id || ' ' || v_message.destination_arn;
+      if v_fate = 'has no queue' and v_key <> all (p_missing_destinations) then
+        unknown_destination := v_key;
+        exit;
+      end if;
     end if;
 
     if v_fate is null and v_source.is_fifo and v_message.group_id <> all (v_moving) then

@@ -7,12 +7,18 @@
 --
 -- With a rate, what has moved takes its time until the next message is allowed. After a pause a task moves what is
 -- allowed in one second at most.
+--
+-- With several databases a destination that is not here may live elsewhere. The task then pauses, and returns it as
+-- unknown_destination: its own id, a space, and the ARN. The caller creates a forwarding queue, or adds the string to
+-- p_missing_destinations. That is null with one database.
 create or replace function trunkline._run_message_move_task(
   p_limit integer,
   p_pause interval default '0',
   p_now timestamptz default null,
+  p_missing_destinations text[] default null,
   out queue_ids bigint[],
-  out due_in_seconds double precision
+  out due_in_seconds double precision,
+  out unknown_destination text
 )
 language plpgsql
 set search_path = pg_catalog, pg_temp
@@ -47,6 +53,16 @@ begin
     limit 1;
     -- Read under the lock, so after the transaction has its id. The commit horizon rests on that order.
     v_now := coalesce(p_now, clock_timestamp());
+    if v_task.until_id = 0 then
+      update trunkline.message_move_tasks as task
+      set until_id = nextval('trunkline.messages_id_seq'),
+          to_move = (select counts.visible from trunkline._queue_counts(queue.id, v_now) as counts)
+      from trunkline.queues as queue
+      where task.id = v_task.id
+        and queue.account_id = v_task.account_id
+        and queue.name = v_task.source_name
+        and num_nonnulls(queue.moves_from, queue.detour_id) = 0;
+    end if;
     v_rate := v_task.max_messages_per_second;
     v_due_at := greatest(v_progress.due_at, v_now - make_interval(secs => 1 - 1.0 / v_rate));
     v_moves := trunkline._move_next_messages(
@@ -54,8 +70,10 @@ begin
       v_progress,
       -- Rounded, since a time has microseconds.
       least(p_limit, 1 + floor(v_rate * extract(epoch from v_now - v_due_at) + 0.001))::integer,
-      v_now
+      v_now,
+      p_missing_destinations
     );
+    unknown_destination := v_moves.unknown_destination;
     queue_ids := v_moves.queue_ids;
     v_due_at := v_due_at + coalesce(make_interval(secs => 1.0 * v_moves.moved / v_rate), '0');
     v_now := coalesce(p_now, clock_timestamp());
@@ -67,7 +85,8 @@ begin
         failure_reason = v_moves.failure_reason,
         due_at = v_due_at,
         next_run_at = greatest(
-          v_due_at, v_now + case when v_moves.is_retry then interval '1 second' else p_pause end
+          v_due_at,
+          v_now + case when v_moves.is_retry or unknown_destination is not null then interval '1 second' else p_pause end
         )
     where progress.task_id = v_task.id and progress.version = v_progress.version;
     if v_moves.is_done then

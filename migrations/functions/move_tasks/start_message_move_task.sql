@@ -58,9 +58,9 @@ begin
     raise exception 'Source queue must be configured as a Dead Letter Queue.' using errcode = 'TQ012';
   end if;
   -- So that the queue is not deleted before the task is committed. Its tasks are deleted with it.
-  perform from trunkline.queues as queue where queue.id = v_source.id for key share;
+  perform from trunkline.queues as queue where queue.id = v_source.id and queue.forwards_to is null for key share;
   if not found then
-    perform trunkline._queue_of_arn(p_source_arn, 'SourceArn', p_region);
+    perform trunkline._require_locked_queue((trunkline._queue_of_arn(p_source_arn, 'SourceArn', p_region)).id);
   end if;
   if p_destination_arn is not null then
     v_destination := trunkline._queue_of_arn(p_destination_arn, 'DestinationArn', p_region);
@@ -80,7 +80,11 @@ begin
     p_destination_arn,
     p_max_messages_per_second,
     counts.visible,
-    nextval('trunkline.messages_id_seq'),
+    -- 0: the queue's messages are still arriving from another database. _run_message_move_task waits for them.
+    case
+      when num_nonnulls(v_source.moves_from, v_source.detour_id) > 0 then 0
+      else nextval('trunkline.messages_id_seq')
+    end,
     v_now
   from trunkline._queue_counts(v_source.id, v_now) as counts
   on conflict do nothing

@@ -68,7 +68,7 @@ begin
     raise exception 'The queue is created and deleted by others all the time.' using errcode = 'serialization_failure';
   end if;
 
-  v_existing := to_jsonb(v_queue);
+  v_existing := to_jsonb(v_queue) || coalesce(v_queue.home_columns, '{}');
   select given.name into v_differing
   from json_object_keys(p_attributes) with ordinality as given (name, ordinality)
   where exists (

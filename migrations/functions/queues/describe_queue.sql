@@ -14,13 +14,14 @@ stable
 set search_path = pg_catalog, pg_temp
 as $$
 declare
-  v_queue constant trunkline.queues := trunkline._require_queue(p_queue_id);
+  v_queue trunkline.queues := trunkline._require_queue(p_queue_id);
   v_counts constant text[] := array[
     'ApproximateNumberOfMessages', 'ApproximateNumberOfMessagesNotVisible', 'ApproximateNumberOfMessagesDelayed'
   ];
   v_attributes jsonb;
   v_unknown text;
 begin
+  v_queue := jsonb_populate_record(v_queue, v_queue.home_columns);
   v_attributes := jsonb_build_object(
     'QueueArn', trunkline._queue_arn(v_queue.account_id, v_queue.name, p_region),
     'CreatedTimestamp', floor(extract(epoch from v_queue.created_at))::bigint::text,

@@ -46,7 +46,9 @@ $$;
 
 -- Does as _require_queue, and locks the queue until the transaction ends, for a change that depends on what it is now.
 -- Messages can move to the queue meanwhile (for key share). Only a purge or a deletion keeps them out.
-create or replace function trunkline._require_locked_queue(p_queue_id bigint)
+--
+-- A forwarding queue counts as none without p_or_forwarding, because a change to it would not reach its home.
+create or replace function trunkline._require_locked_queue(p_queue_id bigint, p_or_forwarding boolean default false)
 returns trunkline.queues
 language plpgsql
 set search_path = pg_catalog, pg_temp
@@ -57,6 +59,13 @@ begin
   select * into v_queue from trunkline.queues where id = p_queue_id for no key update;
   if not found then
     perform trunkline._require_queue(p_queue_id);
+  elsif v_queue.forwards_to is not null and not p_or_forwarding then
+    raise exception 'The specified queue does not exist.'
+      using errcode = 'TQ001',
+        hint = format(
+          'The queue %s lives in the database %s. Manage it there, or through a server.',
+          v_queue.name, v_queue.forwards_to
+        );
   end if;
   return v_queue;
 end

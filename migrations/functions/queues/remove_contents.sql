@@ -25,7 +25,7 @@ set search_path = pg_catalog, pg_temp
 as $$
 declare
   v_now timestamptz := coalesce(p_now, clock_timestamp());
-  v_queue constant trunkline.queues := trunkline._require_locked_queue(p_queue_id);
+  v_queue constant trunkline.queues := trunkline._require_locked_queue(p_queue_id, true);
   v_new_id bigint;
 begin
   if v_queue.purged_at > v_now - interval '60 seconds' then
@@ -37,6 +37,7 @@ begin
   update trunkline.queues
   set id = nextval('trunkline.queues_id_seq'),
       purged_at = v_now,
+      cleared_at = v_now,
       has_noisy_groups = false,
       detour_id = case when v_queue.detour_id is not null then trunkline._purge_queue(v_queue.detour_id, p_now) end
   where id = p_queue_id
@@ -55,7 +56,7 @@ language plpgsql
 set search_path = pg_catalog, pg_temp
 as $$
 declare
-  v_queue constant trunkline.queues := trunkline._require_locked_queue(p_queue_id);
+  v_queue constant trunkline.queues := trunkline._require_locked_queue(p_queue_id, true);
 begin
   perform trunkline._keep_out_dead_letters(v_queue);
   if v_queue.detour_id is not null then

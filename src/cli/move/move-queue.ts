@@ -1,18 +1,18 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Databases } from '../../databases/databases.ts';
-import { forwardDeadLetters } from '../../databases/forwarding.ts';
+import { homeOf } from '../../databases/plan.ts';
 import type { QueueDatabase } from '../../databases/queue-database.ts';
-import { Reservations } from '../../databases/reservations.ts';
+import { Reconciler } from '../../databases/reconciler.ts';
 import { queueDoesNotExist } from '../../sqs/errors.ts';
 import type { QueueAddress } from '../../sqs/queue-address.ts';
 import { CommandError } from '../command-error.ts';
 
-/** Messages on their way leave the queue free for moments only. */
-const retryPauseMs = 50;
+/** How long to wait for the previous move to end, and then for this one to begin. */
+const waitMs = 10_000;
+const retryPauseMs = 100;
 
 /**
- * Moves a queue to another database. Its messages follow in the background. When it fails, call it again: it goes on
- * where it ended.
+ * Gives a queue a new home. The servers transfer its messages, and complete the move if this is interrupted.
  *
  * @returns whether the queue was elsewhere before
  * @throws {SqsError} QueueDoesNotExist
@@ -22,58 +22,50 @@ export async function moveQueue(
   address: QueueAddress,
   target: QueueDatabase,
 ): Promise<boolean> {
-  // One that does not answer may have the queue, so all are asked.
-  const places = await Promise.all(
-    databases.all.map(async (database) => ({
-      database,
-      queue: await database.store.findQueue(address),
-    })),
-  );
-  const living = places.flatMap(({ database, queue }) => (queue ? [{ database, queue }] : []));
-  // A call that was interrupted has left a second one.
-  const isUnfinished = ({ queue }: (typeof living)[number]) =>
-    living.some(({ database }) => database.name === queue.movesFrom);
-  const source = living.find((place) => !isUnfinished(place));
-  if (source === undefined) {
+  await waitFor(async () => {
+    const found = await databases.findQueue(address);
+    return found?.home === target || !(found?.movesFrom || found?.hasDetour);
+  });
+  const queue = await databases.findQueue(address);
+  if (queue === undefined) {
     throw queueDoesNotExist();
   }
-  const { database, queue } = source;
-  if (database === target && !living.some(isUnfinished)) {
+  if (queue.home === target) {
     return false;
   }
-  if (
-    living.some((place) => place !== source && place.database === target && !isUnfinished(place))
-  ) {
+  const other = await target.store.findQueue(address);
+  if (other !== undefined && other.movesFrom !== queue.home.name) {
     throw new CommandError(`Another queue named ${address.name} lives in ${target.name}.`);
   }
-  const { RedrivePolicy } = await database.store.describeQueue(queue.id, {
+  const { RedrivePolicy } = await queue.home.store.describeQueue(queue.id, {
     region: '',
     names: ['RedrivePolicy'],
   });
-  await forwardDeadLetters(databases, target, RedrivePolicy);
-  while (!(await takeOver(database, queue.id, target))) {
-    await sleep(retryPauseMs);
+  await databases.routeDeadLetters(target, RedrivePolicy);
+  await databases.routeSources(target, address);
+  await queue.home.statements.run(
+    'select trunkline._queue_to_move($1, $2) from trunkline._limit_lock_waits($3)',
+    [queue.id, target.name, waitMs],
+  );
+  const hasArrived = await waitFor(async () => {
+    const { places } = await new Reconciler(databases).reconcile(address);
+    return homeOf(places)?.database === target.name;
+  });
+  if (!hasArrived) {
+    throw new CommandError(
+      `The queue ${address.name} has not moved from ${queue.home.name} to ${target.name} yet, because a database is unavailable or the queue is locked. The servers keep trying, and \`trunkline doctor\` shows the state.`,
+    );
   }
-  await database.statements.run('select trunkline._move_queue_away($1, $2)', [
-    queue.id,
-    target.name,
-  ]);
-  await new Reservations(databases.main.statements).move(target.name, address);
   return true;
 }
 
-async function takeOver(
-  source: QueueDatabase,
-  queueId: string,
-  target: QueueDatabase,
-): Promise<boolean> {
-  const [row] = await source.statements.run<{ queue: string }>(
-    'select trunkline._queue_to_move($1, $2)::text as queue',
-    [queueId, target.name],
-  );
-  const [taken] = await target.statements.run<{ is_done: boolean }>(
-    'select trunkline._take_over_queue($1, $2) as is_done',
-    [row?.queue, source.name],
-  );
-  return taken?.is_done ?? false;
+async function waitFor(isDone: () => Promise<boolean>): Promise<boolean> {
+  const deadlineMs = performance.now() + waitMs;
+  while (!(await isDone())) {
+    if (performance.now() > deadlineMs) {
+      return false;
+    }
+    await sleep(retryPauseMs);
+  }
+  return true;
 }

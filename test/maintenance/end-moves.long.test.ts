@@ -1,10 +1,14 @@
-import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { QueryResultRow } from 'pg';
 import { expect, it } from 'vitest';
+import { mapDatabases, onlyDatabase } from '../../src/databases/database-settings.ts';
+import { Databases } from '../../src/databases/databases.ts';
+import { createQueueDatabase } from '../../src/databases/queue-database.ts';
 import { StatementRunner } from '../../src/db/statement.ts';
 import { forwardMessagesService, queuesToForward } from '../../src/maintenance/forward-messages.ts';
 import type { BackgroundService } from '../../src/maintenance/maintenance.ts';
-import { endDetoursService } from '../../src/maintenance/services.ts';
+import { ReconcileService } from '../../src/maintenance/reconcile.ts';
+import { defaults } from '../../src/sqs/defaults.ts';
 import { useDatabase } from '../support/database.ts';
 import { storedIn } from '../support/dead-letters.ts';
 import { onlyItem } from '../support/values.ts';
@@ -18,15 +22,17 @@ type Place = typeof main;
 const queueName = 'moving.fifo';
 const senders = ['a', 'b', 'c', 'd'];
 
-/** Fails before or after a statement, and stores transfers again, late. */
+/** Fails before or after a statement, and repeats statements late. */
 class UnreliableRunner extends StatementRunner {
   override async run<Row extends QueryResultRow>(text: string, values: unknown[]): Promise<Row[]> {
     const fate = Math.random();
     if (fate < 0.05) {
       throw new Error('ECONNRESET before the statement');
     }
-    if (fate > 0.9 && text.includes('_store_transfer')) {
-      late.push(sleep(1_000 * Math.random()).then(() => super.run(text, values)));
+    if (fate > 0.9) {
+      late.push(
+        sleep(1_000 * Math.random()).then(() => Promise.allSettled([super.run(text, values)])),
+      );
     }
     const rows = await super.run<Row>(text, values);
     if (fate < 0.1) {
@@ -40,38 +46,36 @@ const late: Promise<unknown>[] = [];
 
 /** The services of a server that have to do with moves. */
 function openServices(): BackgroundService[] {
-  return [
-    [main, second],
-    [second, main],
-  ].flatMap(([source, target]) => {
-    if (source === undefined || target === undefined) {
-      return [];
-    }
-    const runner = new UnreliableRunner(source.database.pool);
-    return [
-      endDetoursService(runner),
-      forwardMessagesService({
-        source: runner,
-        findQueues: queuesToForward(runner),
-        sourceName: source.name,
-        target: new UnreliableRunner(target.database.pool),
-        targetName: target.name,
-        onMessages: () => {},
-        onMissingQueue: () => {},
-      }),
-    ];
+  const all = mapDatabases([main, second], ({ name, database: { pool } }) => ({
+    ...createQueueDatabase(
+      { ...onlyDatabase, name },
+      { requests: pool, polling: pool, maintenance: pool },
+      { ...defaults, warn() {} },
+    ),
+    statements: new UnreliableRunner(pool),
+  }));
+  const forwarders = all.map((source) => {
+    const target = onlyItem(all.filter((other) => other !== source));
+    return forwardMessagesService({
+      source: source.statements,
+      findQueues: queuesToForward(source.statements),
+      sourceName: source.name,
+      target: target.statements,
+      targetName: target.name,
+      onMessages() {},
+    });
   });
+  // A new one each time, as after a restart, so that it checks for changes at once.
+  const runOnce = () => new ReconcileService(new Databases(all), () => {}).runOnce();
+  return [...forwarders, { name: 'reconcile queues', runOnce }];
 }
 
 async function move(from: Place, to: Place): Promise<void> {
-  const source = from.database.pool;
-  const { rows } = await source.query(
-    'select id, trunkline._queue_to_move(id, $2) as queue from trunkline.queues where name = $1 and forwards_to is null',
-    [queueName, to.name],
-  );
-  const { id, queue } = onlyItem(rows);
-  await to.database.pool.query('select trunkline._take_over_queue($1, $2)', [queue, from.name]);
-  await source.query('select trunkline._move_queue_away($1, $2)', [id, to.name]);
+  const atHome = 'from trunkline.queues where forwards_to is null';
+  await from.database.pool.query(`select trunkline._queue_to_move(id, $1) ${atHome}`, [to.name]);
+  await expect
+    .poll(async () => (await to.database.pool.query(`select ${atHome}`)).rowCount)
+    .toBe(1);
 }
 
 /** Sends numbers to a group in transactions that are rolled back at times. Returns the next number. */
@@ -107,7 +111,7 @@ it('brings each message once, in order, whatever step fails, is repeated, or com
   const running = [...openServices(), ...openServices()].map(async (service) => {
     while (!isOver) {
       await service.runOnce().catch(() => {});
-      await setImmediate();
+      await sleep(5);
     }
   });
 
@@ -122,15 +126,15 @@ it('brings each message once, in order, whatever step fails, is repeated, or com
       next.set(group, await sendUntil(() => hasMoved, to, group, next.get(group) ?? 0)),
     );
     const left = async () => {
-      await from.database.pool.query(
-        `update trunkline.queue_moves set started_at = '-infinity' where closed_at is null`,
-      );
+      for (const { database } of [from, to]) {
+        await database.pool.query(`update trunkline.transfers set taken_until = '-infinity'`);
+      }
       const { rows } = await to.database.pool.query(
         'select name from trunkline.queues where moves_from is not null or detour_id is not null',
       );
       return rows;
     };
-    await expect.poll(left, { timeout: 30_000 }).toEqual([]);
+    await expect.poll(left).toEqual([]);
     hasMoved = true;
     await Promise.all(sending);
   }

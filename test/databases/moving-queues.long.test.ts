@@ -1,6 +1,11 @@
+import { randomUUID } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import type { TestDatabase } from '../support/database.ts';
+import { untilStatementsWait } from '../support/locks.ts';
 import { call } from '../support/plain-requests.ts';
+import { RecordedClients, whileUsed } from '../support/recorded-clients.ts';
+import { openSession } from '../support/sessions.ts';
 import { useTwoDatabases } from '../support/two-databases.ts';
 
 /** Everything that stores messages in a FIFO queue that moves: servers, SQL programs and dead letters. */
@@ -36,7 +41,7 @@ const ways = [
     await pool.query(sendInSql, [queue, `${number}`, group, `${group}-${number}`]);
   },
   async (number: number, group: string, { pool }: TestDatabase) => {
-    const source = `${group}-source.fifo`;
+    const source = `${group}-${pool === main.pool ? 'main' : 'second'}.fifo`;
     await pool.query(sendInSql, [source, `${number}`, group, `${number}`]);
     await pool.query(
       `select trunkline.dead_letter_message($1, receipt_handle, 'It is wrong.')
@@ -95,7 +100,7 @@ it('keeps the order in which messages are committed, there and back', async () =
   ] as const) {
     await move(queue, name);
     await home.pool.query(
-      `select trunkline.create_queue(name || '-source.fifo', json_build_object('FifoQueue', 'true', 'RedrivePolicy', $2::text))
+      `select trunkline.create_queue(name || '-${name}.fifo', json_build_object('FifoQueue', 'true', 'RedrivePolicy', $2::text))
       from unnest($1::text[]) as name`,
       [groups, redrivePolicy],
     );
@@ -109,7 +114,7 @@ it('keeps the order in which messages are committed, there and back', async () =
       await endMoves(from);
       const detours = 'select from trunkline.queues where detour_id is not null';
       const count = async () => (await home.pool.query(detours)).rowCount;
-      await expect.poll(count, { timeout: 30_000 }).toBe(0);
+      await expect.poll(count).toBe(0);
       await progress(5);
       isOver = true;
     };
@@ -118,4 +123,47 @@ it('keeps the order in which messages are committed, there and back', async () =
   for (const [group, numbers] of received) {
     expect(numbers, group).toEqual(Array.from({ length: sent.get(group) ?? 0 }, (_, i) => i + 1));
   }
+});
+
+it('keeps every guarantee of queues that move', async () => {
+  const names = [randomUUID(), `${randomUUID()}.fifo`];
+  const all = await Promise.all(
+    names.map(async (name) => {
+      await create(name);
+      const clients = new RecordedClients({ name, urls, timeoutSeconds: 20 });
+      await whileUsed([clients], async () => {
+        await clients.progress(40);
+        await move(name, 'second');
+        await clients.progress(80);
+        await endMoves();
+        await clients.progress(40);
+      });
+      return clients;
+    }),
+  );
+  for (const clients of all) {
+    expect([...clients.refusals, ...clients.unanswered]).toEqual([]);
+    expect(clients.findFaults()).toEqual([]);
+  }
+  const { rows } = await second.pool.query(
+    'select forwards_to, moves_from from trunkline.queues where name = any ($1)',
+    [names],
+  );
+  expect(rows).toEqual(names.map(() => ({ forwards_to: null, moves_from: null })));
+});
+
+it('waits for a database that is slow, when no other one has the queue', async () => {
+  const name = randomUUID();
+  const url = urls()[0] ?? '';
+  await main.pool.query('select trunkline.create_queue($1)', [name]);
+  const session = await openSession(main);
+  await session.query('begin');
+  await session.query('lock table trunkline.queues in access exclusive mode');
+  const QueueUrl = `${url}/000000000000/${name}`;
+  const sending = call(url, 'SendMessage', { QueueUrl, MessageBody: 'a' });
+  await untilStatementsWait(main.pool, 'has_detour');
+  // Longer than a server waits for a database when another one has the queue.
+  await sleep(2_200);
+  await session.query('commit');
+  expect(await sending).toMatchObject({ status: 200 });
 });
