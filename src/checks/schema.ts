@@ -1,9 +1,9 @@
 import { SecretCipher } from '../access/secret-cipher.ts';
 import { AccessKeyStore } from '../db/access-key-store.ts';
-import { typedDatabase } from '../db/database.ts';
 import { reasonAgainstUse } from '../db/migrate.ts';
 import { findMissingRoles } from '../db/roles.ts';
 import { StatementRunner } from '../db/statement.ts';
+import { typedDatabase } from '../db/typed-database.ts';
 import type { CheckedDatabase, Finding } from './finding.ts';
 
 /** Checks of the schema `trunkline` and what is in it. */

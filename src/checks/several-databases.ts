@@ -6,9 +6,9 @@ import {
   readPlaces,
 } from '../databases/places.ts';
 import { isDraining, plan, type Step } from '../databases/plan.ts';
-import { typedDatabase } from '../db/database.ts';
 import { QueueStore } from '../db/queue-store.ts';
 import { StatementRunner } from '../db/statement.ts';
+import { typedDatabase } from '../db/typed-database.ts';
 import type { QueueAddress } from '../sqs/queue-address.ts';
 import { examine, isUsable } from './examine.ts';
 import type { CheckedDatabase, Finding } from './finding.ts';

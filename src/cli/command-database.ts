@@ -16,6 +16,7 @@ import { ConnectionError, withDatabase } from '../db/connect.ts';
 import { reasonAgainstUse } from '../db/migrate.ts';
 import { PostgresPool } from '../db/postgres-client.ts';
 import { readStoredSettings } from '../db/stored-settings.ts';
+import { typedDatabase } from '../db/typed-database.ts';
 import { readConnectionString } from '../embedded/index.ts';
 import { queueDoesNotExist } from '../sqs/errors.ts';
 import { CommandError } from './command-error.ts';
@@ -230,10 +231,12 @@ async function open<Result>(
 }
 
 async function hasQueue(pool: Pool, queueName: string): Promise<boolean> {
-  const { rowCount } = await pool.query(
-    `select from trunkline.queues join trunkline.settings using (account_id)
-    where name = $1 and forwards_to is null`,
-    [queueName],
-  );
-  return rowCount === 1;
+  const queue = await typedDatabase(pool)
+    .selectFrom('trunkline.queues as queue')
+    .innerJoin('trunkline.settings as settings', 'settings.account_id', 'queue.account_id')
+    .select('name')
+    .where('name', '=', queueName)
+    .where('forwards_to', 'is', null)
+    .executeTakeFirst();
+  return queue !== undefined;
 }

@@ -1,8 +1,9 @@
-import { type Pools, typedDatabase } from '../db/database.ts';
+import type { Pools } from '../db/database.ts';
 import { checkDueMessages } from '../db/due-messages.ts';
 import { MessageMoveTasks } from '../db/message-move-tasks.ts';
 import { type Queue, type QueueId, QueueStore } from '../db/queue-store.ts';
 import { StatementRunner } from '../db/statement.ts';
+import { typedDatabase } from '../db/typed-database.ts';
 import { Messages, type MessagesOptions } from '../messages/messages.ts';
 import { WaitingPolls } from '../polling/waiting-polls.ts';
 import type { DatabaseSettings } from './database-settings.ts';

@@ -1,5 +1,9 @@
+import { sql } from 'kysely';
 import type { StatementRunner } from '../db/statement.ts';
+import type { TypedDatabase } from '../db/typed-database.ts';
 import type { QueueAddress } from '../sqs/queue-address.ts';
+
+const minuteAgo = sql<Date>`clock_timestamp() - interval '1 minute'`;
 
 /**
  * In which database the queue of a name is, was just now, or is being created. It is in the main database, and written
@@ -10,10 +14,10 @@ import type { QueueAddress } from '../sqs/queue-address.ts';
  * database anew.
  */
 export class Reservations {
-  readonly #statements: StatementRunner;
+  readonly #database: TypedDatabase;
 
   constructor(statements: StatementRunner) {
-    this.#statements = statements;
+    this.#database = statements.typed;
   }
 
   /**
@@ -27,76 +31,92 @@ export class Reservations {
     databaseName: string,
     isFree: boolean,
   ): Promise<{ databaseName: string; isNew: boolean }> {
-    const [reservation] = await this.#statements.run<{ databaseName: string; isNew: boolean }>(
-      `insert into trunkline.queue_reservations as present (account_id, name, database_name)
-      values ($1, $2, $3)
-      on conflict (account_id, name) do update
-      set database_name = case
-            when $4 and present.reserved_at < clock_timestamp() - interval '1 minute' then excluded.database_name
-            else present.database_name
-          end,
-          reserved_at = excluded.reserved_at,
-          is_ending = false
-      returning database_name as "databaseName", xmax = 0 as "isNew"`,
-      [accountId, name, databaseName, isFree],
-    );
-    if (reservation === undefined) {
-      throw new Error('An insert that returns its row returned none.');
-    }
-    return reservation;
+    return await this.#database
+      .insertInto('trunkline.queue_reservations')
+      .values({ account_id: accountId, name, database_name: databaseName })
+      .onConflict((conflict) =>
+        conflict.columns(['account_id', 'name']).doUpdateSet((eb) => ({
+          database_name: eb
+            .case()
+            .when(
+              eb('trunkline.queue_reservations.reserved_at', '<', minuteAgo).and(eb.val(isFree)),
+            )
+            .then(eb.ref('excluded.database_name'))
+            .else(eb.ref('trunkline.queue_reservations.database_name'))
+            .end(),
+          reserved_at: eb.ref('excluded.reserved_at'),
+          is_ending: false,
+        })),
+      )
+      .returning(['database_name as databaseName', sql<boolean>`xmax = 0`.as('isNew')])
+      .executeTakeFirstOrThrow();
   }
 
   /** Reserves the names of queues that a database has already. */
   async add(databaseName: string, queues: readonly QueueAddress[]): Promise<void> {
-    await this.#statements.run(
-      `insert into trunkline.queue_reservations (account_id, name, database_name)
-      select queue.account_id, queue.name, $1
-      from unnest($2::text[], $3::text[]) as queue (account_id, name)
-      on conflict do nothing`,
-      [databaseName, queues.map(({ accountId }) => accountId), queues.map(({ name }) => name)],
-    );
+    const accountIds = queues.map(({ accountId }) => accountId);
+    const names = queues.map(({ name }) => name);
+    await this.#database
+      .insertInto('trunkline.queue_reservations')
+      .columns(['database_name', 'account_id', 'name'])
+      .expression(
+        sql`select ${databaseName}, * from unnest(${accountIds}::text[], ${names}::text[])`,
+      )
+      .onConflict((conflict) => conflict.doNothing())
+      .execute();
   }
 
   /** Says that a queue has moved. */
   async move(databaseName: string, { accountId, name }: QueueAddress): Promise<void> {
-    await this.#statements.run(
-      'update trunkline.queue_reservations set database_name = $1 where account_id = $2 and name = $3',
-      [databaseName, accountId, name],
-    );
+    await this.#database
+      .updateTable('trunkline.queue_reservations')
+      .set({ database_name: databaseName })
+      .where('account_id', '=', accountId)
+      .where('name', '=', name)
+      .execute();
   }
 
   /** Returns the name of the database for which a name is reserved. */
   async find({ accountId, name }: QueueAddress): Promise<string | undefined> {
-    const [reservation] = await this.#statements.run<{ databaseName: string }>(
-      `select database_name as "databaseName"
-      from trunkline.queue_reservations
-      where account_id = $1 and name = $2`,
-      [accountId, name],
-    );
+    const reservation = await this.#database
+      .selectFrom('trunkline.queue_reservations')
+      .select('database_name as databaseName')
+      .where('account_id', '=', accountId)
+      .where('name', '=', name)
+      .executeTakeFirst();
     return reservation?.databaseName;
   }
 
   /** Lets a reservation end in a minute, unless somebody reserves the name again. Removes those that have ended. */
   async letEnd({ accountId, name }: QueueAddress, databaseName: string): Promise<void> {
-    await this.#statements.run(
-      `with ended as (
-        select other.account_id, other.name
-        from trunkline.queue_reservations as other
-        where other.is_ending
-          and other.reserved_at < clock_timestamp() - interval '1 minute'
-          and (other.account_id, other.name) <> ($1, $2)
-        limit 100
-        for update skip locked
-      ), removed as (
-        delete from trunkline.queue_reservations as other
-        using ended
-        where other.account_id = ended.account_id and other.name = ended.name
+    const ended = this.#database
+      .selectFrom('trunkline.queue_reservations')
+      .select(['account_id', 'name'])
+      .where(({ ref }) => ref('is_ending'))
+      .where('reserved_at', '<', minuteAgo)
+      .where((eb) => eb('account_id', '<>', accountId).or('name', '<>', name))
+      .limit(sql.lit(100))
+      .forUpdate()
+      .skipLocked();
+    await this.#database
+      .with('ended', () => ended)
+      .with('removed', (query) =>
+        query
+          .deleteFrom('trunkline.queue_reservations as other')
+          .using('ended')
+          .whereRef('other.account_id', '=', 'ended.account_id')
+          .whereRef('other.name', '=', 'ended.name'),
       )
-      insert into trunkline.queue_reservations (account_id, name, database_name, is_ending)
-      values ($1, $2, $3, true)
-      on conflict (account_id, name) do update
-      set reserved_at = excluded.reserved_at, is_ending = true`,
-      [accountId, name, databaseName],
-    );
+      .insertInto('trunkline.queue_reservations')
+      .values({ account_id: accountId, name, database_name: databaseName, is_ending: true })
+      .onConflict((conflict) =>
+        conflict
+          .columns(['account_id', 'name'])
+          .doUpdateSet(({ ref }) => ({
+            reserved_at: ref('excluded.reserved_at'),
+            is_ending: true,
+          })),
+      )
+      .execute();
   }
 }

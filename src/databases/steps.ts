@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { sql } from 'kysely';
 import type { QueryResultRow } from 'pg';
 import type { QueueAddress } from '../sqs/queue-address.ts';
 import type { Databases } from './databases.ts';
@@ -9,28 +10,30 @@ const cutOver = { polls: 20, pauseMs: 50 };
 const deduplicationsPerStep = 10_000;
 const detourMessagesPerStep = 1_000;
 
+const queueVersion = sql.ref<string>('queue.xmin');
+
 /** Performs a step. Any server may repeat it, stop after any statement, or run it after it has become obsolete. */
 export async function perform(
   databases: Databases,
   queue: QueueAddress,
   step: Step,
 ): Promise<void> {
-  const { database, id, version, forwardsTo = '', detourId } = step.place;
+  const { database, id = null, version = null, forwardsTo = '', detourId } = step.place;
   const run = async <Row extends QueryResultRow>(at: string, text: string, ...values: unknown[]) =>
     (await databases.require(at).statements.run<Row>(text, values))[0];
+  const tables = (at: string) => databases.require(at).statements.typed;
   // Applications may hold locks for minutes.
   const call = (at: string, text: string, ...values: unknown[]) =>
     run(at, `select ${text} from trunkline._limit_lock_waits(500)`, ...values);
 
   switch (step.kind) {
     case 'set route': {
-      const home = await run<{ columns: string }>(
-        step.home.database,
-        `select trunkline._home_columns(queue)::text as columns
-        from trunkline.queues as queue
-        where id = $1 and forwards_to is null`,
-        step.home.id,
-      );
+      const home = await tables(step.home.database)
+        .selectFrom('trunkline.queues as queue')
+        .select(sql<string>`trunkline._home_columns(queue)::text`.as('columns'))
+        .where('id', '=', step.home.id ?? null)
+        .where('forwards_to', 'is', null)
+        .executeTakeFirst();
       if (home !== undefined) {
         const values = [id, version, step.home.database, home.columns];
         await call(database, 'trunkline._set_route($1, $2, $3, $4)', ...values);
@@ -44,12 +47,12 @@ export async function perform(
       await call(database, 'trunkline._stop_relay($1)', id);
       return;
     case 'cancel move':
-      await run(
-        database,
-        'update trunkline.queues set moves_to = null where id = $1 and xmin = $2',
-        id,
-        version,
-      );
+      await tables(database)
+        .updateTable('trunkline.queues as queue')
+        .set({ moves_to: null })
+        .where('id', '=', id)
+        .where(queueVersion, '=', version)
+        .execute();
       return;
     case 'give up': {
       const { target } = step;
@@ -61,23 +64,25 @@ export async function perform(
       return;
     }
     case 'hand over': {
-      const handover = await run<{ id: string; columns: string }>(
-        database,
-        `select move.handover_id as id, queue.home_columns::text as columns
-        from trunkline.queue_moves as move
-        join trunkline.queues as queue on queue.id = move.queue_id
-        where queue.id = $1 and queue.xmin = $2 and move.handover_id is not null`,
-        id,
-        version,
-      );
+      const handover = await tables(database)
+        .selectFrom('trunkline.queue_moves as move')
+        .innerJoin('trunkline.queues as queue', 'queue.id', 'move.queue_id')
+        .select(({ cast }) => [
+          'move.handover_id as id',
+          cast<string>('queue.home_columns', 'text').as('columns'),
+        ])
+        .where('queue.id', '=', id)
+        .where(queueVersion, '=', version)
+        .where('move.handover_id', 'is not', null)
+        .executeTakeFirst();
       if (handover !== undefined) {
         const values = [handover.columns, database, handover.id];
         await call(forwardsTo, 'trunkline._take_over_queue($1, $2, $3)', ...values);
-        await run(
-          database,
-          'update trunkline.queue_moves set handover_id = null where handover_id = $1',
-          handover.id,
-        );
+        await tables(database)
+          .updateTable('trunkline.queue_moves')
+          .set({ handover_id: null })
+          .where('handover_id', '=', handover.id)
+          .execute();
         await databases.reservations.move(forwardsTo, queue);
       }
       return;
@@ -93,14 +98,12 @@ export async function perform(
       );
       const values = [step.home.id, page?.deduplications];
       await call(step.home.database, 'trunkline._store_deduplications($1, $2)', ...values);
-      await run(
-        database,
-        `update trunkline.queue_moves
-        set copied_through = $2, copy_until_id = case when $2::text[] is not null then copy_until_id end
-        where queue_id = $1`,
-        id,
-        page?.last_key,
-      );
+      const lastKey = page?.last_key ?? null;
+      await tables(database)
+        .updateTable('trunkline.queue_moves')
+        .set({ copied_through: lastKey, ...(lastKey === null && { copy_until_id: null }) })
+        .where('queue_id', '=', id)
+        .execute();
       return;
     }
     case 'end move':
@@ -108,11 +111,11 @@ export async function perform(
         if (step.place.move !== undefined) {
           await call(database, 'trunkline._end_move($1)', id);
         }
-        const move = await run<{ is_drained: boolean | null; until_id: string | null }>(
-          database,
-          'select is_drained, until_id from trunkline.queue_moves where queue_id = $1',
-          id,
-        );
+        const move = await tables(database)
+          .selectFrom('trunkline.queue_moves')
+          .select(['is_drained', 'until_id'])
+          .where('queue_id', '=', id)
+          .executeTakeFirst();
         if (step.place.move === undefined || move?.is_drained) {
           const values = [step.home.id, step.home.version, move?.until_id ?? 0];
           await call(step.home.database, 'trunkline._complete_move($1, $2, $3)', ...values);
@@ -125,13 +128,15 @@ export async function perform(
       }
       return;
     case 'forget move':
-      await run(
-        database,
-        `delete from trunkline.queue_moves
-        where queue_id = (select id from trunkline.queues where id = $1 and xmin = $2)`,
-        id,
-        version,
-      );
+      await tables(database)
+        .deleteFrom('trunkline.queue_moves')
+        .where('queue_id', '=', ({ selectFrom }) =>
+          selectFrom('trunkline.queues as queue')
+            .select('id')
+            .where('id', '=', id)
+            .where(queueVersion, '=', version),
+        )
+        .execute();
       return;
     case 'end detour':
       await call(database, 'trunkline._drain_detour($1, $2)', detourId, detourMessagesPerStep);

@@ -104,5 +104,3 @@ export function openPools(options: DatabaseOptions): OpenPools {
     },
   };
 }
-
-export { typedDatabase } from './typed-database.ts';

@@ -1,9 +1,9 @@
-import { type Kysely, sql } from 'kysely';
+import { sql } from 'kysely';
 import type { QueueAddress } from '../sqs/queue-address.ts';
 import { QueueChanges } from './queue-changes.ts';
 import { type Queue, type QueueId, QueueLookUps } from './queue-look-ups.ts';
-import type { Database } from './schema.ts';
 import type { StatementRunner } from './statement.ts';
+import type { TypedDatabase } from './typed-database.ts';
 
 export type { Queue, QueueId } from './queue-look-ups.ts';
 
@@ -16,11 +16,11 @@ const homeId = '(trunkline._require_locked_queue($1)).id';
  */
 export class QueueStore {
   readonly #statements: StatementRunner;
-  readonly #database: Kysely<Database>;
+  readonly #database: TypedDatabase;
   readonly #changes: QueueChanges;
   readonly #lookUps: QueueLookUps;
 
-  constructor(statements: StatementRunner, database: Kysely<Database>) {
+  constructor(statements: StatementRunner, database: TypedDatabase) {
     this.#statements = statements;
     this.#database = database;
     this.#changes = new QueueChanges(statements);

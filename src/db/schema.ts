@@ -442,4 +442,3 @@ export interface DB {
   "trunkline.transfers": TrunklineTransfers;
   "trunkline.unfinished_receives": TrunklineUnfinishedReceives;
 }
-export type Database = DB;

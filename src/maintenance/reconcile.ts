@@ -1,3 +1,4 @@
+import { sql } from 'kysely';
 import { isLocked } from '../contention/contention.ts';
 import type { Databases } from '../databases/databases.ts';
 import { distinctQueues, listSharedQueues } from '../databases/places.ts';
@@ -65,10 +66,13 @@ export class ReconcileService implements BackgroundService {
   /** Returns the unreconciled queues if any queue has changed since the last check. */
   async #check(reconciler: Reconciler): Promise<QueueState[] | undefined> {
     const sums = await reconciler.ask(({ statements }) =>
-      statements.run<{ count: number }>(
-        'select count(*)::integer, sum(hashtextextended(xmin::text, id)) from trunkline.queues',
-        [],
-      ),
+      statements.typed
+        .selectFrom('trunkline.queues')
+        .select([
+          sql<number>`count(*)::integer`.as('count'),
+          sql`sum(hashtextextended(xmin::text, id))`.as('sum'),
+        ])
+        .execute(),
     );
     const { base, perQueue, perSharedQueue } = checkIntervalMs;
     const largest = Math.max(0, ...sums.flat().map(({ count }) => count));

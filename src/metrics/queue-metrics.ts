@@ -67,7 +67,7 @@ function findDeadLetterQueues(
         .whereRef(sql`split_part(source.dead_letter_target_arn, ':', 6)`, '=', 'target.queue_name')
         // Keeps the planner on the index queues_dead_letter_target.
         .orderBy('source.name', (order) => order.collate('C'))
-        .limit(1)
+        .limit(sql.lit(1))
         .as('first_source'),
     )
     .select(['account_id', 'queue_name'])

@@ -17,5 +17,5 @@ export async function generateSchemaTypes(connectionString: string): Promise<str
   }).finally(() => db.destroy());
   // Comments on columns stay in the migrations, so that rewording one does not outdate the types.
   const declarations = types.replaceAll(/^ *\/\*\*.*?\*\/\n/gms, '');
-  return `// Generated from the migrated schema by \`npm run generate:types\`. Do not edit.\n\n${declarations}export type Database = DB;\n`;
+  return `// Generated from the migrated schema by \`npm run generate:types\`. Do not edit.\n\n${declarations}`;
 }

@@ -24,7 +24,7 @@ async function readQueuesOf({ name, statements }: QueueDatabase): Promise<Placed
       .whereRef('account_id', '=', sql.ref('queue.account_id'))
       .whereRef('queue_name', '=', sql.ref('queue.name'))
       .orderBy('sampled_at', direction)
-      .limit(1);
+      .limit(sql.lit(1));
   return await statements.typed
     .selectFrom('trunkline.queues as queue')
     .leftJoinLateral(firstSample('desc').as('latest'), (join) => join.onTrue())
