@@ -35,7 +35,7 @@ declare
     -- One row by a key, or none. To plan such a statement takes longer than to run it.
     [
       'set plan_cache_mode = force_generic_plan',
-      '_find_queue _require_home_queue _require_queue _send_message _send_standard_messages _send_to_queue _watch_queue
+      '_find_queue _require_home_queue _require_queue _send_message _send_standard_messages _watch_queue
       receive_message send_message_batch'
     ],
     -- Look-ups by key for each element of an array.

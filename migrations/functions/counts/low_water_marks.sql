@@ -70,7 +70,7 @@ $$;
 
 -- Returns where a receive from a standard queue starts, by the queue's row in queue_progress. A mark that has passed
 -- expired messages does not hold when the retention has been made longer since, because they can be received again.
--- _fold_count_deltas has the same rule. Becomes part of the statement that calls it, so it has no settings of its own.
+-- Becomes part of the statement that calls it, so it has no settings of its own.
 create or replace function trunkline._receive_start(p_progress trunkline.queue_progress, p_retention_seconds integer)
 returns timestamptz
 language sql
@@ -81,6 +81,85 @@ begin atomic
     when (p_progress).retention_seconds < p_retention_seconds then '-infinity'
     else coalesce((p_progress).visible_from, '-infinity')
   end;
+end;
+
+-- Returns the low-water mark of the preferred messages of a queue: the earliest visible_at of one, searched from
+-- p_from on, or p_horizon_at if there is none before it. Like the other marks it keeps receives from the index entries
+-- of messages that are gone (_advance_commit_horizon). A receive that starts too late loses nothing, since it then
+-- takes messages of the whole queue.
+create or replace function trunkline._preferred_low_water_mark(
+  p_queue_id bigint,
+  p_from timestamptz,
+  p_horizon_at timestamptz
+)
+returns timestamptz
+language plpgsql
+stable
+set search_path = pg_catalog, pg_temp
+as $$
+begin
+  return coalesce(
+    (
+      select message.visible_at
+      from trunkline.messages as message
+      where message.queue_id = p_queue_id
+        and message.is_preferred
+        and message.visible_at >= coalesce(p_from, '-infinity')
+        and message.visible_at <= p_horizon_at
+      order by message.visible_at
+      limit 1
+    ),
+    p_horizon_at
+  );
+end
+$$;
+
+-- Lowers the mark to the visible_at of a message that has become preferred. It waits for a run of
+-- _advance_commit_horizon, which waits for no message.
+create or replace function trunkline._lower_preferred_mark(p_queue_id bigint, p_visible_at timestamptz)
+returns void
+language plpgsql
+set search_path = pg_catalog, pg_temp
+as $$
+begin
+  perform pg_advisory_xact_lock(hashtext('trunkline'), hashtext('advance commit horizon'));
+  update trunkline.queue_progress as progress
+  set version = progress.version + 1, preferred_from = p_visible_at
+  where progress.queue_id = p_queue_id and progress.preferred_from > p_visible_at;
+end
+$$;
+
+-- Returns the marks of a queue, advanced from p_progress (null: never used) up to the commit horizon. Inlined.
+create or replace function trunkline._advanced_marks(
+  p_queue trunkline.queues,
+  p_progress trunkline.queue_progress,
+  p_horizon_at timestamptz,
+  p_max_expired integer
+)
+returns table (
+  visible_from timestamptz,
+  emptied_from timestamptz,
+  preferred_from timestamptz,
+  retention_seconds integer,
+  has_more boolean
+)
+language sql
+stable
+begin atomic
+  select
+    greatest(start.visible_from, coalesce(mark.visible_from, p_horizon_at)),
+    greatest((p_progress).emptied_from, coalesce(mark.emptied_from, p_horizon_at)),
+    case
+      when (p_queue).has_noisy_groups
+        then trunkline._preferred_low_water_mark((p_queue).id, (p_progress).preferred_from, p_horizon_at)
+      else '-infinity'
+    end,
+    case when not (p_queue).is_fifo then (p_queue).message_retention_seconds end,
+    mark.has_more
+  from (select trunkline._receive_start(p_progress, (p_queue).message_retention_seconds) as visible_from) as start
+  cross join lateral trunkline._low_water_marks(
+    p_queue, p_horizon_at, start.visible_from, coalesce((p_progress).emptied_from, '-infinity'), p_max_expired
+  ) as mark;
 end;
 
 -- Rescans the low-water marks: finds the oldest message, or group, of every queue without using the marks, and sets the

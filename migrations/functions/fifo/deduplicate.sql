@@ -86,3 +86,40 @@ begin
   ) as known on true;
 end
 $$;
+
+-- The fast path of _deduplicate: claims the ids if all are new, in half the time, and returns whether they were. Only
+-- for autocommit statements, because a transaction with many subtransactions slows others down.
+create or replace function trunkline._try_insert_deduplications(
+  p_queue trunkline.queues,
+  p_deduplication_ids text[],
+  p_group_ids text[],
+  p_message_ids uuid[],
+  p_ids bigint[],
+  p_now timestamptz
+)
+returns boolean
+language plpgsql
+set search_path = pg_catalog, pg_temp
+as $$
+begin
+  insert into trunkline.deduplications (queue_id, deduplication_id, scope, message_id, id, expires_at)
+  select
+    (p_queue).id,
+    given.deduplication_id,
+    case when (p_queue).deduplication_scope = 'messageGroup' then given.group_id else '' end,
+    given.message_id,
+    given.id,
+    p_now + interval '5 minutes'
+  from (
+    select
+      unnest(p_deduplication_ids) as deduplication_id,
+      unnest(p_group_ids) as group_id,
+      unnest(p_message_ids) as message_id,
+      unnest(p_ids) as id
+  ) as given
+  order by given.deduplication_id;
+  return true;
+exception when unique_violation then
+  return false;
+end
+$$;

@@ -1,17 +1,17 @@
 -- Defers idle groups, which a receive at p_claimed_at has claimed and found without a message to receive: sets their
--- rows by their heads, so that later receives do not see them. Then examines the next p_examined groups, and defers
--- those that are idle as well. Returns how many it deferred, and the last visible_at of the claimed ones: before it the
--- receive need not look again.
+-- rows by their heads, so that later receives do not see them. Then examines the next groups, and defers those that are
+-- idle as well. deferred_count and examinable are the receive's running total and remaining budget. visible_from is the
+-- last visible_at of the claimed groups, before which the receive need not look again.
 --
 -- It does not lock groups that have a message to receive, because this would hide them from other receives. It skips
 -- what others have locked.
 create or replace function trunkline._defer_idle_groups(
   p_queue trunkline.queues,
   p_idle trunkline.locked_group[],
-  p_examined integer,
+  inout deferred_count integer,
+  inout examinable integer,
   p_claimed_at timestamptz,
   p_now timestamptz default null,
-  out deferred_count integer,
   out visible_from timestamptz
 )
 language plpgsql
@@ -21,6 +21,8 @@ declare
   v_tids constant tid[] := array(select claimed.tid from unnest(p_idle) as claimed);
   v_sent_after constant timestamptz := p_claimed_at - make_interval(secs => (p_queue).message_retention_seconds);
   v_first_unseen_id constant bigint := trunkline._first_unseen_id();
+  -- Idle groups come in runs, as when all messages have expired, so the batch grows with the number found.
+  v_examined constant integer := greatest(least(10 * (deferred_count + cardinality(p_idle)), examinable), 0);
   v_idle trunkline.locked_group[];
 begin
   visible_from := (
@@ -39,7 +41,7 @@ begin
         and ready.visible_at <= p_claimed_at
         and ready.ctid <> all (v_tids)
       order by ready.visible_at
-      limit p_examined
+      limit v_examined
     ) as examined
     left join lateral (
       select head.id, head.visible_at
@@ -54,7 +56,8 @@ begin
       and (head.id is null or head.visible_at > p_claimed_at or head.id >= v_first_unseen_id)
     for update of locked skip locked
   );
-  deferred_count := cardinality(v_idle);
+  deferred_count := deferred_count + cardinality(v_idle);
+  examinable := examinable - v_examined - cardinality(p_idle);
   -- The time is read after rows are locked, so after the transaction has its id. The commit horizon rests on that
   -- order.
   perform trunkline._refresh_message_groups(p_queue, v_idle, false, coalesce(p_now, clock_timestamp()));

@@ -47,31 +47,7 @@ begin
   if p_attempt_id is not null then
     v_ids := trunkline._repeat_receive(p_queue, p_attempt_id, v_timeout, p_is_autocommit, p_now);
     if v_ids <> '{}' then
-      return query
-      select
-        1,
-        message.message_id,
-        trunkline._receipt_handle(message.id, message.receipt_nonce),
-        message.body,
-        message.attributes,
-        message.sender_id,
-        message.sent_at,
-        message.first_received_at,
-        message.receive_count,
-        message.group_id,
-        message.deduplication_id,
-        message.id,
-        message.trace_header,
-        message.dead_letter_source_arn,
-        null::bigint
-      from unnest(v_ids) with ordinality as received (id, ordinality)
-      cross join lateral (
-        select *
-        from trunkline.messages as found
-        where found.queue_id = (p_queue).id and found.id = received.id
-        limit 1
-      ) as message
-      order by received.ordinality;
+      return query select * from trunkline._repeated_messages((p_queue).id, v_ids);
       return;
     end if;
   end if;
@@ -86,22 +62,11 @@ begin
     trunkline._sampled_headroom(p_in_flight_limit, v_progress, v_now),
     trunkline._counted_headroom((p_queue).id, p_in_flight_limit, v_now)
   );
-  if cardinality(p_limits) = 1 then
-    p_limits := array[greatest(least(p_limits[1], v_headroom), 0)];
-  else
-    p_limits := array(
-      select
-        greatest(
-          least(
-            requester.wanted,
-            v_headroom - sum(requester.wanted) over (order by requester.requester_number) + requester.wanted
-          ),
-          0
-        )::integer
-      from unnest(p_limits) with ordinality as requester (wanted, requester_number)
-      order by requester.requester_number
-    );
-  end if;
+  -- The first requesters get the headroom.
+  for v_number in 1..cardinality(p_limits) loop
+    p_limits[v_number] := greatest(least(p_limits[v_number], v_headroom), 0);
+    v_headroom := v_headroom - p_limits[v_number];
+  end loop;
   v_claimed := trunkline._claim_fifo_messages(p_queue, p_limits, p_is_autocommit, v_now, p_now);
   v_row.dead_letter_queue_id := v_claimed.dead_letter_queue_id;
   if v_claimed.ids = '{}' then

@@ -74,6 +74,42 @@ begin
 end
 $$;
 
+-- Returns the messages of a repeated receive, in their original order.
+create or replace function trunkline._repeated_messages(p_queue_id bigint, p_ids bigint[])
+returns setof trunkline.received_message
+language plpgsql
+stable
+set search_path = pg_catalog, pg_temp
+as $$
+begin
+  return query
+  select
+    1,
+    message.message_id,
+    trunkline._receipt_handle(message.id, message.receipt_nonce),
+    message.body,
+    message.attributes,
+    message.sender_id,
+    message.sent_at,
+    message.first_received_at,
+    message.receive_count,
+    message.group_id,
+    message.deduplication_id,
+    message.id,
+    message.trace_header,
+    message.dead_letter_source_arn,
+    null::bigint
+  from unnest(p_ids) with ordinality as received (id, ordinality)
+  cross join lateral (
+    select *
+    from trunkline.messages as found
+    where found.queue_id = p_queue_id and found.id = received.id
+    limit 1
+  ) as message
+  order by received.ordinality;
+end
+$$;
+
 -- Stores what a receive returned under its attempt id, for five minutes.
 create or replace function trunkline._keep_receive_attempt(
   p_queue trunkline.queues,

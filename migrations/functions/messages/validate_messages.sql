@@ -143,21 +143,14 @@ begin
 end
 $$;
 
--- Returns whether messages that are bodies alone can be stored in a queue without further checks. They are checked
--- together, which is faster than one by one.
+-- Returns whether messages that have only a body can take the fast path of a send. Checking them together is faster
+-- than one by one. Inlined.
 create or replace function trunkline._are_plain_messages(p_queue trunkline.queues, p_bodies text[])
 returns boolean
-language plpgsql
-immutable
-set search_path = pg_catalog, pg_temp
-as $$
-declare
-  v_all constant text := array_to_string(p_bodies, '');
-begin
-  return not (p_queue).is_fifo
-    and not (p_queue).has_noisy_groups
-    and '' < all (p_bodies)
-    and octet_length(v_all) <= (p_queue).maximum_message_size_bytes
-    and not trunkline._has_forbidden_characters(v_all);
-end
-$$;
+language sql
+stable
+return not (p_queue).is_fifo
+  and not (p_queue).has_noisy_groups
+  and '' < all (p_bodies)
+  and octet_length(array_to_string(p_bodies, '')) <= (p_queue).maximum_message_size_bytes
+  and not trunkline._has_forbidden_characters(array_to_string(p_bodies, ''));

@@ -20,7 +20,7 @@ declare
   v_sizes integer[];
   -- An assignment is cheaper than `perform`.
   v_ignored integer[];
-  v_outcomes text[];
+  v_sent record;
 begin
   if coalesce(cardinality(p_delays_seconds), v_count) <> v_count
     or coalesce(cardinality(p_attributes), v_count) <> v_count
@@ -70,13 +70,13 @@ begin
       -- The queue may have moved here since the snapshot. Then this fails with 40001.
       perform from trunkline.queues as queue where queue.id = (p_queue).id for key share;
     end if;
-    select sent.message_ids, sent.sequence_numbers, sent.outcomes
-    into message_ids, sequence_numbers, v_outcomes
-    from trunkline._send_fifo_messages(
+    v_sent := trunkline._send_fifo_messages(
       p_queue, message_ids, p_bodies, v_sizes, v_attributes::text[], p_trace_headers, p_group_ids,
       p_deduplication_ids, null
-    ) as sent;
-    if array_position(v_outcomes, 'no_deduplication_id') is not null then
+    );
+    message_ids := v_sent.message_ids;
+    sequence_numbers := v_sent.sequence_numbers;
+    if array_position(v_sent.outcomes, 'no_deduplication_id') is not null then
       raise exception 'The queue should either have ContentBasedDeduplication enabled or MessageDeduplicationId provided explicitly'
         using errcode = 'TQ012';
     end if;
