@@ -17,11 +17,6 @@ declare
   v_now timestamptz := coalesce(p_now, clock_timestamp());
   v_queue_ids bigint[];
   v_queue trunkline.queues;
-  v_ids bigint[];
-  v_groups text[];
-  v_locked_groups trunkline.locked_group[];
-  v_tids tid[];
-  v_removed bigint;
 begin
   removed := 0;
   with recursive stored as (
@@ -68,64 +63,80 @@ begin
     cross join lateral (select * from trunkline.queues as known where known.id = due.queue_id limit 1) as queue
   loop
     exit when removed >= p_limit;
-
-    select
-      coalesce(array_agg(oldest.id), '{}'),
-      coalesce(array_agg(distinct oldest.group_id) filter (where v_queue.is_fifo), '{}')
-    into v_ids, v_groups
-    from (
-      select message.id, message.group_id, message.sent_at
-      from trunkline.messages as message
-      where message.queue_id = v_queue.id
-      order by message.id
-      limit p_limit - removed
-    ) as oldest
-    where oldest.sent_at <= v_now - make_interval(secs => v_queue.message_retention_seconds);
-
-    -- Groups first and their messages second, as every statement locks them.
-    v_locked_groups := array(
-      select row(locked.group_id, locked.head_id, locked.tid)::trunkline.locked_group
-      from unnest(v_groups) as expired (group_id)
-      cross join lateral (
-        select known.group_id, known.head_id, known.ctid as tid
-        from trunkline.message_groups as known
-        where known.queue_id = v_queue.id and known.group_id = expired.group_id
-        order by known.changed_at desc
-        limit 1
-        for update skip locked
-      ) as locked
-    );
-    v_tids := array(
-      select removable.tid
-      from unnest(v_ids) as expired (id)
-      cross join lateral (
-        select message.ctid as tid, message.group_id
-        from trunkline.messages as message
-        where message.queue_id = v_queue.id and message.id = expired.id
-        limit 1
-        for update skip locked
-      ) as removable
-      where not v_queue.is_fifo
-        or removable.group_id in (select locked.group_id from unnest(v_locked_groups) as locked)
-        -- As in _change_fifo_visibility: a group without a row has only expired messages, so there is nothing to lock.
-        or not exists (
-          select
-          from trunkline.message_group_names as known
-          where known.queue_id = v_queue.id and known.group_id = removable.group_id
-        )
-    );
-    delete from trunkline.messages as message
-    where message.ctid = any (v_tids) and message.queue_id + 0 = v_queue.id;
-    get diagnostics v_removed = row_count;
-
-    if v_removed > 0 then
-      insert into trunkline.count_deltas (queue_id, added, removed, cause)
-      values (v_queue.id, 0, v_removed, 'expired');
-      removed := removed + v_removed;
-    end if;
-    if v_locked_groups <> '{}' then
-      perform trunkline._refresh_message_groups(v_queue, v_locked_groups, false, v_now);
-    end if;
+    removed := removed + trunkline._expire_queue_messages(v_queue, p_limit - removed, v_now);
   end loop;
+end
+$$;
+
+-- Removes the expired messages among the oldest p_limit of a queue, and returns their number.
+create or replace function trunkline._expire_queue_messages(p_queue trunkline.queues, p_limit bigint, p_now timestamptz)
+returns bigint
+language plpgsql
+set search_path = pg_catalog, pg_temp
+as $$
+declare
+  v_ids bigint[];
+  v_groups text[];
+  v_locked_groups trunkline.locked_group[];
+  v_tids tid[];
+  v_removed bigint;
+begin
+  select
+    coalesce(array_agg(oldest.id), '{}'),
+    coalesce(array_agg(distinct oldest.group_id) filter (where (p_queue).is_fifo), '{}')
+  into v_ids, v_groups
+  from (
+    select message.id, message.group_id, message.sent_at
+    from trunkline.messages as message
+    where message.queue_id = (p_queue).id
+    order by message.id
+    limit p_limit
+  ) as oldest
+  where oldest.sent_at <= p_now - make_interval(secs => (p_queue).message_retention_seconds);
+
+  -- Groups first and their messages second, as every statement locks them.
+  v_locked_groups := array(
+    select row(locked.group_id, locked.head_id, locked.tid)::trunkline.locked_group
+    from unnest(v_groups) as expired (group_id)
+    cross join lateral (
+      select known.group_id, known.head_id, known.ctid as tid
+      from trunkline.message_groups as known
+      where known.queue_id = (p_queue).id and known.group_id = expired.group_id
+      order by known.changed_at desc
+      limit 1
+      for update skip locked
+    ) as locked
+  );
+  v_tids := array(
+    select removable.tid
+    from unnest(v_ids) as expired (id)
+    cross join lateral (
+      select message.ctid as tid, message.group_id
+      from trunkline.messages as message
+      where message.queue_id = (p_queue).id and message.id = expired.id
+      limit 1
+      for update skip locked
+    ) as removable
+    where not (p_queue).is_fifo
+      or removable.group_id in (select locked.group_id from unnest(v_locked_groups) as locked)
+      -- As in _change_fifo_visibility: a group without a row has only expired messages, so there is nothing to lock.
+      or not exists (
+        select
+        from trunkline.message_group_names as known
+        where known.queue_id = (p_queue).id and known.group_id = removable.group_id
+      )
+  );
+  delete from trunkline.messages as message
+  where message.ctid = any (v_tids) and message.queue_id + 0 = (p_queue).id;
+  get diagnostics v_removed = row_count;
+
+  if v_removed > 0 then
+    insert into trunkline.count_deltas (queue_id, added, removed, cause)
+    values ((p_queue).id, 0, v_removed, 'expired');
+  end if;
+  if v_locked_groups <> '{}' then
+    perform trunkline._refresh_message_groups(p_queue, v_locked_groups, false, p_now);
+  end if;
+  return v_removed;
 end
 $$;

@@ -26,7 +26,6 @@ as $$
 declare
   v_now constant timestamptz := coalesce(p_now, clock_timestamp());
   v_minute constant timestamptz := date_trunc('minute', v_now);
-  v_are_all boolean := p_delta_id is null or p_queue_id is null;
   v_samples trunkline.queue_statistics[];
 begin
   is_sampled := false;
@@ -47,123 +46,11 @@ begin
   end if;
 
   select
-    horizon.horizon_delta_id,
+    (horizon).horizon_delta_id,
     coalesce((select max(queue.id) from trunkline.queues as queue), 0),
-    array(
-      with examined as materialized (
-        select
-          changed.queue_id,
-          max(changed.added) as added,
-          max(changed.removed) as removed,
-          bool_or(changed.has_delta) as has_delta
-        from (
-          select progress.queue_id, progress.added, progress.removed, false as has_delta
-          from trunkline.queue_progress as progress
-          where progress.folded_through > case when v_are_all then -1 else p_delta_id end
-          union all
-          select progress.queue_id, progress.added, progress.removed, false
-          from trunkline.queue_progress as progress
-          where progress.added <> progress.removed
-          union all
-          select delta.queue_id, null, null, true
-          from trunkline.count_deltas as delta
-          where delta.id > horizon.horizon_delta_id
-          union all
-          select queue.id, null, null, false
-          from trunkline.queues as queue
-          where queue.id > case when v_are_all then -1 else p_queue_id end
-        ) as changed
-        group by changed.queue_id
-      ),
-      -- These conditions cost less than counting, so they come first.
-      candidate as materialized (
-        select known.queue, latest.sample
-        from examined
-        -- Looked up one by one, because the planner might read all queues for a few.
-        cross join lateral (
-          select queue from trunkline.queues as queue where queue.id = examined.queue_id limit 1
-        ) as known
-        left join lateral (
-          select sample
-          from trunkline.queue_statistics as sample
-          where sample.account_id = (known.queue).account_id
-            and sample.queue_name = (known.queue).name
-            and sample.sampled_at < v_now
-          order by sample.sampled_at desc
-          limit 1
-        ) as latest on true
-        where (latest.sample).queue_id is distinct from (known.queue).id
-          or examined.has_delta
-          or (latest.sample).added_total <> coalesce(examined.added, 0)
-          or (latest.sample).removed_total <> coalesce(examined.removed, 0)
-          or (latest.sample).in_flight > 0
-          or (latest.sample).delayed > 0
-          or (
-            select true
-            from trunkline.messages as message
-            where message.queue_id = (known.queue).id
-              and message.visible_at > '-infinity'
-              and message.visible_at > v_now
-            order by message.visible_at
-            limit 1
-          )
-          or (
-            v_are_all
-            and (known.queue).is_fifo
-            and trunkline._oldest_message((known.queue).id, '-infinity', (latest.sample).visible_from)
-              < (latest.sample).visible_from
-          )
-      )
-      select row(
-        (candidate.queue).account_id,
-        (candidate.queue).name,
-        v_now,
-        (candidate.queue).id,
-        stored.visible,
-        hidden.in_flight,
-        hidden.delayed,
-        totals.added,
-        totals.removed,
-        mark.visible_from,
-        case
-          when (candidate.sample).queue_id = (candidate.queue).id then greatest(
-            (candidate.sample).sampled_at,
-            case when p_sampled_at < v_now then p_sampled_at end
-          )
-        end
-      )::trunkline.queue_statistics
-      from candidate
-      cross join lateral trunkline._count_hidden((candidate.queue).id, v_now) as hidden
-      cross join lateral trunkline._queue_totals((candidate.queue).id) as totals
-      cross join lateral trunkline._counts_by_state(
-        totals.added - totals.removed, hidden.in_flight, hidden.delayed
-      ) as stored
-      cross join lateral (
-        select least(
-          horizon.horizon_at,
-          trunkline._oldest_message(
-            (candidate.queue).id,
-            case when v_are_all then '-infinity' else trunkline._message_low_water_mark(candidate.queue) end,
-            horizon.horizon_at
-          )
-        ) as visible_from
-      ) as mark
-      where (
-          (candidate.sample).queue_id,
-          (candidate.sample).visible,
-          (candidate.sample).in_flight,
-          (candidate.sample).delayed,
-          (candidate.sample).added_total,
-          (candidate.sample).removed_total
-        ) is distinct from (
-          (candidate.queue).id, stored.visible, hidden.in_flight, hidden.delayed, totals.added, totals.removed
-        )
-        -- _queue_counts needs a new sample.
-        or hidden.in_flight + hidden.delayed > trunkline._max_counted_hidden()
-        or mark.visible_from < (candidate.sample).visible_from
-    )
+    trunkline._new_statistics(horizon, p_sampled_at, p_delta_id, p_queue_id, v_now)
   into delta_id, queue_id, v_samples
-  from (select * from trunkline.commit_horizon as horizon order by horizon.version desc limit 1) as horizon;
+  from (select horizon from trunkline.commit_horizon as horizon order by horizon.version desc limit 1) as latest;
   sampled_at := v_now;
 
   -- In an idle database it takes no lock.
@@ -187,5 +74,154 @@ begin
   insert into trunkline.queue_statistics
   select * from unnest(v_samples);
   is_sampled := true;
+end
+$$;
+
+-- Returns a sample for each queue whose counts differ from its last one. Stable, so it uses the caller's snapshot.
+create or replace function trunkline._new_statistics(
+  p_horizon trunkline.commit_horizon,
+  p_sampled_at timestamptz,
+  p_delta_id bigint,
+  p_queue_id bigint,
+  p_now timestamptz
+)
+returns trunkline.queue_statistics[]
+language plpgsql
+stable
+set search_path = pg_catalog, pg_temp
+as $$
+declare
+  v_are_all constant boolean := p_delta_id is null or p_queue_id is null;
+begin
+  return array(
+    select row(
+      (candidate.queue).account_id,
+      (candidate.queue).name,
+      p_now,
+      (candidate.queue).id,
+      stored.visible,
+      hidden.in_flight,
+      hidden.delayed,
+      totals.added,
+      totals.removed,
+      mark.visible_from,
+      case
+        when (candidate.sample).queue_id = (candidate.queue).id then greatest(
+          (candidate.sample).sampled_at,
+          case when p_sampled_at < p_now then p_sampled_at end
+        )
+      end
+    )::trunkline.queue_statistics
+    from trunkline._queues_to_sample(p_horizon, p_delta_id, p_queue_id, p_now) as candidate
+    cross join lateral trunkline._count_hidden((candidate.queue).id, p_now) as hidden
+    cross join lateral trunkline._queue_totals((candidate.queue).id) as totals
+    cross join lateral trunkline._counts_by_state(
+      totals.added - totals.removed, hidden.in_flight, hidden.delayed
+    ) as stored
+    cross join lateral (
+      select least(
+        (p_horizon).horizon_at,
+        trunkline._oldest_message(
+          (candidate.queue).id,
+          case when v_are_all then '-infinity' else trunkline._message_low_water_mark(candidate.queue) end,
+          (p_horizon).horizon_at
+        )
+      ) as visible_from
+    ) as mark
+    where (
+        (candidate.sample).queue_id,
+        (candidate.sample).visible,
+        (candidate.sample).in_flight,
+        (candidate.sample).delayed,
+        (candidate.sample).added_total,
+        (candidate.sample).removed_total
+      ) is distinct from (
+        (candidate.queue).id, stored.visible, hidden.in_flight, hidden.delayed, totals.added, totals.removed
+      )
+      -- _queue_counts needs a new sample.
+      or hidden.in_flight + hidden.delayed > trunkline._max_counted_hidden()
+      or mark.visible_from < (candidate.sample).visible_from
+  );
+end
+$$;
+
+-- Returns the queues whose counts may have changed, each with its last sample. These tests are cheaper than counting.
+create or replace function trunkline._queues_to_sample(
+  p_horizon trunkline.commit_horizon,
+  p_delta_id bigint,
+  p_queue_id bigint,
+  p_now timestamptz
+)
+returns table (queue trunkline.queues, sample trunkline.queue_statistics)
+language plpgsql
+stable
+set search_path = pg_catalog, pg_temp
+as $$
+#variable_conflict use_column
+declare
+  v_are_all constant boolean := p_delta_id is null or p_queue_id is null;
+begin
+  return query
+  with examined as materialized (
+    select
+      changed.queue_id,
+      max(changed.added) as added,
+      max(changed.removed) as removed,
+      bool_or(changed.has_delta) as has_delta
+    from (
+      select progress.queue_id, progress.added, progress.removed, false as has_delta
+      from trunkline.queue_progress as progress
+      where progress.folded_through > case when v_are_all then -1 else p_delta_id end
+      union all
+      select progress.queue_id, progress.added, progress.removed, false
+      from trunkline.queue_progress as progress
+      where progress.added <> progress.removed
+      union all
+      select delta.queue_id, null, null, true
+      from trunkline.count_deltas as delta
+      where delta.id > (p_horizon).horizon_delta_id
+      union all
+      select queue.id, null, null, false
+      from trunkline.queues as queue
+      where queue.id > case when v_are_all then -1 else p_queue_id end
+    ) as changed
+    group by changed.queue_id
+  )
+  select known.queue, latest.sample
+  from examined
+  -- Looked up one by one, because the planner might read all queues for a few.
+  cross join lateral (
+    select queue from trunkline.queues as queue where queue.id = examined.queue_id limit 1
+  ) as known
+  left join lateral (
+    select sample
+    from trunkline.queue_statistics as sample
+    where sample.account_id = (known.queue).account_id
+      and sample.queue_name = (known.queue).name
+      and sample.sampled_at < p_now
+    order by sample.sampled_at desc
+    limit 1
+  ) as latest on true
+  where (latest.sample).queue_id is distinct from (known.queue).id
+    or examined.has_delta
+    or (latest.sample).added_total <> coalesce(examined.added, 0)
+    or (latest.sample).removed_total <> coalesce(examined.removed, 0)
+    or (latest.sample).in_flight > 0
+    or (latest.sample).delayed > 0
+    or (
+      select true
+      from trunkline.messages as message
+      where message.queue_id = (known.queue).id
+        and message.visible_at > '-infinity'
+        and message.visible_at > p_now
+      order by message.visible_at
+      limit 1
+    )
+    or (
+      v_are_all
+      and (known.queue).is_fifo
+      and trunkline._oldest_message((known.queue).id, '-infinity', (latest.sample).visible_from)
+        < (latest.sample).visible_from
+    );
 end
 $$;

@@ -26,6 +26,37 @@ begin
 end
 $$;
 
+-- Locks the group of a message that is to leave a FIFO dead-letter queue. fate is null if the message can go, 'locked'
+-- if another transaction holds the group, and otherwise 'stays'.
+create or replace function trunkline._lock_group_to_redrive(
+  p_queue_id bigint,
+  p_group_id text,
+  p_id bigint,
+  p_sent_after timestamptz,
+  out locked trunkline.locked_group,
+  out fate text
+)
+language plpgsql
+set search_path = pg_catalog, pg_temp
+as $$
+begin
+  select known.group_id, known.head_id, known.ctid into locked
+  from trunkline.message_groups as known
+  where known.queue_id = p_queue_id and known.group_id = p_group_id
+  order by known.changed_at desc
+  limit 1
+  for update skip locked;
+  if not found then
+    -- A group without a row has only expired messages.
+    perform from trunkline.message_group_names where queue_id = p_queue_id and group_id = p_group_id;
+    fate := case when found then 'locked' else 'stays' end;
+  elsif (select id from trunkline._group_head(p_queue_id, p_group_id, locked.head_id, p_sent_after)) < p_id then
+    -- An earlier message of the group has stayed.
+    fate := 'stays';
+  end if;
+end
+$$;
+
 -- Moves the next messages of a task: up to p_limit, up to about 16 MiB, and those of a FIFO queue to at most 64 groups,
 -- which leaves send locks to confirm emptied groups. It looks at up to a thousand messages, in the order of their ids.
 --
@@ -148,29 +179,9 @@ begin
     end if;
 
     if v_fate is null and v_source.is_fifo and v_message.group_id <> all (v_moving) then
-      select row(known.group_id, known.head_id, known.ctid)::trunkline.locked_group as locked into v_found
-      from trunkline.message_groups as known
-      where known.queue_id = v_source.id and known.group_id = v_message.group_id
-      order by known.changed_at desc
-      limit 1
-      for update skip locked;
-      if not found then
-        -- A group without a row has only expired messages.
-        v_fate := case
-          when exists (
-            select
-            from trunkline.message_group_names as known
-            where known.queue_id = v_source.id and known.group_id = v_message.group_id
-          ) then 'locked'
-          else 'stays'
-        end;
-      elsif (
-        select head.id
-        from trunkline._group_head(v_source.id, v_message.group_id, (v_found.locked).head_id, v_sent_after) as head
-      ) < v_message.id then
-        -- An earlier message of the group has stayed.
-        v_fate := 'stays';
-      else
+      v_found := trunkline._lock_group_to_redrive(v_source.id, v_message.group_id, v_message.id, v_sent_after);
+      v_fate := v_found.fate;
+      if v_fate is null then
         v_groups := v_groups || v_found.locked;
         v_moving := v_moving || v_message.group_id;
       end if;
