@@ -114,7 +114,7 @@ describe('Migrating', () => {
       as 'select null::trunkline.queues'`,
     );
     await current.pool.query(
-      `update trunkline.installed_files set checksum = 'another' where name = 'functions/queues/find_queue'`,
+      `update trunkline.installed_files set checksum = 'another' where name = 'functions/lookup/find_queue'`,
     );
     await migrate(current.url);
 
@@ -122,7 +122,7 @@ describe('Migrating', () => {
     const after = await fingerprint(current);
     const changed = after.map(name).filter((row) => !before.map(name).includes(row));
     expect(changed.map((row) => JSON.parse(row))).toMatchObject([
-      { kind: 'file', name: 'functions/queues/find_queue' },
+      { kind: 'file', name: 'functions/lookup/find_queue' },
     ]);
     const { rows } = await current.pool.query(
       `select from pg_proc

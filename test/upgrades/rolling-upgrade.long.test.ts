@@ -74,7 +74,7 @@ it('serves requests in the previous release while the next one changes the funct
       alter table trunkline.message_groups add column note text;`,
     );
     // Another signature, and a wrapper for servers that call the former one.
-    await files.replace('functions/queues/find_queue.sql', [
+    await files.replace('functions/lookup/find_queue.sql', [
       '_require_queue(p_queue_id bigint)',
       '_require_queue(p_queue_id bigint, p_note text)',
     ]);

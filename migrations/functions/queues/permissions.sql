@@ -1,22 +1,3 @@
--- Returns the statements of a policy in order, with their texts as they are.
-create or replace function trunkline._policy_statements(p_policy text)
-returns setof json
-language plpgsql
-immutable
-set search_path = pg_catalog, pg_temp
-as $$
-declare
-  v_statements constant json := p_policy::json -> 'Statement';
-begin
-  return query
-  select statement.value
-  from json_array_elements(
-    case json_typeof(v_statements) when 'array' then v_statements else json_build_array(v_statements) end
-  ) with ordinality as statement (value, ordinality)
-  order by statement.ordinality;
-end
-$$;
-
 -- Returns a policy with other statements. Its other members keep their order and their texts, which jsonb would not.
 create or replace function trunkline._replace_policy_statements(p_policy text, p_statements json[])
 returns text

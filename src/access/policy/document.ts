@@ -2,7 +2,7 @@ import Type, { type Static, type TSchema } from 'typebox';
 import Schema from 'typebox/schema';
 import { PolicyError } from './policy-error.ts';
 
-/** What a policy may be. The database has the same rules, in migrations/functions/queues/check_policy.sql. */
+/** What a policy may be. The database has the same rules, in migrations/functions/access/check_policy.sql. */
 
 const oneOrMore = <Item extends TSchema>(item: Item) =>
   Type.Union([item, Type.Array(item, { minItems: 1 })]);

@@ -130,3 +130,34 @@ begin
   return true;
 end
 $$;
+
+-- Takes what is needed to add messages to a group until the transaction ends: its send lock, and its row if the group
+-- is confirmed empty, because a send has to change it then. Returns false where others have it, and does not wait.
+create or replace function trunkline._try_to_add_to_group(p_queue_id bigint, p_group_id text)
+returns boolean
+language plpgsql
+set search_path = pg_catalog, pg_temp
+as $$
+declare
+  v_tid tid;
+  v_is_confirmed_empty boolean;
+begin
+  if not trunkline._try_send_lock(p_queue_id, p_group_id) then
+    return false;
+  end if;
+  select known.ctid, known.is_confirmed_empty
+  into v_tid, v_is_confirmed_empty
+  from trunkline.message_groups as known
+  where known.queue_id = p_queue_id and known.group_id = p_group_id
+  order by known.changed_at desc
+  limit 1;
+  if v_is_confirmed_empty then
+    perform
+    from trunkline.message_groups as known
+    where known.ctid = v_tid and known.queue_id + 0 = p_queue_id
+    for update skip locked;
+    return found;
+  end if;
+  return true;
+end
+$$;
