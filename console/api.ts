@@ -1,4 +1,4 @@
-import type { Failure } from '../src/console/shapes.ts';
+import type { Failure } from '../src/admin/console/shapes.ts';
 
 /** Why a call failed, in the words of the server. Status 0 means that there was no answer. */
 export class ApiError extends Error {

@@ -1,6 +1,6 @@
 import { useEffect } from 'preact/hooks';
 import { LocationProvider, Route, Router } from 'preact-iso';
-import type { Session } from '../src/console/shapes.ts';
+import type { Session } from '../src/admin/console/shapes.ts';
 import { root } from './addresses.ts';
 import { signedOut } from './api.ts';
 import { Header } from './header.tsx';

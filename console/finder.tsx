@@ -1,6 +1,6 @@
 import { useId, useState } from 'preact/hooks';
 import { useLocation } from 'preact-iso';
-import type { QueueList } from '../src/console/shapes.ts';
+import type { QueueList } from '../src/admin/console/shapes.ts';
 import { queueAddress } from './addresses.ts';
 import { withQuery } from './api.ts';
 import { formatShort } from './format.ts';

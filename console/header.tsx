@@ -1,6 +1,6 @@
 import { useEffect, useState } from 'preact/hooks';
 import { useLocation } from 'preact-iso';
-import type { Session } from '../src/console/shapes.ts';
+import type { Session } from '../src/admin/console/shapes.ts';
 import { root } from './addresses.ts';
 import { call } from './api.ts';
 import { Finder } from './finder.tsx';

@@ -1,6 +1,6 @@
 import { createContext } from 'preact';
 import { useContext } from 'preact/hooks';
-import type { Session } from '../src/console/shapes.ts';
+import type { Session } from '../src/admin/console/shapes.ts';
 
 export const SessionContext = createContext<Session | undefined>(undefined);
 

@@ -1,29 +1,33 @@
 import closeWithGrace from 'close-with-grace';
-import { requireKeysForNetwork } from './access-settings.ts';
-import { AdminServer, type MonitoredServer } from './admin-server.ts';
-import { applyQueuesFile } from './apply-queues-file.ts';
-import { type GivenConfig, readConfig } from './config.ts';
-import { Console } from './console/console.ts';
-import { urlSettingOf } from './databases/database-settings.ts';
-import { requireDistinctDatabases } from './databases/require-distinct.ts';
-import { ConnectionError, type DatabaseWait, withDatabase } from './db/connect.ts';
-import { MigrationError, migrate } from './db/migrate.ts';
-import { explainMissingRight } from './db/migration-error.ts';
-import { describeChange } from './declared-queues/apply.ts';
+import { Console } from './admin/console/console.ts';
+import { describeChange } from './admin/declared-queues/apply.ts';
+import { applyQueuesFile } from './admin/declared-queues/apply-queues-file.ts';
+import { CertificateError, readCertificate } from './api/http/certificate.ts';
+import { requireKeysForNetwork } from './config/access-settings.ts';
+import { type GivenConfig, readConfig } from './config/config.ts';
+import { urlSettingOf } from './config/database-settings.ts';
+import { ignoredDotenvNotice } from './config/input/dotenv.ts';
+import { InputError } from './config/input/input-error.ts';
+import { ConfigError } from './config/setting-values.ts';
+import { requireDistinctDatabases } from './engine/routing/require-distinct.ts';
+import {
+  ConnectionError,
+  type DatabaseWait,
+  withDatabase,
+} from './postgres/connections/connect.ts';
+import { MigrationError, migrate } from './postgres/migrate/migrate.ts';
+import { explainMissingPrivilege } from './postgres/migrate/migration-error.ts';
+import { storeConfigEverywhere } from './postgres/stores/resolve-config.ts';
+import { AdminServer, type MonitoredServer } from './server/admin-server.ts';
+import { startupBanner } from './server/banner.ts';
 import {
   EmbeddedPostgresError,
   requireEmbeddedPostgres,
   startEmbeddedPostgres,
-} from './embedded/index.ts';
-import { greeting } from './greeting.ts';
-import { CertificateError, readCertificate } from './http/certificate.ts';
-import { ignoredDotenvNotice } from './input/dotenv.ts';
-import { InputError } from './input/input-error.ts';
-import { checkListenAddress, ListenError } from './listen-address.ts';
-import { storeConfigEverywhere } from './resolve-config.ts';
-import { startServer } from './server.ts';
-import { ConfigError } from './setting-values.ts';
-import { isWorker, reportListening, startWorkers, WorkerStartError } from './workers.ts';
+} from './server/embedded/index.ts';
+import { checkListenAddress, ListenError } from './server/listen-address.ts';
+import { startServer } from './server/server.ts';
+import { isWorker, reportListening, startWorkers, WorkerStartError } from './server/workers.ts';
 
 /**
  * Composition root. Reads the settings, opens the database, migrates it, opens the server, and closes all in reverse.
@@ -186,7 +190,7 @@ async function openAll(
       }
       signal.throwIfAborted();
       const opened = await openServer(config, databaseUrl, signal);
-      say(greeting(resolved, opened.url));
+      say(startupBanner(resolved, opened.url));
       return opened;
     });
     return {
@@ -208,7 +212,9 @@ async function openAll(
 async function migrateOthers({ databases }: GivenConfig): Promise<void> {
   for (const { name, url } of databases?.slice(1) ?? []) {
     await migrate(url, say).catch((error: unknown) =>
-      say(`The server starts without the database ${name}: ${explainMissingRight(error) ?? error}`),
+      say(
+        `The server starts without the database ${name}: ${explainMissingPrivilege(error) ?? error}`,
+      ),
     );
   }
 }
@@ -227,7 +233,7 @@ function explain(error: unknown): string {
     return error.message;
   }
   return (
-    explainMissingRight(error) ??
+    explainMissingPrivilege(error) ??
     `Trunkline stops because of an unexpected error: ${error instanceof Error ? error.stack : error}`
   );
 }

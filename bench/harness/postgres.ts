@@ -1,7 +1,7 @@
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Client } from 'pg';
-import { startEmbeddedPostgres } from '../../src/embedded/index.ts';
+import { startEmbeddedPostgres } from '../../src/server/embedded/index.ts';
 import type { CloseAtEnd } from './closers.ts';
 import { reasonOf, UsageError } from './options.ts';
 import { storesDirectory } from './paths.ts';

@@ -1,4 +1,4 @@
-import type { Health } from '../../src/console/shapes.ts';
+import type { Health } from '../../src/admin/console/shapes.ts';
 import { useLive } from '../live.ts';
 import { Failure } from '../parts/states.tsx';
 import { useTitle } from '../parts/title.ts';

@@ -1,5 +1,5 @@
 import { useMemo, useRef } from 'preact/hooks';
-import type { QueueSummary } from '../../src/console/shapes.ts';
+import type { QueueSummary } from '../../src/admin/console/shapes.ts';
 import { queueAddress, useFilters } from '../addresses.ts';
 import { formatCount, formatDuration, formatRate, formatShort, plural } from '../format.ts';
 import { useIsNarrow } from '../parts/media.ts';

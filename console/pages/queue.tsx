@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks';
 import { useLocation, useRoute } from 'preact-iso';
-import type { QueueDetails } from '../../src/console/shapes.ts';
+import type { QueueDetails } from '../../src/admin/console/shapes.ts';
 import { queueAddress, root, type Tab, tabs } from '../addresses.ts';
 import { formatCount, formatDuration, formatRate } from '../format.ts';
 import { useLive } from '../live.ts';
@@ -14,12 +14,9 @@ import { MessagesTab } from './queue/messages.tsx';
 import { OverviewTab } from './queue/overview.tsx';
 import { SendMessage } from './queue/send-message.tsx';
 import { SettingsTab } from './queue/settings.tsx';
+import type { TabProps } from './queue/tab.ts';
 
 const pauseMs = 2000;
-
-export interface TabProps {
-  queue: QueueDetails;
-}
 
 const pages: Record<Tab, { label: string; Content(props: TabProps): preact.JSX.Element }> = {
   overview: { label: 'Overview', Content: OverviewTab },

@@ -1,5 +1,5 @@
 import { useRef, useState } from 'preact/hooks';
-import type { QueueList, QueueSummary } from '../../src/console/shapes.ts';
+import type { QueueList, QueueSummary } from '../../src/admin/console/shapes.ts';
 import { useFilters } from '../addresses.ts';
 import { withQuery } from '../api.ts';
 import { formatRate, formatShort } from '../format.ts';

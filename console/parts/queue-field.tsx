@@ -1,5 +1,5 @@
 import { useId, useState } from 'preact/hooks';
-import type { QueueList, QueueSummary } from '../../src/console/shapes.ts';
+import type { QueueList, QueueSummary } from '../../src/admin/console/shapes.ts';
 import { withQuery } from '../api.ts';
 import { useLive } from '../live.ts';
 import { Field } from './field.tsx';

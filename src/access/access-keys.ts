@@ -1,8 +1,9 @@
 import { LRUCache } from 'lru-cache';
-import type { AccessKeyStore } from '../db/access-key-store.ts';
-import { unlessSilent } from '../db/unless-silent.ts';
+import { withResponseTimeout } from '../postgres/statements/response-timeout.ts';
+import type { AccessKeyStore } from '../postgres/stores/access-key-store.ts';
 import { invalidClientTokenId } from '../sqs/errors.ts';
-import { compilePolicy, type Policy } from './policy/policy.ts';
+import type { Policy } from './policy/model.ts';
+import { compilePolicy } from './policy/policy.ts';
 import type { SecretCipher } from './secret-cipher.ts';
 
 /** An access key that may be used. */
@@ -45,7 +46,7 @@ export class AccessKeys {
       if (known === undefined) {
         return await found;
       }
-      const answer = await unlessSilent(found).catch(() => undefined);
+      const answer = await withResponseTimeout(found).catch(() => undefined);
       if (answer !== undefined) {
         return answer;
       }
@@ -106,7 +107,7 @@ export class AccessKeys {
       await found;
       return;
     }
-    await unlessSilent(found).catch(() => {
+    await withResponseTimeout(found).catch(() => {
       this.#hasAnyUntilMs = performance.now() + keptForMs;
     });
   }

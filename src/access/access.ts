@@ -2,8 +2,8 @@ import { missingAuthenticationToken, SqsError } from '../sqs/errors.ts';
 import { type QueueAddress, queueArn } from '../sqs/queue-address.ts';
 import type { AccessKey, AccessKeys } from './access-keys.ts';
 import { accessDenied, decide } from './policy/decide.ts';
-import { compilePolicy, type Policy } from './policy/policy.ts';
-import type { AccessQuestion, Caller, TagChange, Tags } from './policy/question.ts';
+import type { AccessQuestion, Caller, Policy, TagChange, Tags } from './policy/model.ts';
+import { compilePolicy } from './policy/policy.ts';
 
 /** What somebody wants to use: a queue with its attribute Policy, or an account, whose name is empty. */
 export interface Resource extends QueueAddress {

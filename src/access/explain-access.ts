@@ -1,13 +1,13 @@
-import type { StoredAccessKey } from '../db/access-key-store.ts';
+import type { StoredAccessKey } from '../postgres/stores/access-key-store.ts';
 import { SqsError } from '../sqs/errors.ts';
 import { queueArn } from '../sqs/queue-address.ts';
 import { callerOf, type Resource } from './access.ts';
 import type { RequestOrigin } from './access-control.ts';
 import { matchingActions, requireSqsAction } from './policy/actions.ts';
 import { accessDenied, type Decision, decide } from './policy/decide.ts';
-import { compilePolicy, type Policy, type PolicyKind } from './policy/policy.ts';
+import type { AccessQuestion, Policy, PolicyKind } from './policy/model.ts';
+import { compilePolicy } from './policy/policy.ts';
 import { PolicyError } from './policy/policy-error.ts';
-import type { AccessQuestion } from './policy/question.ts';
 import { findWarnings } from './policy/warnings.ts';
 
 /** A request that somebody might send. */

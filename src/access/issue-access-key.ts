@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import type { AccessKeyStore } from '../db/access-key-store.ts';
+import type { AccessKeyStore } from '../postgres/stores/access-key-store.ts';
 import type { SecretCipher } from './secret-cipher.ts';
 
 export interface IssuedAccessKey {

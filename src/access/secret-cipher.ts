@@ -1,11 +1,9 @@
 import { createCipheriv, createDecipheriv, randomBytes } from 'node:crypto';
+import type { EncryptionKeys } from '../config/access-settings.ts';
 
 const algorithm = 'aes-256-gcm';
 const nonceBytes = 12;
 const tagBytes = 16;
-
-/** Keys of 32 bytes. The first one encrypts, and all decrypt. */
-export type EncryptionKeys = readonly [Buffer, ...Buffer[]];
 
 /** Encrypts the secrets of access keys for the database, with keys that are not in the database. */
 export class SecretCipher {

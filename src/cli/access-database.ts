@@ -1,8 +1,8 @@
 import { SecretCipher } from '../access/secret-cipher.ts';
-import type { Config } from '../config.ts';
-import { AccessKeyStore } from '../db/access-key-store.ts';
-import { StatementRunner } from '../db/statement.ts';
-import { typedDatabase } from '../db/typed-database.ts';
+import type { Config } from '../config/config.ts';
+import { StatementRunner } from '../postgres/statements/statement.ts';
+import { typedDatabase } from '../postgres/statements/typed-database.ts';
+import { AccessKeyStore } from '../postgres/stores/access-key-store.ts';
 import { withCommandDatabase } from './command-database.ts';
 import { CommandError } from './command-error.ts';
 

@@ -1,8 +1,8 @@
 import type { Argv } from 'yargs';
-import { applyQueuesFile } from '../apply-queues-file.ts';
-import { describeDifferences, readStoredSettings } from '../db/stored-settings.ts';
-import { describeChange } from '../declared-queues/apply.ts';
-import { storeConfigEverywhere } from '../resolve-config.ts';
+import { describeChange } from '../admin/declared-queues/apply.ts';
+import { applyQueuesFile } from '../admin/declared-queues/apply-queues-file.ts';
+import { storeConfigEverywhere } from '../postgres/stores/resolve-config.ts';
+import { describeDifferences, readStoredSettings } from '../postgres/stores/stored-settings.ts';
 import { withCommandDatabase } from './command-database.ts';
 import { remark, report } from './output.ts';
 

@@ -1,23 +1,23 @@
 import type { Pool } from 'pg';
-import { type Config, type GivenConfig, readConfig } from '../config.ts';
+import { type Config, type GivenConfig, readConfig } from '../config/config.ts';
 import {
   type DatabaseSettings,
   databasesOf,
-  type OfDatabases,
+  type PerDatabase,
   urlSettingOf,
-} from '../databases/database-settings.ts';
-import { Databases } from '../databases/databases.ts';
+} from '../config/database-settings.ts';
+import { Databases } from '../engine/routing/databases.ts';
 import {
   createQueueDatabase,
   type LocatedQueue,
   type QueueDatabase,
-} from '../databases/queue-database.ts';
-import { ConnectionError, withDatabase } from '../db/connect.ts';
-import { reasonAgainstUse } from '../db/migrate.ts';
-import { PostgresPool } from '../db/postgres-client.ts';
-import { readStoredSettings } from '../db/stored-settings.ts';
-import { typedDatabase } from '../db/typed-database.ts';
-import { readConnectionString } from '../embedded/index.ts';
+} from '../engine/routing/queue-database.ts';
+import { ConnectionError, withDatabase } from '../postgres/connections/connect.ts';
+import { PostgresPool } from '../postgres/connections/postgres-client.ts';
+import { findDatabaseProblem } from '../postgres/migrate/compatibility.ts';
+import { typedDatabase } from '../postgres/statements/typed-database.ts';
+import { readStoredSettings } from '../postgres/stores/stored-settings.ts';
+import { readConnectionString } from '../server/embedded/index.ts';
 import { queueDoesNotExist } from '../sqs/errors.ts';
 import { CommandError } from './command-error.ts';
 
@@ -162,7 +162,7 @@ export function withSchema<Result>(
   options?: { onlyReads: boolean },
 ): Work<Result> {
   return async (database) => {
-    const reason = await reasonAgainstUse(database.pool, options);
+    const reason = await findDatabaseProblem(database.pool, options);
     if (reason !== undefined) {
       throw new CommandError(reason);
     }
@@ -178,7 +178,7 @@ function rethrow(error: unknown): never {
 
 async function readSettings(): Promise<{
   config: GivenConfig;
-  databases: OfDatabases<DatabaseSettings>;
+  databases: PerDatabase<DatabaseSettings>;
 }> {
   const config = readConfig(process.env);
   const url = config.databaseUrl ?? (await readConnectionString(config.dataDirectory));

@@ -1,12 +1,12 @@
 import { DatabaseError } from 'pg';
 import { PolicyError } from '../access/policy/policy-error.ts';
 import { TrunklineError } from '../client/error.ts';
-import { ConnectionError } from '../db/connect.ts';
-import { DatabaseFault } from '../db/database-fault.ts';
-import { MigrationError } from '../db/migration-error.ts';
-import { toClientError } from '../db/sqlstate.ts';
-import { InputError } from '../input/input-error.ts';
-import { ConfigError } from '../setting-values.ts';
+import { InputError } from '../config/input/input-error.ts';
+import { ConfigError } from '../config/setting-values.ts';
+import { ConnectionError } from '../postgres/connections/connect.ts';
+import { MigrationError } from '../postgres/migrate/migration-error.ts';
+import { DatabaseFault } from '../postgres/statements/database-fault.ts';
+import { toClientError } from '../postgres/statements/sqlstate.ts';
 import { SqsError } from '../sqs/errors.ts';
 
 /** A command cannot do what it was asked for. The message says why and what to do. */

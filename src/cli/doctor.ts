@@ -1,7 +1,7 @@
 import type { Argv } from 'yargs';
-import { isProblem } from '../checks/examine.ts';
-import type { Finding } from '../checks/finding.ts';
-import { type Examination, examineOne, joinFindings } from '../checks/several-databases.ts';
+import { isProblem } from '../admin/doctor/examine.ts';
+import type { Finding } from '../admin/doctor/finding.ts';
+import { type Examination, examineOne, joinFindings } from '../admin/doctor/several-databases.ts';
 import { withEachDatabase } from './command-database.ts';
 import { explain } from './command-error.ts';
 import { report, styled } from './output.ts';

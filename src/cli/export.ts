@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import type { Pool } from 'pg';
 import type { Argv } from 'yargs';
-import { exportMessages } from '../db/export-messages.ts';
+import { exportMessages } from '../postgres/stores/export-messages.ts';
 import { withQueueDatabase } from './command-database.ts';
 import { queueName } from './options.ts';
 import { remark } from './output.ts';

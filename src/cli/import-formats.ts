@@ -2,8 +2,8 @@ import Type, { type Static, type TSchema } from 'typebox';
 import Schema from 'typebox/schema';
 import { fromStoredAttributes } from '../client/message-attributes.ts';
 import type { MessageToSend } from '../client/requests.ts';
-import { InputError } from '../input/input-error.ts';
-import type { JsonDocument } from '../input/json.ts';
+import { InputError } from '../config/input/input-error.ts';
+import type { JsonDocument } from '../config/input/json.ts';
 import { escapeC1Controls } from '../sqs/text.ts';
 
 const attributes = Type.Record(

@@ -1,7 +1,7 @@
 import type { Argv } from 'yargs';
 import { type IssuedAccessKey, issueAccessKey } from '../access/issue-access-key.ts';
 import type { SecretCipher } from '../access/secret-cipher.ts';
-import type { AccessKeyStore, StoredAccessKey } from '../db/access-key-store.ts';
+import type { AccessKeyStore, StoredAccessKey } from '../postgres/stores/access-key-store.ts';
 import { withAccessDatabase } from './access-database.ts';
 import { CommandError } from './command-error.ts';
 import { remark, report, table } from './output.ts';

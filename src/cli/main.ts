@@ -1,8 +1,8 @@
 #!/usr/bin/env node
 import yargs from 'yargs';
 import { hideBin, Parser } from 'yargs/helpers';
-import { ignoredDotenvNotice } from '../input/dotenv.ts';
-import { version } from '../version.ts';
+import { ignoredDotenvNotice } from '../config/input/dotenv.ts';
+import { version } from '../config/version.ts';
 import { applyCommand } from './apply.ts';
 import { CommandError, explain } from './command-error.ts';
 import { copyCommand } from './copy.ts';

@@ -1,10 +1,10 @@
 import { createInterface } from 'node:readline/promises';
 import type { Argv } from 'yargs';
+import { duration } from '../admin/duration.ts';
 import type { MessageAttributeValues } from '../client/message-attributes.ts';
 import { Trunkline } from '../client/trunkline.ts';
-import { duration } from '../duration.ts';
-import { standardInput } from '../input/input-error.ts';
-import { readVerbatim } from '../input/text.ts';
+import { standardInput } from '../config/input/input-error.ts';
+import { readVerbatim } from '../config/input/text.ts';
 import { withLocatedQueue, withQueueDatabase } from './command-database.ts';
 import { CommandError } from './command-error.ts';
 import { queueName, wholeNumber } from './options.ts';

@@ -1,8 +1,8 @@
 import type { Argv } from 'yargs';
-import { migrate } from '../db/migrate.ts';
-import { explainMissingRight } from '../db/migration-error.ts';
-import { describePlan, planMigration } from '../db/migration-plan.ts';
-import { storeConfigEverywhere } from '../resolve-config.ts';
+import { migrate } from '../postgres/migrate/migrate.ts';
+import { explainMissingPrivilege } from '../postgres/migrate/migration-error.ts';
+import { describePlan, planMigration } from '../postgres/migrate/migration-plan.ts';
+import { storeConfigEverywhere } from '../postgres/stores/resolve-config.ts';
 import { type CommandDatabase, withCommandDatabase, withEachDatabase } from './command-database.ts';
 import { CommandError } from './command-error.ts';
 import { remark, report } from './output.ts';
@@ -40,7 +40,7 @@ export function migrateCommand(parser: Argv<{ json: boolean }>) {
 
 async function bringUpToDate({ connectionString }: CommandDatabase): Promise<{ isUpToDate: true }> {
   await migrate(connectionString, remark).catch((error: unknown) => {
-    const reason = explainMissingRight(error);
+    const reason = explainMissingPrivilege(error);
     throw reason === undefined ? error : new CommandError(reason);
   });
   return { isUpToDate: true };

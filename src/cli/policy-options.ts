@@ -1,5 +1,5 @@
 import type { Options } from 'yargs';
-import { readJsonText } from '../input/json.ts';
+import { readJsonText } from '../config/input/json.ts';
 import { queueArn } from '../sqs/queue-address.ts';
 
 /** What a word after --allow stands for. */

@@ -60,3 +60,10 @@ function isKysely(given: DatabaseLike): given is KyselyExecutor | KyselyDatabase
 function isPool(database: Executor | PgPool): database is PgPool {
   return 'connect' in database && 'totalCount' in database;
 }
+
+/** The database that each `Trunkline` was constructed with. */
+export const databaseKey: unique symbol = Symbol.for('trunkline.database');
+
+export function databaseOf(trunkline: object): DatabaseLike {
+  return Reflect.get(trunkline, databaseKey);
+}

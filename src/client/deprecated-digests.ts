@@ -1,5 +1,4 @@
 import { attributesMd5, textMd5 } from '../sqs/message-attributes.ts';
-import type { Message } from './message.ts';
 import { toStoredAttributes } from './message-attributes.ts';
 import type { MessageToSend, SentMessage } from './requests.ts';
 
@@ -18,11 +17,11 @@ function digest<Result>(
   return { [name]: { get, set, configurable: true } };
 }
 
-const bodyDigest = digest('md5OfBody', function (this: Message) {
+const bodyDigest = digest('md5OfBody', function (this: { body: string }) {
   return textMd5(this.body);
 });
 
-export function withBodyDigest(message: Message): Message {
+export function withBodyDigest<Message extends { body: string }>(message: Message): Message {
   return Object.defineProperties(message, bodyDigest);
 }
 

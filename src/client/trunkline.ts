@@ -4,6 +4,7 @@ import { withoutForbiddenCharacters } from '../sqs/text.ts';
 import { call, callForRows, optionalText } from './call.ts';
 import {
   type DatabaseLike,
+  databaseKey,
   type TransactionLike,
   type TransactionOf,
   toConnection,
@@ -12,7 +13,7 @@ import {
 import { withSentDigests } from './deprecated-digests.ts';
 import { TrunklineError } from './error.ts';
 import type { Connection, Executor } from './executor.ts';
-import { databaseKey, isAutocommit } from './internals.ts';
+import { isAutocommit } from './internals.ts';
 import { defaultMaximumPauseMs, pollUntilFound } from './long-poll.ts';
 import { type Message, type ReceivedRow, toMessage } from './message.ts';
 import { type SentRow, toEntriesJson, toSentMessage } from './message-to-send.ts';

@@ -1,5 +1,5 @@
-import type { GivenSettings } from '../db/stored-settings.ts';
-import { accountId, ConfigError, integerBetween, region } from '../setting-values.ts';
+import type { GivenSettings } from '../config/config.ts';
+import { accountId, ConfigError, integerBetween, region } from '../config/setting-values.ts';
 
 const limit = integerBetween(0, 2 ** 31 - 1);
 

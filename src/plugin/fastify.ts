@@ -2,14 +2,14 @@ import type { FastifyInstance } from 'fastify';
 import fastifyPlugin from 'fastify-plugin';
 import type { Pool } from 'pg';
 import { OpenAccessControl } from '../access/access-control.ts';
+import { addQueueApi } from '../api/http/queue-api.ts';
+import { closeInOrder } from '../api/http/shutdown.ts';
 import { Trunkline } from '../client/index.ts';
 import { openTelemetry } from '../client/opentelemetry.ts';
-import { DatabaseService } from '../database-service.ts';
-import { onlyDatabase } from '../databases/database-settings.ts';
-import { storeSettings } from '../db/stored-settings.ts';
-import { addQueueApi } from '../http/queue-api.ts';
-import { closeInOrder } from '../http/shutdown.ts';
-import { QueueService } from '../queue-service.ts';
+import { onlyDatabase } from '../config/database-settings.ts';
+import { DatabaseRuntime } from '../engine/database-runtime.ts';
+import { EngineRuntime } from '../engine/engine-runtime.ts';
+import { storeSettings } from '../postgres/stores/stored-settings.ts';
 import type { OperatorLimits } from '../sqs/limits.ts';
 import { checkSettings } from './check-settings.ts';
 
@@ -61,33 +61,33 @@ async function trunklinePlugin(
   }
   checkSettings(options);
   const stored = await storeSettings(pool, options, (change) => app.log.warn(change)).catch(
-    explainMissingRight,
+    explainMissingPrivilege,
   );
   const settings = { ...stored, deletedNameCooldownSeconds: 0 };
   // The application decides who may use the API, by hooks of its own.
   const accessControl = new OpenAccessControl(settings.accountId);
   const pools = { requests: pool, polling: pool, maintenance: pool };
-  const database = new DatabaseService(onlyDatabase, pools, {
+  const database = new DatabaseRuntime(onlyDatabase, pools, {
     ...settings,
     directUrl: options.directDatabaseUrl,
     directUrlSetting: 'directDatabaseUrl',
     warn: (details, message) => app.log.warn(details, message),
   });
-  const service = new QueueService([database], settings);
+  const runtime = new EngineRuntime([database], settings);
 
   // The API has a scope of its own, since its parsers and error handler are not for the application.
   const queueApi = async (scope: FastifyInstance) => {
-    closeInOrder(scope, service, { ownsServer: false });
-    addQueueApi(scope, { services: service.services, accessControl, baseUrl });
+    closeInOrder(scope, runtime, { ownsServer: false });
+    addQueueApi(scope, { engine: runtime.engine, accessControl, baseUrl });
   };
   await app.register(queueApi, { prefix });
-  await database.open().catch(explainMissingRight);
+  await database.open().catch(explainMissingPrivilege);
 }
 
 /** SQLSTATE insufficient_privilege. */
 const insufficientPrivilege = '42501';
 
-function explainMissingRight(error: unknown): never {
+function explainMissingPrivilege(error: unknown): never {
   if (error instanceof Error && 'code' in error && error.code === insufficientPrivilege) {
     throw new Error(
       'The SQS API needs a pool in the role that owns the schema trunkline. With isApiOff: true the plugin only decorates the application, for which the role trunkline_messages is enough.',

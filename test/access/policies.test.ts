@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { checkPolicies } from '../../src/checks/policies.ts';
-import { readConfig } from '../../src/config.ts';
+import { checkPolicies } from '../../src/admin/doctor/policies.ts';
+import { readConfig } from '../../src/config/config.ts';
 import { refusal } from '../support/both-protocols.ts';
 import { runCommand, useCompiledServer } from '../support/compiled-server.ts';
 import { useDatabase } from '../support/database.ts';

@@ -1,15 +1,18 @@
 import { randomBytes } from 'node:crypto';
 import type { Client } from 'pg';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { examine as runChecks } from '../../src/checks/examine.ts';
-import type { Finding } from '../../src/checks/finding.ts';
-import { judgeClocks } from '../../src/checks/postgres.ts';
-import { checkReplicas, checkReplicationSlots } from '../../src/checks/replication.ts';
-import { checkDeadRows, checkEmptySpace } from '../../src/checks/storage.ts';
-import { checkPreparedTransactions, checkTransactions } from '../../src/checks/transactions.ts';
-import { readConfig } from '../../src/config.ts';
-import { PostgresPool } from '../../src/db/postgres-client.ts';
-import { resolveConfig } from '../../src/resolve-config.ts';
+import { examine as runChecks } from '../../src/admin/doctor/examine.ts';
+import type { Finding } from '../../src/admin/doctor/finding.ts';
+import { compareClocks } from '../../src/admin/doctor/postgres.ts';
+import { checkReplicas, checkReplicationSlots } from '../../src/admin/doctor/replication.ts';
+import { checkDeadRows, checkEmptySpace } from '../../src/admin/doctor/storage.ts';
+import {
+  checkPreparedTransactions,
+  checkTransactions,
+} from '../../src/admin/doctor/transactions.ts';
+import { readConfig } from '../../src/config/config.ts';
+import { PostgresPool } from '../../src/postgres/connections/postgres-client.ts';
+import { resolveConfig } from '../../src/postgres/stores/resolve-config.ts';
 import { runCommand, useCompiledServer } from '../support/compiled-server.ts';
 import { useDatabase } from '../support/database.ts';
 import { connectReplica } from '../support/replica.ts';
@@ -332,11 +335,11 @@ it('finds replicas whose queries keep dead rows', async () => {
 
 it('compares clocks by what the time of the answer allows', () => {
   const asked = { askedAtMs: 100_000, answeredAtMs: 130_000 };
-  expect(judgeClocks(100_000, asked).level).toBe('ok');
-  expect(judgeClocks(140_000, asked).level).toBe('ok');
-  expect(judgeClocks(145_000, asked)).toMatchObject({
+  expect(compareClocks(100_000, asked).level).toBe('ok');
+  expect(compareClocks(140_000, asked).level).toBe('ok');
+  expect(compareClocks(145_000, asked)).toMatchObject({
     level: 'problem',
     text: expect.stringContaining('15 s ahead of'),
   });
-  expect(judgeClocks(80_000, asked).text).toMatch('20 s behind');
+  expect(compareClocks(80_000, asked).text).toMatch('20 s behind');
 });

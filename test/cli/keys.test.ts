@@ -1,7 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import type { SqsClient } from '../support/both-protocols.ts';
-import { refusal } from '../support/both-protocols.ts';
+import { refusal, type SqsClient } from '../support/both-protocols.ts';
 import { type Credentials, jsonClient } from '../support/clients.ts';
 import { runCommand, useCompiledServer } from '../support/compiled-server.ts';
 import { useDatabase } from '../support/database.ts';

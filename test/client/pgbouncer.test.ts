@@ -2,7 +2,7 @@ import { Pool } from 'pg';
 import postgres from 'postgres';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { DatabaseSource, fromPostgresJs, Trunkline } from '../../src/client/index.ts';
-import { migrate } from '../../src/db/migrate.ts';
+import { migrate } from '../../src/postgres/migrate/migrate.ts';
 import { jsonClient } from '../support/clients.ts';
 import { startConsumer } from '../support/consuming.ts';
 import { useDatabase } from '../support/database.ts';

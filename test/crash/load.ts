@@ -3,7 +3,7 @@ import { SQSServiceException } from '@aws-sdk/client-sqs';
 import { jsonClient } from '../support/clients.ts';
 
 /** Longer than the server takes for its last word. A connection of a process that was killed may be silent for good. */
-const answerLimitMs = 15_000;
+const responseTimeoutMs = 15_000;
 
 /** Many clients that send as fast as they are answered, and note what the server acknowledged. */
 export class Load {
@@ -48,7 +48,7 @@ export class Load {
       try {
         await sqs.sendMessage(
           { QueueUrl: queueUrl, MessageBody: body },
-          { abortSignal: AbortSignal.timeout(answerLimitMs) },
+          { abortSignal: AbortSignal.timeout(responseTimeoutMs) },
         );
         this.acknowledged.push(body);
       } catch (error) {

@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { cp, mkdir, readFile, rm, symlink } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { temporaryDirectory } from '../embedded/temporary-directory.ts';
-import { readPostmasterPid } from '../embedded/test-postgres.ts';
+import { temporaryDirectory } from '../server/embedded/temporary-directory.ts';
+import { readPostmasterPid } from '../server/embedded/test-postgres.ts';
 import { useCompiledServer } from '../support/compiled-server.ts';
 import { listProcesses } from '../support/processes.ts';
 

@@ -3,8 +3,8 @@ import { appendFile } from 'node:fs/promises';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { temporaryDirectory } from '../embedded/temporary-directory.ts';
-import { readPostmasterPid } from '../embedded/test-postgres.ts';
+import { temporaryDirectory } from '../server/embedded/temporary-directory.ts';
+import { readPostmasterPid } from '../server/embedded/test-postgres.ts';
 import {
   runServerProcess,
   startServerProcess,

@@ -2,11 +2,11 @@ import { readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { Pool } from 'pg';
 import { expect, it } from 'vitest';
-import { StatementRunner } from '../../src/db/statement.ts';
-import { DatabaseMetrics } from '../../src/metrics/database-metrics.ts';
-import type { Metric } from '../../src/metrics/metric.ts';
-import { QueueMetrics } from '../../src/metrics/queue-metrics.ts';
-import { ServerMetrics } from '../../src/metrics/server-metrics.ts';
+import { DatabaseMetrics } from '../../src/admin/metrics/database-metrics.ts';
+import type { Metric } from '../../src/admin/metrics/metric.ts';
+import { QueueMetrics } from '../../src/admin/metrics/queue-metrics.ts';
+import { ServerMetrics } from '../../src/admin/metrics/server-metrics.ts';
+import { StatementRunner } from '../../src/postgres/statements/statement.ts';
 
 const root = resolve(import.meta.dirname, '../..');
 

@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { openPools } from '../../src/db/database.ts';
-import { typedDatabase } from '../../src/db/typed-database.ts';
+import { openPools } from '../../src/postgres/connections/pools.ts';
+import { typedDatabase } from '../../src/postgres/statements/typed-database.ts';
 import { useDatabase } from '../support/database.ts';
 import { useDatabaseProxy } from '../support/database-proxy.ts';
 

@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { WakeChannel } from '../../src/db/wake-channel.ts';
+import { WakeChannel } from '../../src/engine/polling/wake-channel.ts';
 import { useDatabase } from '../support/database.ts';
 import { useDatabaseProxy } from '../support/database-proxy.ts';
 

@@ -1,8 +1,8 @@
 import fc, { type Arbitrary } from 'fast-check';
 import { expect } from 'vitest';
-import { operations } from '../../src/operations/registry.ts';
+import { operations } from '../../src/api/operations/registry.ts';
 import { type TSchema, Type } from '../../src/sqs/shapes/schema.ts';
-import { formParameters } from '../protocol/shape-arbitrary.ts';
+import { formParameters } from '../api/protocol/shape-arbitrary.ts';
 import { useDatabase } from '../support/database.ts';
 import { send, sendJson } from '../support/protocol-requests.ts';
 import { useServer } from '../support/server.ts';

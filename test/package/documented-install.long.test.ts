@@ -4,9 +4,9 @@ import { chmod, cp, symlink, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { packageDirectory } from '../../src/package-directory.ts';
-import { version } from '../../src/version.ts';
-import { temporaryDirectory } from '../embedded/temporary-directory.ts';
+import { packageDirectory } from '../../src/config/package.ts';
+import { version } from '../../src/config/version.ts';
+import { temporaryDirectory } from '../server/embedded/temporary-directory.ts';
 import { startServerProcess } from '../support/compiled-server.ts';
 import { createQueue, receive, send } from '../support/plain-requests.ts';
 

@@ -10,7 +10,7 @@ import type {
   SQS,
 } from '@aws-sdk/client-sqs';
 import { afterAll, beforeAll, describe } from 'vitest';
-import type { Config } from '../../src/config.ts';
+import type { Config } from '../../src/config/config.ts';
 import { jsonClient, queryClient } from './clients.ts';
 import { type TestDatabase, useDatabase } from './database.ts';
 import { type TestServer, useServer } from './server.ts';

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { generate } from 'selfsigned';
 import { onTestFinished } from 'vitest';
-import type { CertificateFiles } from '../../src/http/certificate.ts';
+import type { CertificateFiles } from '../../src/config/config.ts';
 
 export interface TestCertificate {
   cert: string;

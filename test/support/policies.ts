@@ -1,4 +1,4 @@
-import type { PolicyKind } from '../../src/access/policy/policy.ts';
+import type { PolicyKind } from '../../src/access/policy/model.ts';
 
 /** Policies that can be evaluated or not, for the server and the database to agree on. */
 

@@ -5,8 +5,8 @@ import { PostgreSqlContainer } from '@testcontainers/postgresql';
 import { Client } from 'pg';
 import { getContainerRuntimeClient } from 'testcontainers';
 import type { TestProject } from 'vitest/node';
-import { migrate } from '../../src/db/migrate.ts';
-import { startEmbeddedPostgres } from '../../src/embedded/index.ts';
+import { migrate } from '../../src/postgres/migrate/migrate.ts';
+import { startEmbeddedPostgres } from '../../src/server/embedded/index.ts';
 
 /**
  * One PostgreSQL for the tests of a project: TEST_DATABASE_URL, else a container where a Docker engine answers, else

@@ -13,7 +13,7 @@ export interface Answer {
 }
 
 /** Longer than a server takes for any answer. */
-const answerLimitMs = 30_000;
+const responseTimeoutMs = 30_000;
 const retryPauseMs = 50;
 
 /** Calls about a queue to any of some servers, which may go away. */
@@ -35,7 +35,7 @@ export class RepeatableCalls {
     const url = urls[Math.floor(Math.random() * urls.length)] ?? '';
     const QueueUrl = `${url}/000000000000/${this.#queueName}`;
     const startMs = performance.now();
-    const signal = AbortSignal.timeout(answerLimitMs);
+    const signal = AbortSignal.timeout(responseTimeoutMs);
     const answer = await call(url, action, { QueueUrl, ...input }, signal).catch(() => undefined);
     if (answer === undefined || answer.status === 503) {
       const failures = answer === undefined ? this.unanswered : this.refusals;

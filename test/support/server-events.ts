@@ -1,8 +1,8 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import type { Socket } from 'node:net';
 import { afterAll, beforeAll, onTestFinished, vi } from 'vitest';
-import { contention } from '../../src/contention/contention.ts';
-import { WaitingPolls } from '../../src/polling/waiting-polls.ts';
+import { WaitingPolls } from '../../src/engine/polling/waiting-polls.ts';
+import { contention } from '../../src/postgres/contention/contention.ts';
 
 /** Observes the servers that run in the test process, so that a test waits for a state instead of sleeping. */
 

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll } from 'vitest';
-import { type Config, readConfig } from '../../src/config.ts';
-import { type Server, startServer } from '../../src/server.ts';
+import { type Config, readConfig } from '../../src/config/config.ts';
+import { type Server, startServer } from '../../src/server/server.ts';
 import { testKey } from './clients.ts';
 import type { TestDatabase } from './database.ts';
 import { otherDatabases } from './other-databases.ts';

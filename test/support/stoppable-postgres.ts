@@ -2,8 +2,8 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { type EmbeddedPostgres, startEmbeddedPostgres } from '../../src/embedded/index.ts';
-import { query, readPostmasterPid } from '../embedded/test-postgres.ts';
+import { type EmbeddedPostgres, startEmbeddedPostgres } from '../../src/server/embedded/index.ts';
+import { query, readPostmasterPid } from '../server/embedded/test-postgres.ts';
 
 export interface Outage {
   startMs: number;

@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, expect } from 'vitest';
 import { moveQueue } from '../../src/cli/move/move-queue.ts';
-import type { DatabaseSettings, OfDatabases } from '../../src/databases/database-settings.ts';
-import { Databases } from '../../src/databases/databases.ts';
-import { createQueueDatabase } from '../../src/databases/queue-database.ts';
-import type { Server } from '../../src/server.ts';
+import type { DatabaseSettings, PerDatabase } from '../../src/config/database-settings.ts';
+import { Databases } from '../../src/engine/routing/databases.ts';
+import { createQueueDatabase } from '../../src/engine/routing/queue-database.ts';
+import type { Server } from '../../src/server/server.ts';
 import { defaults } from '../../src/sqs/defaults.ts';
 import { useDatabase } from './database.ts';
 import { call } from './plain-requests.ts';
@@ -17,7 +17,7 @@ export function useTwoDatabases() {
   let servers: Server[] = [];
 
   beforeAll(async () => {
-    const databases: OfDatabases<DatabaseSettings> = [
+    const databases: PerDatabase<DatabaseSettings> = [
       { ...settings, name: 'main', url: main.url },
       { ...settings, name: 'second', url: second.url },
     ];

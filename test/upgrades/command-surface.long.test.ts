@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { temporaryDirectory } from '../embedded/temporary-directory.ts';
+import { temporaryDirectory } from '../server/embedded/temporary-directory.ts';
 import { runCommand, startServerProcess, useCompiledServer } from '../support/compiled-server.ts';
 import { useDatabase } from '../support/database.ts';
 import { useServer } from '../support/server.ts';

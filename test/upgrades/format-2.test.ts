@@ -1,8 +1,8 @@
 import type { Message, SQS } from '@aws-sdk/client-sqs';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { readConfig } from '../../src/config.ts';
-import { migrate } from '../../src/db/migrate.ts';
-import { type Server, startServer } from '../../src/server.ts';
+import { readConfig } from '../../src/config/config.ts';
+import { migrate } from '../../src/postgres/migrate/migrate.ts';
+import { type Server, startServer } from '../../src/server/server.ts';
 import { jsonClient } from '../support/clients.ts';
 import { useDatabase } from '../support/database.ts';
 import { requireDefined } from '../support/values.ts';

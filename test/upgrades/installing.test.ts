@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { migrate } from '../../src/db/migrate.ts';
-import type { Release } from '../../src/db/release.ts';
+import { migrate } from '../../src/postgres/migrate/migrate.ts';
+import type { Release } from '../../src/postgres/migrate/release.ts';
 import { type TestDatabase, useDatabase } from '../support/database.ts';
 import { makeRelease } from './made-up-release.ts';
 

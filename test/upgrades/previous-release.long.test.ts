@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { expect, it, onTestFinished } from 'vitest';
-import { migrate } from '../../src/db/migrate.ts';
-import { version } from '../../src/version.ts';
+import { version } from '../../src/config/version.ts';
+import { migrate } from '../../src/postgres/migrate/migrate.ts';
 import { startServerProcess, useCompiledServer } from '../support/compiled-server.ts';
 import { useDatabase } from '../support/database.ts';
 import { openSession } from '../support/sessions.ts';

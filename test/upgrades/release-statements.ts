@@ -3,20 +3,23 @@ import type { SQS } from '@aws-sdk/client-sqs';
 import { Client, type ClientBase, type Pool } from 'pg';
 import { expect } from 'vitest';
 import { statements as libraryStatements } from '../../src/client/statements.ts';
-import { mapDatabases, onlyDatabase } from '../../src/databases/database-settings.ts';
-import { Databases } from '../../src/databases/databases.ts';
-import type { Place } from '../../src/databases/places.ts';
-import { createQueueDatabase } from '../../src/databases/queue-database.ts';
-import { perform } from '../../src/databases/steps.ts';
-import type { AccessKeyStore } from '../../src/db/access-key-store.ts';
-import { QueueStore } from '../../src/db/queue-store.ts';
-import { StatementRunner } from '../../src/db/statement.ts';
-import { typedDatabase } from '../../src/db/typed-database.ts';
-import { forwardMessagesService, queuesToForward } from '../../src/maintenance/forward-messages.ts';
-import { ReconcileService } from '../../src/maintenance/reconcile.ts';
-import { untilDetourIsPassed } from '../../src/messages/detour.ts';
+import { mapDatabases, onlyDatabase } from '../../src/config/database-settings.ts';
+import {
+  forwardMessagesService,
+  queuesToForward,
+} from '../../src/engine/maintenance/forward-messages.ts';
+import { ReconcileService } from '../../src/engine/maintenance/reconcile.ts';
+import { waitForDetour } from '../../src/engine/messages/detour.ts';
+import { Databases } from '../../src/engine/routing/databases.ts';
+import type { Place } from '../../src/engine/routing/places.ts';
+import { createQueueDatabase } from '../../src/engine/routing/queue-database.ts';
+import { perform } from '../../src/engine/routing/steps.ts';
+import { StatementRunner } from '../../src/postgres/statements/statement.ts';
+import { typedDatabase } from '../../src/postgres/statements/typed-database.ts';
+import type { AccessKeyStore } from '../../src/postgres/stores/access-key-store.ts';
+import { QueueStore } from '../../src/postgres/stores/queue-store.ts';
 import { defaults } from '../../src/sqs/defaults.ts';
-import type { Call } from '../console/console-port.ts';
+import type { Call } from '../admin/console/console-port.ts';
 import { jsonClient } from '../support/clients.ts';
 import { requireDefined } from '../support/values.ts';
 
@@ -289,5 +292,5 @@ export async function exerciseForwarding(pool: Pool): Promise<void> {
   await service.runOnce();
   await pool.query(`select trunkline.create_queue('moved-here')`);
   const queue = await store.findQueue({ accountId, name: 'moved-here' });
-  await untilDetourIsPassed(statements, requireDefined(queue), []);
+  await waitForDetour(statements, requireDefined(queue), []);
 }

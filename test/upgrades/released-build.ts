@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { build } from 'vite';
 import type * as Library from '../../src/client/index.ts';
-import { packageDirectory } from '../../src/package-directory.ts';
-import { temporaryDirectory } from '../embedded/temporary-directory.ts';
+import { packageDirectory } from '../../src/config/package.ts';
+import { temporaryDirectory } from '../server/embedded/temporary-directory.ts';
 import type { CompiledServer } from '../support/compiled-server.ts';
 
 const run = promisify(execFile);

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { packageDirectory } from '../../src/package-directory.ts';
+import { packageDirectory } from '../../src/config/package.ts';
 import { releasesDirectory } from './releases.ts';
 
 /** The file has the format of sha256sum. */

@@ -2,7 +2,7 @@ import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { compareVersions } from 'compare-versions';
 import { expect } from 'vitest';
-import { thisRelease } from '../../src/db/release.ts';
+import { thisRelease } from '../../src/postgres/migrate/release.ts';
 
 export const releasesDirectory = join(import.meta.dirname, 'releases');
 

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { thisRelease } from '../../src/db/release.ts';
+import { thisRelease } from '../../src/postgres/migrate/release.ts';
 
 /** What the installer relies on; docs/upgrades.md has the reasons. */
 const files = readdirSync(thisRelease.migrationsDirectory, { recursive: true, encoding: 'utf8' })

@@ -1,8 +1,8 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { isOfLaterVersion } from '../../src/db/installed-schema.ts';
-import { migrate } from '../../src/db/migrate.ts';
-import { thisRelease } from '../../src/db/release.ts';
-import { version } from '../../src/version.ts';
+import { version } from '../../src/config/version.ts';
+import { isOfLaterVersion } from '../../src/postgres/migrate/installed-schema.ts';
+import { migrate } from '../../src/postgres/migrate/migrate.ts';
+import { thisRelease } from '../../src/postgres/migrate/release.ts';
 import { startServerProcess, useCompiledServer } from '../support/compiled-server.ts';
 import { useDatabase } from '../support/database.ts';
 import { useServer } from '../support/server.ts';

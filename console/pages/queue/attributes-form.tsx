@@ -7,8 +7,8 @@ import { QueueField } from '../../parts/queue-field.tsx';
 import { Failure } from '../../parts/states.tsx';
 import { useTask } from '../../parts/task.ts';
 import { useCanChange } from '../../session.ts';
-import type { TabProps } from '../queue.tsx';
 import { readRedrivePolicy } from './dead-letters.tsx';
+import type { TabProps } from './tab.ts';
 
 const inWords = (value: string) => (Number(value) >= 60 ? formatDuration(Number(value)) : '');
 

@@ -1,8 +1,8 @@
 import { queueAddress, queueNameOf } from '../../addresses.ts';
 import { plural } from '../../format.ts';
 import { Empty } from '../../parts/states.tsx';
-import type { TabProps } from '../queue.tsx';
 import { Redrive } from './redrive.tsx';
+import type { TabProps } from './tab.ts';
 
 interface RedrivePolicy {
   deadLetterTargetArn: string;

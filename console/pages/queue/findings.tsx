@@ -1,4 +1,4 @@
-import type { MessageGroups, QueueDetails } from '../../../src/console/shapes.ts';
+import type { MessageGroups, QueueDetails } from '../../../src/admin/console/shapes.ts';
 import { queueAddress } from '../../addresses.ts';
 import { withQuery } from '../../api.ts';
 import { formatDuration, plural, times } from '../../format.ts';

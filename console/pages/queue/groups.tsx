@@ -1,5 +1,5 @@
 import { useRef } from 'preact/hooks';
-import type { MessageGroup, MessageGroups } from '../../../src/console/shapes.ts';
+import type { MessageGroup, MessageGroups } from '../../../src/admin/console/shapes.ts';
 import { queueAddress, useFilters } from '../../addresses.ts';
 import { withQuery } from '../../api.ts';
 import {
@@ -14,7 +14,7 @@ import { useLive } from '../../live.ts';
 import { useRowKeys, useShortcut } from '../../parts/shortcuts.tsx';
 import { Empty, Failure } from '../../parts/states.tsx';
 import { Switch } from '../../parts/switch.tsx';
-import type { TabProps } from '../queue.tsx';
+import type { TabProps } from './tab.ts';
 
 const pauseMs = 3000;
 const limit = 100;

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks';
-import type { Message, QueueDetails, SelectionOutcome } from '../../../src/console/shapes.ts';
+import type { Message, QueueDetails, SelectionOutcome } from '../../../src/admin/console/shapes.ts';
 import { queueNameOf } from '../../addresses.ts';
 import { ApiError, change } from '../../api.ts';
 import { plural } from '../../format.ts';

@@ -1,5 +1,5 @@
 import { useMemo, useState } from 'preact/hooks';
-import type { Message, QueueDetails } from '../../../src/console/shapes.ts';
+import type { Message, QueueDetails } from '../../../src/admin/console/shapes.ts';
 import { queueAddress, queueNameOf } from '../../addresses.ts';
 import {
   formatBytes,

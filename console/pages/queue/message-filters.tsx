@@ -1,6 +1,6 @@
 import type { ComponentChildren } from 'preact';
 import { useRef } from 'preact/hooks';
-import type { QueueDetails } from '../../../src/console/shapes.ts';
+import type { QueueDetails } from '../../../src/admin/console/shapes.ts';
 import { useFilters } from '../../addresses.ts';
 import { useShortcut } from '../../parts/shortcuts.tsx';
 import { Switch } from '../../parts/switch.tsx';

@@ -1,4 +1,4 @@
-import type { Message, QueueDetails } from '../../../src/console/shapes.ts';
+import type { Message, QueueDetails } from '../../../src/admin/console/shapes.ts';
 import { queueAddress, useFilters } from '../../addresses.ts';
 import { formatDuration, secondsSince } from '../../format.ts';
 

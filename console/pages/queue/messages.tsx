@@ -1,17 +1,17 @@
 import { useEffect, useState } from 'preact/hooks';
-import type { Message, Messages } from '../../../src/console/shapes.ts';
+import type { Message, Messages } from '../../../src/admin/console/shapes.ts';
 import { useFilters } from '../../addresses.ts';
 import { apiPath, withQuery } from '../../api.ts';
 import { useLive } from '../../live.ts';
 import { useRowKeys, useShortcut } from '../../parts/shortcuts.tsx';
 import { Empty, Failure } from '../../parts/states.tsx';
 import { useCanChange } from '../../session.ts';
-import type { TabProps } from '../queue.tsx';
 import { SelectionBar } from './message-actions.tsx';
 import { MessageDetails } from './message-details.tsx';
 import { MessageFilters } from './message-filters.tsx';
 import { MessageList } from './message-list.tsx';
 import { ReceiveMessages } from './receive-messages.tsx';
+import type { TabProps } from './tab.ts';
 
 const firstLimit = 50;
 const highestLimit = 1000;

@@ -1,5 +1,5 @@
 import { useMemo } from 'preact/hooks';
-import type { History } from '../../../src/console/shapes.ts';
+import type { History } from '../../../src/admin/console/shapes.ts';
 import { useFilters } from '../../addresses.ts';
 import { withQuery } from '../../api.ts';
 import { formatDuration } from '../../format.ts';
@@ -7,8 +7,8 @@ import { useLive } from '../../live.ts';
 import { Chart } from '../../parts/chart.tsx';
 import { Failure } from '../../parts/states.tsx';
 import { Switch } from '../../parts/switch.tsx';
-import type { TabProps } from '../queue.tsx';
 import { Findings } from './findings.tsx';
+import type { TabProps } from './tab.ts';
 
 /** The history has a new point once a minute. */
 const pauseMs = 15_000;

@@ -1,12 +1,12 @@
 import { useState } from 'preact/hooks';
-import type { PolicyAnswer } from '../../../src/console/shapes.ts';
+import type { PolicyAnswer } from '../../../src/admin/console/shapes.ts';
 import { ApiError, act, call } from '../../api.ts';
 import { Choice, Field, TextField } from '../../parts/field.tsx';
 import { say } from '../../parts/notices.tsx';
 import { Failure } from '../../parts/states.tsx';
 import { useTask } from '../../parts/task.ts';
 import { useCanChange } from '../../session.ts';
-import type { TabProps } from '../queue.tsx';
+import type { TabProps } from './tab.ts';
 
 /** A policy to begin with: one user of the account may send. */
 function examplePolicy(arn: string): string {

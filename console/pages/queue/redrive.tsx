@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks';
-import type { QueueSummary } from '../../../src/console/shapes.ts';
+import type { QueueSummary } from '../../../src/admin/console/shapes.ts';
 import { queueNameOf } from '../../addresses.ts';
 import { act } from '../../api.ts';
 import { formatCount, formatTime, plural } from '../../format.ts';

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks';
-import type { QueueDetails } from '../../../src/console/shapes.ts';
+import type { QueueDetails } from '../../../src/admin/console/shapes.ts';
 import { act } from '../../api.ts';
 import { FormDialog } from '../../parts/dialog.tsx';
 import { Choice, Field, TextField } from '../../parts/field.tsx';

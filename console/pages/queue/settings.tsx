@@ -7,9 +7,9 @@ import { CopyButton } from '../../parts/copy-button.tsx';
 import { FormDialog } from '../../parts/dialog.tsx';
 import { say } from '../../parts/notices.tsx';
 import { useCanChange } from '../../session.ts';
-import type { TabProps } from '../queue.tsx';
 import { AttributesForm } from './attributes-form.tsx';
 import { PolicyForm } from './policy-form.tsx';
+import type { TabProps } from './tab.ts';
 import { TagsForm } from './tags-form.tsx';
 
 export function SettingsTab({ queue }: TabProps) {

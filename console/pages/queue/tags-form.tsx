@@ -3,7 +3,7 @@ import { Field } from '../../parts/field.tsx';
 import { Failure } from '../../parts/states.tsx';
 import { useTask } from '../../parts/task.ts';
 import { useCanChange } from '../../session.ts';
-import type { TabProps } from '../queue.tsx';
+import type { TabProps } from './tab.ts';
 
 export function TagsForm({ queue }: TabProps) {
   const { run, isRunning, error } = useTask();

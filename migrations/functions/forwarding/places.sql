@@ -22,7 +22,7 @@ as $$
     )
 $$;
 
--- Returns what this database has under a queue's name. src/databases/places.ts describes the members.
+-- Returns what this database has under a queue's name. src/engine/routing/places.ts describes the members.
 create or replace function trunkline._places(p_account_id text, p_name text)
 returns setof jsonb
 language plpgsql

@@ -1,5 +1,5 @@
 -- Runs one batch of a task for run_maintenance_step and returns the new state. An unfinished task goes to the back of
--- the pending ones. Batches are as large as those of a server (src/maintenance).
+-- the pending ones. Batches are as large as those of a server (src/engine/maintenance).
 create or replace function trunkline._run_maintenance_task(p_task text, p_state trunkline.maintenance_state)
 returns trunkline.maintenance_state
 language plpgsql

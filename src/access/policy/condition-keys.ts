@@ -1,5 +1,5 @@
 import { listOf } from './document.ts';
-import type { AccessQuestion, Tags } from './question.ts';
+import type { AccessQuestion, Tags } from './model.ts';
 
 /** Returns a key's value, a list for a multivalued key, or undefined if the request lacks the key. */
 type KeyReader = (question: AccessQuestion) => string | readonly string[] | undefined;

@@ -1,16 +1,9 @@
 import { findConditionKey } from './condition-keys.ts';
 import { listOf, type StatementDocument } from './document.ts';
+import type { Condition, Test } from './model.ts';
 import { operators } from './operators.ts';
 import { PolicyError } from './policy-error.ts';
-import type { Test } from './question.ts';
 import { compileValues } from './variables.ts';
-
-export interface Condition {
-  key: string;
-  test: Test;
-  /** The result for every request, if no request has the key. */
-  constantResult: boolean | undefined;
-}
 
 export function compileConditions(
   { Condition = {} }: StatementDocument,

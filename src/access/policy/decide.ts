@@ -1,8 +1,13 @@
 import { SqsError } from '../../sqs/errors.ts';
 import { isOfOwner } from './actions.ts';
 import { Budget } from './budget.ts';
-import type { Policy, PolicyKind, Statement } from './policy.ts';
-import { type AccessQuestion, isOfSameAccount } from './question.ts';
+import {
+  type AccessQuestion,
+  isOfSameAccount,
+  type Policy,
+  type PolicyKind,
+  type Statement,
+} from './model.ts';
 
 export interface Decision {
   isAllowed: boolean;

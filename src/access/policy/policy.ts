@@ -1,33 +1,10 @@
 import { matchingActions, requireSqsAction } from './actions.ts';
-import { type Condition, compileConditions } from './conditions.ts';
+import { compileConditions } from './conditions.ts';
 import { listOf, readDocument, type StatementDocument } from './document.ts';
+import type { Policy, PolicyKind, Statement, Test } from './model.ts';
 import { PolicyError } from './policy-error.ts';
 import { testNotPrincipal, testPrincipal } from './principals.ts';
-import type { Test } from './question.ts';
 import { testResource } from './resources.ts';
-
-/** An identity policy belongs to an access key, a resource policy to a queue. */
-export type PolicyKind = 'identity' | 'resource';
-
-export interface Policy {
-  statements: readonly Statement[];
-  /** Why the policy cannot be evaluated. Its only statement denies everything then. */
-  problem?: string;
-}
-
-export interface Statement {
-  /** Its `Sid`, or else its place from 1. */
-  label: string;
-  isDenial: boolean;
-  actions: ReadonlySet<string>;
-  /** Of the resource, the principal and the conditions: all have to pass. */
-  tests: readonly Test[];
-  conditions: readonly Condition[];
-  document: StatementDocument;
-  allowsVariables: boolean;
-  /** Set on a denial that stands in for a policy that cannot be evaluated. */
-  problem?: string;
-}
 
 /** Compiles a policy that the database has accepted. One that it should have refused denies everything. */
 export function compilePolicy(document: string, kind: PolicyKind): Policy {

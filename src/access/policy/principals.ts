@@ -1,5 +1,5 @@
 import { listOf, type PrincipalsDocument } from './document.ts';
-import { isOfSameAccount, type Test } from './question.ts';
+import { isOfSameAccount, type Test } from './model.ts';
 
 /** Tests whether a statement with this `Principal` is about the caller. */
 export function testPrincipal(value: PrincipalsDocument, isDenial: boolean): Test {

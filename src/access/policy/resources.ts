@@ -1,7 +1,6 @@
 import { listOf, type StatementDocument } from './document.ts';
+import type { PolicyKind, Test } from './model.ts';
 import { compilePatterns } from './pattern.ts';
-import type { PolicyKind } from './policy.ts';
-import type { Test } from './question.ts';
 import { compileValues } from './variables.ts';
 
 /** The partition and region of a complete queue ARN. */

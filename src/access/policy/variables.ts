@@ -1,7 +1,7 @@
 import type { Budget } from './budget.ts';
 import { findConditionKey } from './condition-keys.ts';
+import type { AccessQuestion } from './model.ts';
 import { escapePattern, type Matcher } from './pattern.ts';
-import type { AccessQuestion } from './question.ts';
 
 /** `${key}` or `${key, 'default'}` */
 const variable = /\$\{([^{},]+)(?:, *'([^']*)' *)?\}/g;

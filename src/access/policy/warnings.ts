@@ -1,6 +1,6 @@
 import { type QueueAddress, queueArn } from '../../sqs/queue-address.ts';
+import type { Policy, Statement } from './model.ts';
 import { compilePattern, compilePatterns } from './pattern.ts';
-import type { Policy, Statement } from './policy.ts';
 import { canBeCaller, namesOf } from './principals.ts';
 import { inAnyRegion, resourcePatterns } from './resources.ts';
 import { widenVariables } from './variables.ts';

@@ -6,7 +6,7 @@ import type {
 } from '@aws-sdk/client-sqs';
 import { limits } from '../../sqs/limits.ts';
 import { CommandError } from '../command-error.ts';
-import { forEachAtOnce } from './at-once.ts';
+import { forEachConcurrently } from './concurrency.ts';
 import { type Endpoint, isRefusal } from './endpoint.ts';
 import { describeMissingQueue, findQueueUrl, isSameQueue } from './queue-urls.ts';
 import type { CopiedQueue } from './queues.ts';
@@ -57,7 +57,7 @@ export class MessageMove {
   /** Returns about how many messages the queues have, hidden ones included. */
   async count(queues: readonly CopiedQueue[]): Promise<number> {
     let count = 0;
-    await forEachAtOnce(queuesAtOnce, queues, async ({ url }) => {
+    await forEachConcurrently(queuesAtOnce, queues, async ({ url }) => {
       const { Attributes = {} } = await this.#from.sqs.getQueueAttributes({
         QueueUrl: url,
         AttributeNames: [
@@ -73,7 +73,7 @@ export class MessageMove {
 
   async run(queues: readonly CopiedQueue[]): Promise<void> {
     const routes: Route[] = [];
-    await forEachAtOnce(queuesAtOnce, queues, async ({ url, targetName }) => {
+    await forEachConcurrently(queuesAtOnce, queues, async ({ url, targetName }) => {
       const targetUrl = await findQueueUrl(this.#to, targetName);
       if (targetUrl === undefined) {
         throw new CommandError(
@@ -85,11 +85,11 @@ export class MessageMove {
       }
       routes.push({ sourceUrl: url, targetUrl, isFifo: targetName.endsWith('.fifo') });
     });
-    await forEachAtOnce(queuesAtOnce, routes, async (route) => {
+    await forEachConcurrently(queuesAtOnce, routes, async (route) => {
       // Most queues are empty, and need one receive.
       if (await this.#moveSome(route)) {
         const receivers = Array.from({ length: receiversPerQueue });
-        await forEachAtOnce(receiversPerQueue, receivers, async () => {
+        await forEachConcurrently(receiversPerQueue, receivers, async () => {
           while (await this.#moveSome(route)) {}
         });
       }

@@ -1,9 +1,10 @@
 import type { QueueAttributeName } from '@aws-sdk/client-sqs';
 import { decide } from '../../access/policy/decide.ts';
+import type { Statement } from '../../access/policy/model.ts';
 import { compilePattern } from '../../access/policy/pattern.ts';
-import { compilePolicy, type Statement } from '../../access/policy/policy.ts';
+import { compilePolicy } from '../../access/policy/policy.ts';
 import { CommandError } from '../command-error.ts';
-import { forEachAtOnce } from './at-once.ts';
+import { forEachConcurrently } from './concurrency.ts';
 import { type Endpoint, isRefusal } from './endpoint.ts';
 import { describeMissingQueue, ensureQueue, findQueueUrl, listQueueUrls } from './queue-urls.ts';
 
@@ -76,11 +77,11 @@ export async function copyQueues(
 ): Promise<string[]> {
   const urls = new Map<CopiedQueue, string>();
   // All of them first, because a policy may name any other.
-  await forEachAtOnce(queuesAtOnce, queues, async (queue) => {
+  await forEachConcurrently(queuesAtOnce, queues, async (queue) => {
     urls.set(queue, await ensureQueue(to, queue.targetName));
   });
   const refused: string[] = [];
-  await forEachAtOnce(queuesAtOnce, urls, async ([queue, targetUrl]) => {
+  await forEachConcurrently(queuesAtOnce, urls, async ([queue, targetUrl]) => {
     const { Attributes = {} } = await from.sqs.getQueueAttributes({
       QueueUrl: queue.url,
       AttributeNames: ['All'],

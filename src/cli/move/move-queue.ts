@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Databases } from '../../databases/databases.ts';
-import { homeOf } from '../../databases/plan.ts';
-import type { QueueDatabase } from '../../databases/queue-database.ts';
-import { Reconciler } from '../../databases/reconciler.ts';
+import type { Databases } from '../../engine/routing/databases.ts';
+import { homeOf } from '../../engine/routing/plan.ts';
+import type { QueueDatabase } from '../../engine/routing/queue-database.ts';
+import { Reconciler } from '../../engine/routing/reconciler.ts';
 import { queueDoesNotExist } from '../../sqs/errors.ts';
 import type { QueueAddress } from '../../sqs/queue-address.ts';
 import { CommandError } from '../command-error.ts';

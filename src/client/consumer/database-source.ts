@@ -1,8 +1,8 @@
 import { inspect } from 'node:util';
-import { type DatabaseLike, type TransactionOf, toConnection } from '../database.ts';
+import { type DatabaseLike, databaseOf, type TransactionOf, toConnection } from '../database.ts';
 import { ReceiptHandleExpiredError, TrunklineError } from '../error.ts';
 import type { Executor } from '../executor.ts';
-import { databaseOf, poolOf } from '../internals.ts';
+import { poolOf } from '../internals.ts';
 import type { Message } from '../message.ts';
 import type { Trunkline } from '../trunkline.ts';
 import { AdapterConnections } from './adapter-connections.ts';

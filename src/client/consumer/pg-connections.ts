@@ -1,7 +1,7 @@
 import { connect } from 'node:net';
-import { StatementNames } from '../../db/statement-names.ts';
 import type { Executor } from '../executor.ts';
 import { autocommit } from '../internals.ts';
+import { StatementNames } from '../statement-names.ts';
 import type { Connections, TransactionWork } from './connections.ts';
 import { Semaphore } from './semaphore.ts';
 import { abortable, endsWithin } from './waits.ts';

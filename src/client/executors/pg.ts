@@ -1,5 +1,5 @@
-import { StatementNames } from '../../db/statement-names.ts';
 import type { Connection, Executor } from '../executor.ts';
+import { StatementNames } from '../statement-names.ts';
 
 type ErrorListener = (error: Error) => void;
 

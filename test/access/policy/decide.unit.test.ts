@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { accessDenied, decide } from '../../../src/access/policy/decide.ts';
-import { compilePolicy, type PolicyKind } from '../../../src/access/policy/policy.ts';
-import type { AccessQuestion, Caller } from '../../../src/access/policy/question.ts';
+import type { AccessQuestion, Caller, PolicyKind } from '../../../src/access/policy/model.ts';
+import { compilePolicy } from '../../../src/access/policy/policy.ts';
 
 const own = '000000000000';
 const other = '111122223333';

@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
-import { StatementRunner } from '../../../src/db/statement.ts';
-import { rescanService } from '../../../src/maintenance/services.ts';
+import { rescanService } from '../../../src/engine/maintenance/services.ts';
+import { StatementRunner } from '../../../src/postgres/statements/statement.ts';
 import {
   advanceCommitHorizon,
   foldCountDeltas,

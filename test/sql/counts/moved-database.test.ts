@@ -1,8 +1,8 @@
 import { Client } from 'pg';
 import { describe, expect, it, vi } from 'vitest';
-import { migrate } from '../../../src/db/migrate.ts';
-import { temporaryDirectory } from '../../embedded/temporary-directory.ts';
-import { startTestPostgres } from '../../embedded/test-postgres.ts';
+import { migrate } from '../../../src/postgres/migrate/migrate.ts';
+import { temporaryDirectory } from '../../server/embedded/temporary-directory.ts';
+import { startTestPostgres } from '../../server/embedded/test-postgres.ts';
 import { foldCountDeltas } from '../../support/background-work.ts';
 import { useDatabase } from '../../support/database.ts';
 import * as fifo from '../../support/fifo-calls.ts';

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { StatementRunner } from '../../../src/db/statement.ts';
-import { FifoStatements } from '../../../src/messages/fifo-statements.ts';
+import { FifoStatements } from '../../../src/engine/messages/fifo-statements.ts';
+import { StatementRunner } from '../../../src/postgres/statements/statement.ts';
 import { useDatabase } from '../../support/database.ts';
 import {
   createFifoQueue,

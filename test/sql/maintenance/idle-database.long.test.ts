@@ -2,12 +2,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { Pool } from 'pg';
 import { expect, it, vi } from 'vitest';
-import { migrate } from '../../../src/db/migrate.ts';
-import { StatementRunner } from '../../../src/db/statement.ts';
-import { CommitHorizonLag } from '../../../src/maintenance/commit-horizon-lag.ts';
-import { type BackgroundService, Maintenance } from '../../../src/maintenance/maintenance.ts';
-import { moveMessagesService } from '../../../src/maintenance/move-messages.ts';
-import { noisyGroupsService } from '../../../src/maintenance/noisy-groups.ts';
+import { CommitHorizonLag } from '../../../src/engine/maintenance/commit-horizon-lag.ts';
+import {
+  type BackgroundService,
+  Maintenance,
+} from '../../../src/engine/maintenance/maintenance.ts';
+import { moveMessagesService } from '../../../src/engine/maintenance/move-messages.ts';
+import { noisyGroupsService } from '../../../src/engine/maintenance/noisy-groups.ts';
 import {
   commitHorizonService,
   expireService,
@@ -16,10 +17,12 @@ import {
   reapFifoHistoryService,
   reapTombstonesService,
   rescanService,
-} from '../../../src/maintenance/services.ts';
-import { statisticsService } from '../../../src/maintenance/statistics.ts';
-import { temporaryDirectory } from '../../embedded/temporary-directory.ts';
-import { startTestPostgres } from '../../embedded/test-postgres.ts';
+} from '../../../src/engine/maintenance/services.ts';
+import { statisticsService } from '../../../src/engine/maintenance/statistics.ts';
+import { migrate } from '../../../src/postgres/migrate/migrate.ts';
+import { StatementRunner } from '../../../src/postgres/statements/statement.ts';
+import { temporaryDirectory } from '../../server/embedded/temporary-directory.ts';
+import { startTestPostgres } from '../../server/embedded/test-postgres.ts';
 import * as fifo from '../../support/fifo-calls.ts';
 import { createQueue, receive, send } from '../../support/standard-calls.ts';
 import { sendMany } from '../fair-queues/fair-calls.ts';

@@ -1,7 +1,7 @@
 import { beforeEach, expect, it, onTestFinished } from 'vitest';
-import { checkMaintenance } from '../../../src/checks/maintenance.ts';
+import { checkMaintenance } from '../../../src/admin/doctor/maintenance.ts';
 import { Trunkline } from '../../../src/client/index.ts';
-import { readConfig } from '../../../src/config.ts';
+import { readConfig } from '../../../src/config/config.ts';
 import { useDatabase } from '../../support/database.ts';
 import { openServer } from '../../support/server.ts';
 import { openSession, openSessionAs } from '../../support/sessions.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { StatementRunner } from '../../../src/db/statement.ts';
-import { Maintenance } from '../../../src/maintenance/maintenance.ts';
-import { statisticsService } from '../../../src/maintenance/statistics.ts';
+import { Maintenance } from '../../../src/engine/maintenance/maintenance.ts';
+import { statisticsService } from '../../../src/engine/maintenance/statistics.ts';
+import { StatementRunner } from '../../../src/postgres/statements/statement.ts';
 import { useDatabase } from '../../support/database.ts';
 import { call, createQueue, deleteMessage, receiveOne, send } from '../../support/sql-api-calls.ts';
 import { onlyItem } from '../../support/values.ts';

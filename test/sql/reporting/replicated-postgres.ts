@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { Client } from 'pg';
-import { checkListenAddress } from '../../../src/listen-address.ts';
+import { checkListenAddress } from '../../../src/server/listen-address.ts';
 
 /** A primary and a streaming replica of it, made from the PostgreSQL that is installed. */
 export interface ReplicatedPostgres {

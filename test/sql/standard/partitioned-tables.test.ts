@@ -1,5 +1,5 @@
 import { beforeAll, describe, expect, it } from 'vitest';
-import { migrate } from '../../../src/db/migrate.ts';
+import { migrate } from '../../../src/postgres/migrate/migrate.ts';
 import {
   expireMessages,
   reapFifoHistory,

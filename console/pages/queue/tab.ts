@@ -1,0 +1,5 @@
+import type { QueueDetails } from '../../../src/admin/console/shapes.ts';
+
+export interface TabProps {
+  queue: QueueDetails;
+}

@@ -1,0 +1,85 @@
+import type {
+  FastifyInstance,
+  FastifyReply,
+  FastifyRequest,
+  FastifyTypeProvider,
+  RawServerDefault,
+} from 'fastify';
+import type { Static, TSchema } from 'typebox';
+import type { Access, Resource } from '../../access/access.ts';
+import type { GivenConfig } from '../../config/config.ts';
+import type { LocatedQueue } from '../../engine/routing/queue-database.ts';
+import { SqsError } from '../../sqs/errors.ts';
+import type { ConsoleDatabase } from './console-database.ts';
+
+/** Gives handlers the types of the shapes that their requests are checked by. */
+interface ShapeTypes extends FastifyTypeProvider {
+  validator: this['schema'] extends TSchema ? Static<this['schema']> : unknown;
+  serializer: this['schema'] extends TSchema ? Static<this['schema']> : unknown;
+}
+
+export type ConsoleApp = FastifyInstance<
+  RawServerDefault,
+  FastifyRequest['raw'],
+  FastifyReply['raw'],
+  FastifyInstance['log'],
+  ShapeTypes
+>;
+
+/** What the calls of the API have in common. */
+export interface ConsoleRouteOptions {
+  config: GivenConfig;
+  /** @throws {SqsError} ServiceUnavailable while the server starts or closes */
+  database(): Promise<ConsoleDatabase>;
+  /** Undefined for somebody who has to sign in. */
+  visitorOf(request: FastifyRequest): Access | undefined;
+  /** @throws {SqsError} MissingAuthenticationToken for somebody who has to sign in */
+  accessOf(request: FastifyRequest): Access;
+  /** The base of queue URLs for this client. */
+  baseUrl(request: FastifyRequest): string;
+}
+
+/** @throws {SqsError} AccessDenied when the console is read-only */
+export function requireChanges(config: GivenConfig): void {
+  if (config.console === 'read-only') {
+    throw new SqsError(
+      'AccessDenied',
+      'The console is read-only on this server (TRUNKLINE_CONSOLE=read-only).',
+    );
+  }
+}
+
+export function isAllowed(access: Access, action: string, resource: Resource): boolean {
+  try {
+    access.require(action, resource);
+    return true;
+  } catch (error) {
+    if (error instanceof SqsError) {
+      return false;
+    }
+    throw error;
+  }
+}
+
+/**
+ * Runs work on a queue of the caller's account.
+ *
+ * @param actions what the caller needs to be allowed
+ * @throws {SqsError} QueueDoesNotExist, AccessDenied
+ */
+export async function withQueue<Result>(
+  { database, accessOf }: ConsoleRouteOptions,
+  request: FastifyRequest,
+  { name, actions }: { name: string; actions: readonly string[] },
+  work: (queue: LocatedQueue, database: ConsoleDatabase) => Promise<Result>,
+): Promise<Result> {
+  const opened = await database();
+  const access = accessOf(request);
+  const address = { accountId: access.accountId, name };
+  return await opened.engine.queues.withQueue(address, (queue) => {
+    for (const action of actions) {
+      access.require(action, queue);
+    }
+    return work(queue, opened);
+  });
+}

@@ -1,0 +1,131 @@
+import { KeyAccessControl } from '../../access/access-control.ts';
+import { AccessKeys } from '../../access/access-keys.ts';
+import { SecretCipher } from '../../access/secret-cipher.ts';
+import { AuditLog } from '../../api/http/audit-log.ts';
+import { RequestContexts } from '../../api/http/request-context.ts';
+import type { Config, GivenConfig } from '../../config/config.ts';
+import { databasesOf, mapDatabases } from '../../config/database-settings.ts';
+import { createEngine, type Engine } from '../../engine/engine.ts';
+import { Databases } from '../../engine/routing/databases.ts';
+import { createQueueDatabase, type QueueDatabase } from '../../engine/routing/queue-database.ts';
+import { type OpenPools, openPools } from '../../postgres/connections/pools.ts';
+import { retryUntilUp } from '../../postgres/connections/retry-until-up.ts';
+import { typedDatabase } from '../../postgres/statements/typed-database.ts';
+import { AccessKeyStore } from '../../postgres/stores/access-key-store.ts';
+import { resolveConfig } from '../../postgres/stores/resolve-config.ts';
+import { type QueueStats, QueueStatsReader } from './queue-stats.ts';
+
+/** Connections that open when they are needed, and close after ten seconds without use. */
+const poolSize = 2;
+
+/**
+ * What the console works with. It has connections of its own, because the admin port may be in a process without a
+ * server, and because requests to queues must not wait for somebody who looks at them.
+ */
+export class ConsoleDatabase {
+  readonly config: Config;
+  readonly engine: Engine;
+  readonly accessControl: KeyAccessControl;
+  readonly keys: AccessKeyStore;
+  readonly contexts: RequestContexts;
+  readonly #pools: OpenPools[] = [];
+  readonly #figures = new Map<QueueDatabase, QueueStatsReader>();
+  readonly #closing = new AbortController();
+  readonly #preparing: Promise<void>[] = [];
+
+  private constructor(
+    connectionString: string,
+    config: Config,
+    warn: (details: object, message: string) => void,
+  ) {
+    const all = mapDatabases(databasesOf(config, connectionString), (settings) => {
+      const pools = openPools({
+        connectionString: settings.url,
+        name: 'trunkline console',
+        poolSize,
+        statementTimeoutMs: config.statementTimeoutMs,
+        onIdleError: (error) => warn({ err: error }, 'An idle database connection broke.'),
+      });
+      this.#pools.push(pools);
+      return createQueueDatabase(settings, pools, { ...config, warn });
+    });
+    const [main] = all;
+    this.config = config;
+    this.engine = createEngine(new Databases(all), config);
+    this.keys = new AccessKeyStore(main.statements, typedDatabase(main.pools.requests));
+    this.contexts = new RequestContexts(this.engine, new AuditLog());
+    const { encryptionKeys, ...access } = config.access;
+    const keys = new AccessKeys(
+      this.keys,
+      encryptionKeys && new SecretCipher(encryptionKeys),
+      warn,
+    );
+    this.accessControl = new KeyAccessControl(
+      {
+        ...config,
+        ...access,
+        isOpenWithoutKeys: access.isOpenWithoutKeys && config.admin?.isOpenWithoutKeys === true,
+      },
+      keys,
+    );
+  }
+
+  static async open(
+    connectionString: string,
+    given: GivenConfig,
+    warn: (details: object, message: string) => void,
+  ): Promise<ConsoleDatabase> {
+    const config = await resolveConfig(given, connectionString);
+    const opened = new ConsoleDatabase(connectionString, config, warn);
+    await opened.#prepare();
+    return opened;
+  }
+
+  /** Returns figures of queues of all databases, as {@link QueueStatsReader.list} does. */
+  async listFigures(accountId: string, search: string, limit: number): Promise<QueueStats[]> {
+    const lists = await this.engine.databases.queryAll((database) =>
+      this.figuresOf(database).list(accountId, search, limit),
+    );
+    const [only = [], ...others] = lists;
+    return others.length === 0
+      ? only
+      : lists
+          .flat()
+          .sort((a, b) => countMessages(b) - countMessages(a))
+          .slice(0, limit);
+  }
+
+  figuresOf(database: QueueDatabase): QueueStatsReader {
+    let reader = this.#figures.get(database);
+    if (reader === undefined) {
+      const isOnly = this.engine.databases.all.length === 1;
+      reader = new QueueStatsReader(database.statements, isOnly ? null : database.name);
+      this.#figures.set(database, reader);
+    }
+    return reader;
+  }
+
+  /** Answers waiting polls empty, finishes the active requests, and closes the connections. */
+  async close(): Promise<void> {
+    this.#closing.abort();
+    for (const { polls } of this.engine.databases.all) {
+      polls.close();
+    }
+    await this.engine.activeRequests.finish();
+    await Promise.all(this.#preparing);
+    await Promise.all(this.#pools.map((pools) => pools.end()));
+  }
+
+  async #prepare(): Promise<void> {
+    const [main, ...others] = this.#pools;
+    await main?.prepare();
+    const tries = await Promise.all(
+      others.map((pools) => retryUntilUp(() => pools.prepare(), this.#closing.signal)),
+    );
+    this.#preparing.push(...tries.map(({ ended }) => ended));
+  }
+}
+
+function countMessages({ visible, inFlight, delayed }: QueueStats): number {
+  return visible + inFlight + delayed;
+}

@@ -1,0 +1,165 @@
+import cookies from '@fastify/cookie';
+import helmet, { type FastifyHelmetOptions } from '@fastify/helmet';
+import swagger from '@fastify/swagger';
+import type { FastifyInstance, FastifyRequest } from 'fastify';
+import type { Access } from '../../access/access.ts';
+import { AuditLog } from '../../api/http/audit-log.ts';
+import { RequestErrors } from '../../api/http/request-errors.ts';
+import type { GivenConfig } from '../../config/config.ts';
+import { missingAuthenticationToken, SqsError } from '../../sqs/errors.ts';
+import { addActionRoutes } from './action-routes.ts';
+import type { ConsoleApp, ConsoleRouteOptions } from './console-app.ts';
+import { ConsoleDatabase } from './console-database.ts';
+import { requireOwnHost, requireSameSite } from './cross-site.ts';
+import { addMessageRoutes } from './message-routes.ts';
+import { openApiOptions, writeDescription } from './openapi.ts';
+import { addOperatorRoutes } from './operator-routes.ts';
+import { addPages } from './pages.ts';
+import { addQueueRoutes } from './queue-routes.ts';
+import { addSessionRoutes } from './session-routes.ts';
+import { failure } from './shapes.ts';
+import { SignIn } from './sign-in.ts';
+
+const access = 'consoleAccess';
+
+const securityHeaders: FastifyHelmetOptions = {
+  contentSecurityPolicy: {
+    useDefaults: false,
+    directives: {
+      defaultSrc: ["'self'"],
+      baseUri: ["'none'"],
+      formAction: ["'none'"],
+      frameAncestors: ["'none'"],
+      objectSrc: ["'none'"],
+    },
+  },
+  xFrameOptions: { action: 'deny' },
+  referrerPolicy: { policy: 'same-origin' },
+  // The port itself has no TLS, so browsers must not insist on it.
+  strictTransportSecurity: false,
+};
+
+/** The pages that show queues and act on them, and the API that they use. */
+export class Console {
+  readonly #config: GivenConfig;
+  readonly #signIn = new SignIn();
+  #server: { databaseUrl: string; url: string } | undefined;
+  #database: Promise<ConsoleDatabase> | undefined;
+
+  constructor(config: GivenConfig) {
+    this.#config = config;
+  }
+
+  /** Called when the server listens. */
+  connect(server: { databaseUrl: string; url: string }): void {
+    this.#server = server;
+  }
+
+  /** Called before the database closes. */
+  async disconnect(): Promise<void> {
+    this.#server = undefined;
+    const database = await this.#database?.catch(() => undefined);
+    await database?.close();
+  }
+
+  /** Adds the routes to the admin port. */
+  addTo(app: FastifyInstance): void {
+    app.register(
+      async (scope) => {
+        await scope.register(helmet, securityHeaders);
+        scope.register((api) => this.#addApi(api), { prefix: '/api' });
+        scope.register(addPages);
+      },
+      { prefix: '/console' },
+    );
+  }
+
+  async #addApi(app: FastifyInstance): Promise<void> {
+    const errors = new RequestErrors(new AuditLog());
+    const database = () => this.#open(app);
+    await app.register(cookies);
+    await app.register(swagger, openApiOptions);
+    app.decorateRequest(access, null);
+    app.addHook('onRequest', async (request) => {
+      requireSameSite(request);
+      const { accessControl } = await database();
+      const found = await this.#signIn.accessOf(request, accessControl);
+      if (found !== undefined && found.accessKeyId === undefined) {
+        requireOwnHost(request, this.#config);
+      }
+      request.setDecorator(access, found ?? null);
+    });
+    app.addHook('onSend', async (_request, reply) => {
+      reply.header('cache-control', 'no-store');
+    });
+    app.setErrorHandler((error, request, reply) => {
+      const { errorName, message, status } = errors.toSqsError(explainRefusal(error), request);
+      reply.status(isAboutSignIn(errorName) ? 401 : status).send({ code: errorName, message });
+    });
+    app.get('/openapi.json', { schema: { hide: true } }, (_request, reply) =>
+      reply.type('application/json').send(writeDescription(app.swagger())),
+    );
+    // A route, because the pages answer all paths that nothing else has.
+    app.all('/*', { schema: { hide: true } }, (_request, reply) =>
+      reply.status(404).send({ code: 'InvalidAction', message: 'The API has no such call.' }),
+    );
+
+    const visitorOf = (request: FastifyRequest) =>
+      request.getDecorator<Access | null>(access) ?? undefined;
+    app.addHook('onRoute', ({ schema }) => {
+      if (schema?.response) {
+        Object.assign(schema.response, { '4xx': failure, '5xx': failure });
+      }
+    });
+    const calls: ConsoleRouteOptions = {
+      config: this.#config,
+      database,
+      baseUrl: (request) => this.#baseUrl(request),
+      visitorOf,
+      accessOf(request) {
+        const found = visitorOf(request);
+        if (found === undefined) {
+          throw missingAuthenticationToken();
+        }
+        return found;
+      },
+    };
+    const typed: ConsoleApp = app.withTypeProvider();
+    addSessionRoutes(typed, calls, this.#signIn);
+    addQueueRoutes(typed, calls);
+    addMessageRoutes(typed, calls);
+    addOperatorRoutes(typed, calls);
+    addActionRoutes(typed, calls);
+  }
+
+  /** Opens the database at the first call. One that failed is tried again by the next call. */
+  async #open(app: FastifyInstance): Promise<ConsoleDatabase> {
+    if (this.#server === undefined) {
+      throw new SqsError('ServiceUnavailable', 'The server is starting or shutting down.');
+    }
+    const warn = (details: object, message: string) => app.log.warn(details, message);
+    this.#database ??= ConsoleDatabase.open(this.#server.databaseUrl, this.#config, warn);
+    return await this.#database.catch((error: unknown) => {
+      this.#database = undefined;
+      throw error;
+    });
+  }
+
+  /** The server is on another port of the host that the client used, unless a proxy is in front of it. */
+  #baseUrl(request: FastifyRequest): string {
+    const { protocol, port } = new URL(this.#server?.url ?? 'http://localhost');
+    return this.#config.baseUrl ?? `${protocol}//${request.hostname}${port && `:${port}`}`;
+  }
+}
+
+/** Who gets these errors has to sign in. */
+function isAboutSignIn(errorName: string): boolean {
+  return errorName === 'MissingAuthenticationToken' || errorName === 'InvalidClientTokenId';
+}
+
+/** Says which parameter Fastify has refused. */
+function explainRefusal(error: unknown): unknown {
+  return error instanceof Error && 'validation' in error
+    ? new SqsError('InvalidParameterValue', `The request is not valid: ${error.message}.`)
+    : error;
+}

@@ -1,0 +1,65 @@
+import type { StatementRunner } from '../../postgres/statements/statement.ts';
+import type { Queue } from '../../postgres/stores/queue-store.ts';
+import type { MessageGroup } from './shapes.ts';
+
+/** What a standard queue does not know of its groups. */
+const unknown = {
+  depth: null,
+  isBlocked: false,
+  blockedSince: null,
+  blockedUntil: null,
+  firstMessageId: null,
+  firstReceiveCount: null,
+  oldestSentAt: null,
+};
+
+/** Returns message groups: of a FIFO queue the blocked ones first, of a standard queue the noisy ones. */
+export async function listMessageGroups(
+  statements: StatementRunner,
+  queue: Queue,
+  { blocked, search, limit }: { blocked?: boolean; search: string; limit: number },
+): Promise<MessageGroup[]> {
+  if (!queue.isFifo) {
+    const noisy = await statements.typed
+      .selectFrom('trunkline.noisy_groups')
+      .select('group_id')
+      .where('queue_id', '=', queue.id)
+      .where(({ fn, val }) => fn('starts_with', ['group_id', val(search)]))
+      .orderBy('noisy_since')
+      .limit(limit)
+      .execute();
+    return blocked
+      ? []
+      : noisy.map(({ group_id }) => ({ ...unknown, messageGroupId: group_id, isNoisy: true }));
+  }
+  const groups = await statements.run<{
+    group_id: string;
+    depth: string;
+    is_blocked: boolean;
+    blocked_since: Date | null;
+    blocked_until: Date | null;
+    first_message_id: string;
+    first_receive_count: number;
+    oldest_sent_at: Date;
+  }>(
+    `select listed.*
+    from trunkline._require_queue($1) as queue
+    cross join lateral trunkline._list_message_groups(queue, $2, $3, $4, statement_timestamp()) as listed`,
+    [queue.id, blocked, search, limit],
+  );
+  return groups.map((group) => ({
+    messageGroupId: group.group_id,
+    depth: Number(group.depth),
+    isBlocked: group.is_blocked,
+    isNoisy: false,
+    blockedSince: toText(group.blocked_since),
+    blockedUntil: toText(group.blocked_until),
+    firstMessageId: group.first_message_id,
+    firstReceiveCount: group.first_receive_count,
+    oldestSentAt: toText(group.oldest_sent_at),
+  }));
+}
+
+function toText(time: Date | null): string | null {
+  return time?.toISOString() ?? null;
+}

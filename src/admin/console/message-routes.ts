@@ -1,0 +1,188 @@
+import { Readable } from 'node:stream';
+import type { FastifyRequest } from 'fastify';
+import Type from 'typebox';
+import { loggedOrigin } from '../../api/http/request-parts.ts';
+import type { LocatedQueue } from '../../engine/routing/queue-database.ts';
+import { contention } from '../../postgres/contention/contention.ts';
+import { retryWhileBusy } from '../../postgres/contention/retries.ts';
+import { exportMessages } from '../../postgres/stores/export-messages.ts';
+import { invalidParameter } from '../../sqs/errors.ts';
+import {
+  type ConsoleApp,
+  type ConsoleRouteOptions,
+  requireChanges,
+  withQueue,
+} from './console-app.ts';
+import { readMessages } from './messages.ts';
+import { queuePath } from './queue-routes.ts';
+import {
+  messageState,
+  messages,
+  moveMessages,
+  type SelectionOutcome,
+  selectedMessages,
+  selectionOutcome,
+} from './shapes.ts';
+
+/** A statement moves 16 MiB at most, so a call may need several, besides waiting for what others have locked. */
+const selectionLock = { ...contention.message, limitMs: 5_000 };
+
+/** Adds the calls about stored messages. */
+export function addMessageRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): void {
+  app.get(
+    '/queues/:name/messages',
+    {
+      schema: {
+        summary: 'Stored messages, without receiving them',
+        params: queuePath,
+        querystring: Type.Object({
+          state: Type.Optional(messageState),
+          newest: Type.Boolean({ description: 'Begin with the latest.', default: false }),
+          group: Type.Optional(Type.String({ maxLength: 128 })),
+          id: Type.Optional(Type.String({ description: 'A message id or a sequence number.' })),
+          limit: Type.Integer({ default: 50, minimum: 1, maximum: 1_000 }),
+        }),
+        response: { 200: messages },
+      },
+    },
+    async (request) => {
+      const use = { name: request.params.name, actions: ['ReceiveMessage'] };
+      return await withQueue(calls, request, use, (queue) =>
+        readMessages(queue.home.statements, queue, request.query),
+      );
+    },
+  );
+
+  app.get(
+    '/queues/:name/messages.ndjson',
+    {
+      schema: {
+        summary: 'All messages of a queue as a file, in the form of `trunkline export`',
+        params: queuePath,
+        produces: ['application/x-ndjson'],
+      },
+    },
+    async (request, reply) => {
+      const { name } = request.params;
+      const use = { name, actions: ['ReceiveMessage'] };
+      const pages = await withQueue(calls, request, use, async (queue) =>
+        exportMessages(queue.home.pools.requests, queue.id),
+      );
+      return reply
+        .type('application/x-ndjson')
+        .header('content-disposition', `attachment; filename="${name}.ndjson"`)
+        .send(Readable.from(asText(pages)));
+    },
+  );
+
+  app.post(
+    '/queues/:name/messages/delete',
+    {
+      schema: {
+        summary: 'Delete selected messages',
+        params: queuePath,
+        body: selectedMessages,
+        response: { 200: selectionOutcome },
+      },
+    },
+    async (request) => {
+      requireChanges(calls.config);
+      const use = { name: request.params.name, actions: ['ReceiveMessage', 'DeleteMessage'] };
+      return await withQueue(calls, request, use, async (queue) => {
+        const { takesInFlight = false } = request.body;
+        const outcome = await runOnSelection(request.body.ids, (ids) =>
+          queue.home.statements.run(
+            'select trunkline._delete_selected_messages(trunkline._require_queue($1), $2, $3) as outcomes',
+            [queue.id, ids, takesInFlight],
+          ),
+        );
+        logChange(request, calls, queue, outcome, 'Selected messages were deleted.');
+        return outcome;
+      });
+    },
+  );
+
+  app.post(
+    '/queues/:name/messages/move',
+    {
+      schema: {
+        summary: 'Move selected messages to another queue of the same type',
+        params: queuePath,
+        body: moveMessages,
+        response: { 200: selectionOutcome },
+      },
+    },
+    async (request) => {
+      requireChanges(calls.config);
+      const { ids, to, takesInFlight = false } = request.body;
+      const use = { name: request.params.name, actions: ['ReceiveMessage', 'DeleteMessage'] };
+      return await withQueue(calls, request, use, (queue) =>
+        withQueue(calls, request, { name: to, actions: ['SendMessage'] }, async (destination) => {
+          requireFitting(queue, destination);
+          const outcome = await runOnSelection(ids, (some) =>
+            queue.home.statements.run(
+              `select trunkline._move_selected_messages(
+                trunkline._require_queue($1), trunkline._require_queue($2), $3, $4
+              ) as outcomes`,
+              [queue.id, destination.id, some, takesInFlight],
+            ),
+          );
+          destination.home.polls.wake(destination.id);
+          logChange(request, calls, queue, { ...outcome, to }, 'Selected messages were moved.');
+          return outcome;
+        }),
+      );
+    },
+  );
+}
+
+async function* asText(pages: AsyncIterable<string[]>): AsyncGenerator<string> {
+  for await (const lines of pages) {
+    yield lines.map((line) => `${line}\n`).join('');
+  }
+}
+
+type Outcome = 'done' | 'in_flight' | 'missing' | 'busy';
+
+async function runOnSelection(
+  ids: readonly string[],
+  run: (ids: readonly string[]) => Promise<{ outcomes: Outcome[] }[]>,
+): Promise<SelectionOutcome> {
+  const outcomes = await retryWhileBusy<string, Outcome>([...new Set(ids)], {
+    lock: selectionLock,
+    run: async (some) => (await run(some))[0]?.outcomes ?? [],
+    busy: 'busy',
+  });
+  const count = (wanted: Outcome) => outcomes.filter((outcome) => outcome === wanted).length;
+  return {
+    done: count('done'),
+    inFlight: count('in_flight'),
+    missing: count('missing'),
+    busy: count('busy'),
+  };
+}
+
+/** @throws {SqsError} InvalidParameterValue */
+function requireFitting(queue: LocatedQueue, destination: LocatedQueue): void {
+  if (queue.home !== destination.home) {
+    throw invalidParameter(destination.name, 'to', 'It must be a queue in the same database.');
+  }
+  if (queue.id === destination.id) {
+    throw invalidParameter(destination.name, 'to', 'The messages are in this queue.');
+  }
+  if (queue.isFifo !== destination.isFifo) {
+    throw invalidParameter(destination.name, 'to', 'It must be a queue of the same type.');
+  }
+}
+
+function logChange(
+  request: FastifyRequest,
+  { accessOf }: ConsoleRouteOptions,
+  { name }: LocatedQueue,
+  outcome: object,
+  text: string,
+): void {
+  const { accountId, accessKeyId } = accessOf(request);
+  const details = { ...loggedOrigin(request), accountId, accessKeyId };
+  request.log.info({ ...details, queue: name, ...outcome }, text);
+}

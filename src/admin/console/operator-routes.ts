@@ -1,0 +1,61 @@
+import { explainAccess } from '../../access/explain-access.ts';
+import { PolicyError } from '../../access/policy/policy-error.ts';
+import { originOf } from '../../api/http/request-parts.ts';
+import { SqsError } from '../../sqs/errors.ts';
+import { examineOne, joinFindings } from '../doctor/several-databases.ts';
+import { type ConsoleApp, type ConsoleRouteOptions, withQueue } from './console-app.ts';
+import { type Health, health, type PolicyAnswer, policyAnswer, policyQuestion } from './shapes.ts';
+
+/** Adds the calls for those who look after the server: about the database, and about policies. */
+export function addOperatorRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): void {
+  const { database, accessOf } = calls;
+
+  app.get(
+    '/health',
+    { schema: { summary: 'What `trunkline doctor` finds', response: { 200: health } } },
+    async (request): Promise<Health> => {
+      const { config, engine } = await database();
+      // It is about the server as a whole, so it is for those who may see all queues of the server's account.
+      accessOf(request).require('ListQueues', { accountId: config.accountId, name: '' });
+      const examinations = await engine.databases.queryAll(({ name, pools }) =>
+        examineOne(config.databases && name, { config, pool: pools.requests }),
+      );
+      return { findings: joinFindings(examinations) };
+    },
+  );
+
+  app.post(
+    '/policy/explain',
+    {
+      schema: {
+        summary: 'Whether a request would be allowed, and by which statement',
+        body: policyQuestion,
+        response: { 200: policyAnswer },
+      },
+    },
+    async (request): Promise<PolicyAnswer> => {
+      const { accessKeyId, action, queue: name, policy } = request.body;
+      const access = accessOf(request);
+      // For those who may change the policy of the queue, about keys of their account.
+      const use = { name, actions: ['SetQueueAttributes'] };
+      return await withQueue(calls, request, use, async (queue, { config, keys }) => {
+        const key = accessKeyId === null ? undefined : await keys.find(accessKeyId);
+        const { isAllowed, explanation, warnings } = explainAccess({
+          accessKeyId: accessKeyId ?? undefined,
+          key: key?.accountId === access.accountId ? key : undefined,
+          action,
+          queue,
+          queuePolicy: policy ?? queue.policy,
+          region: config.region,
+          isRegionExplicit: config.isRegionExplicit,
+          origin: originOf(request),
+        });
+        return { isAllowed, explanation: [explanation, ...warnings].join('\n') };
+      }).catch((error: unknown) => {
+        throw error instanceof PolicyError
+          ? new SqsError('InvalidAttributeValue', error.message)
+          : error;
+      });
+    },
+  );
+}

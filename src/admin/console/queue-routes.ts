@@ -1,0 +1,160 @@
+import Type from 'typebox';
+import type { Access } from '../../access/access.ts';
+import { queueArn, queueUrl } from '../../sqs/queue-address.ts';
+import { type ConsoleApp, type ConsoleRouteOptions, isAllowed, withQueue } from './console-app.ts';
+import { listMessageGroups } from './message-groups.ts';
+import type { QueueStats } from './queue-stats.ts';
+import {
+  history,
+  messageGroups,
+  type QueueDetails,
+  type QueueSummary,
+  queueDetails,
+  queueList,
+} from './shapes.ts';
+
+const maxListed = 1_000;
+const maxHours = 90 * 24;
+
+export const queuePath = Type.Object({ name: Type.String() });
+
+/** Adds the calls that show queues. */
+export function addQueueRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): void {
+  const { database, accessOf, baseUrl } = calls;
+
+  app.get(
+    '/queues',
+    {
+      schema: {
+        summary: 'The queues of the account with their figures',
+        querystring: Type.Object({
+          search: Type.String({ description: 'A part of the name.', default: '', maxLength: 80 }),
+          limit: Type.Integer({ default: maxListed, minimum: 1, maximum: maxListed }),
+        }),
+        response: { 200: queueList },
+      },
+    },
+    async (request) => {
+      const { search, limit } = request.query;
+      const access = accessOf(request);
+      const opened = await database();
+      // One more than anybody gets, so that all share a query whatever their limit is.
+      const found = await opened.listFigures(access.accountId, search, maxListed + 1);
+      const seen = found.filter((queue) => isAllowed(access, 'GetQueueAttributes', queue));
+      const url = baseUrl(request);
+      return {
+        queues: seen.slice(0, limit).map((queue) => summarize(queue, access, url)),
+        hasMore: seen.length > limit || found.length > maxListed,
+      };
+    },
+  );
+
+  app.get(
+    '/queues/:name',
+    {
+      schema: {
+        summary: 'One queue, with its attributes, its tags and its source queues',
+        params: queuePath,
+        response: { 200: queueDetails },
+      },
+    },
+    async (request): Promise<QueueDetails> => {
+      const { name } = request.params;
+      const access = accessOf(request);
+      const use = { name, actions: ['GetQueueAttributes'] };
+      return await withQueue(calls, request, use, async (queue, opened) => {
+        const { databases, region } = opened.engine;
+        const { store } = queue.home;
+        const found = await opened.figuresOf(queue.home).find(queue);
+        const attributes = await store.describeQueue(queue.id, { region, names: ['All'] });
+        const page = { after: undefined, limit: maxListed };
+        return {
+          ...summarize(found, access, baseUrl(request)),
+          // These are exact, and those of the list may be some seconds old.
+          visible: Number(attributes['ApproximateNumberOfMessages']),
+          inFlight: Number(attributes['ApproximateNumberOfMessagesNotVisible']),
+          delayed: Number(attributes['ApproximateNumberOfMessagesDelayed']),
+          arn: queueArn(queue, region),
+          attributes,
+          tags: isAllowed(access, 'ListQueueTags', queue)
+            ? await store.listQueueTags(queue.id)
+            : {},
+          sourceQueues: isAllowed(access, 'ListDeadLetterSourceQueues', queue)
+            ? await databases.listDeadLetterSourceNames(queue, page)
+            : [],
+        };
+      });
+    },
+  );
+
+  app.get(
+    '/queues/:name/history',
+    {
+      schema: {
+        summary: 'The figures of a queue over the last hours',
+        params: queuePath,
+        querystring: Type.Object({
+          hours: Type.Integer({ default: 3, minimum: 1, maximum: maxHours }),
+        }),
+        response: { 200: history },
+      },
+    },
+    async (request) => {
+      const { name } = request.params;
+      const use = { name, actions: ['GetQueueAttributes'] };
+      return await withQueue(calls, request, use, async (queue, opened) => ({
+        points: await opened.figuresOf(queue.home).history(queue, request.query.hours),
+      }));
+    },
+  );
+
+  app.get(
+    '/queues/:name/groups',
+    {
+      schema: {
+        summary:
+          'Message groups: of a FIFO queue the blocked ones first, of a standard queue the noisy ones',
+        params: queuePath,
+        querystring: Type.Object({
+          blocked: Type.Optional(
+            Type.Boolean({ description: 'Only blocked ones, or the others.' }),
+          ),
+          search: Type.String({ description: 'How the id begins.', default: '', maxLength: 128 }),
+          limit: Type.Integer({ default: 100, minimum: 1, maximum: 1_000 }),
+        }),
+        response: { 200: messageGroups },
+      },
+    },
+    async (request) => {
+      const { name } = request.params;
+      const use = { name, actions: ['ReceiveMessage'] };
+      return await withQueue(calls, request, use, async (queue) => ({
+        groups: await listMessageGroups(queue.home.statements, queue, request.query),
+      }));
+    },
+  );
+}
+
+/** Names each member, since a copy of the rest would take ten times as long for a thousand queues. */
+function summarize(queue: QueueStats, access: Access, baseUrl: string): QueueSummary {
+  const { deadLetterQueue } = queue;
+  const maySeeDeadLetters =
+    deadLetterQueue !== undefined && isAllowed(access, 'GetQueueAttributes', deadLetterQueue);
+  return {
+    name: queue.name,
+    url: queueUrl(baseUrl, queue),
+    database: queue.database,
+    type: queue.isFifo ? 'fifo' : 'standard',
+    visible: queue.visible,
+    inFlight: queue.inFlight,
+    delayed: queue.delayed,
+    oldestVisibleSeconds: queue.oldestVisibleSeconds,
+    inPerMinute: queue.inPerMinute,
+    outPerMinute: queue.outPerMinute,
+    deadLetterQueue: deadLetterQueue?.name ?? null,
+    deadLettersWaiting: maySeeDeadLetters ? queue.deadLettersWaiting : null,
+    noisyGroups: queue.noisyGroups,
+    leftToMove: queue.leftToMove,
+    lastHour: queue.lastHour,
+  };
+}

@@ -1,0 +1,55 @@
+import Type from 'typebox';
+import type { Access } from '../../access/access.ts';
+import { version } from '../../config/version.ts';
+import type { ConsoleApp, ConsoleRouteOptions } from './console-app.ts';
+import { type Session, session, signIn } from './shapes.ts';
+import type { SignIn } from './sign-in.ts';
+
+/** Adds the calls to sign in and out. They are there for strangers, too. */
+export function addSessionRoutes(
+  app: ConsoleApp,
+  { database, visitorOf }: ConsoleRouteOptions,
+  sessions: SignIn,
+): void {
+  const response = { 200: session };
+  const describe = async (access: Access | undefined): Promise<Session> => {
+    const { config } = await database();
+    return {
+      needsSignIn: access === undefined,
+      userName: userNameOf(access, config.access.rootKey?.accessKeyId),
+      accountId: access?.accountId ?? config.accountId,
+      region: config.region,
+      isReadOnly: config.console === 'read-only',
+      version,
+    };
+  };
+
+  app.get('/session', { schema: { summary: 'Who is signed in', response } }, async (request) =>
+    describe(visitorOf(request)),
+  );
+
+  app.post(
+    '/session',
+    { schema: { summary: 'Sign in with an access key', body: signIn, response } },
+    async (request, reply) => {
+      const { accessControl } = await database();
+      return describe(await sessions.begin(request, reply, accessControl, request.body));
+    },
+  );
+
+  app.delete(
+    '/session',
+    { schema: { summary: 'Sign out', response: { 204: Type.Null() } } },
+    async (request, reply) => {
+      sessions.end(request, reply);
+      return reply.status(204).send(null);
+    },
+  );
+}
+
+function userNameOf(access: Access | undefined, rootKeyId: string | undefined): string | null {
+  if (access?.accessKeyId === undefined) {
+    return null;
+  }
+  return access.accessKeyId === rootKeyId ? 'root' : access.senderId;
+}

@@ -1,0 +1,197 @@
+import { isDeepStrictEqual } from 'node:util';
+import type { Pool } from 'pg';
+import {
+  type NewQueueAttributes,
+  type SettableQueueAttributes,
+  Trunkline,
+  TrunklineError,
+} from '../../client/index.ts';
+import { InputError } from '../../config/input/input-error.ts';
+import { queueArn } from '../../sqs/queue-address.ts';
+import type { DeclaredQueue } from './queues-file.ts';
+
+/** What differs between a declared queue and the present one. */
+export interface QueueChange {
+  name: string;
+  isNew: boolean;
+  attributes: ChangedValue[];
+  tags: ChangedValue[];
+}
+
+export interface ChangedValue {
+  name: string;
+  before: string | undefined;
+  after: string;
+}
+
+export interface ApplyOptions {
+  /** Of the server, for queues that are named without an ARN. */
+  accountId: string;
+  region: string;
+  /** Whether to undo the changes, after the database has checked them. */
+  isDryRun?: boolean;
+}
+
+/** Rolls the transaction of a dry run back. */
+class DryRunEnd extends Error {}
+
+/**
+ * Creates the queues that are missing, and changes the attributes and tags that differ: all or nothing. What the file
+ * does not mention stays as it is.
+ *
+ * @returns the changes, in the order of the file
+ * @throws {InputError} when the database refuses a queue
+ */
+export async function applyQueues(
+  pool: Pool,
+  declared: readonly DeclaredQueue[],
+  { isDryRun = false, ...server }: ApplyOptions,
+): Promise<QueueChange[]> {
+  const trunkline = new Trunkline(pool);
+  const present = new Set(await trunkline.listQueues());
+  const changes: (QueueChange & { declared: DeclaredQueue })[] = [];
+  for (const queue of declared) {
+    const queueName = queue.name;
+    const isNew = !present.has(queueName);
+    const attributes = differences(
+      attributeTexts(queue.attributes, server),
+      isNew ? attributesOfNew(queueName) : await trunkline.getQueueAttributes({ queueName }),
+      isSameAttribute,
+    );
+    const tags = differences(
+      queue.tags,
+      isNew ? {} : await trunkline.listQueueTags({ queueName }),
+      Object.is,
+    );
+    if (isNew || attributes.length > 0 || tags.length > 0) {
+      changes.push({ name: queueName, isNew, attributes, tags, declared: queue });
+    }
+  }
+  if (changes.length > 0) {
+    const work = trunkline.transaction(async (transaction) => {
+      // First, because one may name another as its dead-letter queue.
+      for (const { name: queueName, isNew, declared: queue } of changes) {
+        if (isNew) {
+          const attributes: NewQueueAttributes = attributesOfNew(queueName);
+          await at(queue, trunkline.createQueue({ queueName, attributes }, transaction));
+        }
+      }
+      for (const { name: queueName, declared: queue, ...change } of changes) {
+        if (change.attributes.length > 0) {
+          // The database checks names and values.
+          const attributes: SettableQueueAttributes = valuesOf(change.attributes);
+          await at(queue, trunkline.setQueueAttributes({ queueName, attributes }, transaction));
+        }
+        if (change.tags.length > 0) {
+          const tags = valuesOf(change.tags);
+          await at(queue, trunkline.tagQueue({ queueName, tags }, transaction));
+        }
+      }
+      if (isDryRun) {
+        throw new DryRunEnd();
+      }
+    });
+    await work.catch((error) => {
+      if (!(error instanceof DryRunEnd)) {
+        throw error;
+      }
+    });
+  }
+  return changes.map(({ declared: _declared, ...change }) => change);
+}
+
+function attributesOfNew(queueName: string): Record<string, string> {
+  return queueName.endsWith('.fifo') ? { FifoQueue: 'true' } : {};
+}
+
+/** Returns a change as lines for people. */
+export function describeChange({ name, isNew, attributes, tags }: QueueChange): string {
+  const values = [...attributes, ...tags.map((tag) => ({ ...tag, name: `tag ${tag.name}` }))];
+  return [
+    `${isNew ? '+' : '~'} ${name}`,
+    ...values.map(({ name: what, before, after }) =>
+      before === undefined ? `    ${what}: ${after}` : `    ${what}: ${before} → ${after}`,
+    ),
+  ].join('\n');
+}
+
+/** Adds the place in the file to what the database says. */
+async function at(queue: DeclaredQueue, work: Promise<unknown>): Promise<void> {
+  try {
+    await work;
+  } catch (error) {
+    if (!(error instanceof TrunklineError)) {
+      throw error;
+    }
+    const { message } = error;
+    // The database names the attribute that it refuses.
+    const attribute = Object.entries(queue.attributePlaces).find(([name]) =>
+      message.includes(name),
+    );
+    throw new InputError(`${attribute?.[1] ?? queue.place}: ${queue.name}: ${message}`);
+  }
+}
+
+function valuesOf(values: readonly ChangedValue[]): Record<string, string> {
+  return Object.fromEntries(values.map(({ name, after }) => [name, after]));
+}
+
+function differences(
+  wanted: Readonly<Record<string, string>>,
+  present: Readonly<Record<string, string | undefined>>,
+  isSame: (after: string, before: string | undefined) => boolean,
+): ChangedValue[] {
+  const values = new Map(Object.entries(present));
+  return Object.entries(wanted)
+    .map(([name, after]) => ({ name, before: values.get(name), after }))
+    .filter(({ after, before }) => !isSame(after, before));
+}
+
+/** An empty attribute is an absent one, and policies may be written in several ways. */
+function isSameAttribute(value: string, other = ''): boolean {
+  const parsed = parseObject(value);
+  // A redrive policy whose members are all null is stored as no policy.
+  const isUnset = other === '' && value.includes('null') && isDeepStrictEqual(parsed, {});
+  return value === other || isUnset || isDeepStrictEqual(parsed, parseObject(other));
+}
+
+/** Returns something that equals nothing else for a text that is no object in JSON. */
+function parseObject(text: string): unknown {
+  try {
+    const value = JSON.parse(text, (_name, part) =>
+      typeof part === 'number' ? `${part}` : (part ?? undefined),
+    );
+    return typeof value === 'object' ? value : Symbol(text);
+  } catch {
+    return Symbol(text);
+  }
+}
+
+/** Returns declared attributes as SQS has them. */
+export function attributeTexts(
+  attributes: Readonly<Record<string, unknown>>,
+  server: { accountId: string; region: string },
+): Record<string, string> {
+  return Object.fromEntries(
+    Object.entries(attributes).map(([name, value]) => [
+      name,
+      typeof value === 'object' && value !== null
+        ? JSON.stringify(value, (member, part) => withArn(member, part, server))
+        : String(value ?? ''),
+    ]),
+  );
+}
+
+/** In the policies of dead-letter queues, the name of a queue stands for its ARN. */
+function withArn(
+  member: string,
+  value: unknown,
+  { accountId, region }: { accountId: string; region: string },
+): unknown {
+  const toArn = (name: unknown) =>
+    typeof name === 'string' && !name.includes(':') ? queueArn({ accountId, name }, region) : name;
+  if (member === 'deadLetterTargetArn') {
+    return toArn(value);
+  }
+  return member === 'sourceQueueArns' && Array.isArray(value) ? value.map(toArn) : value;
+}

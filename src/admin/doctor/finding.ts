@@ -1,0 +1,19 @@
+import type { Pool } from 'pg';
+import type { GivenConfig } from '../../config/config.ts';
+
+/** A database, with the settings of the server that uses it. */
+export interface CheckedDatabase {
+  config: GivenConfig;
+  pool: Pool;
+}
+
+/** What `trunkline doctor` has found out about one thing. */
+export interface Finding {
+  /** With a `problem`, somebody has to act. A `notice` is good to know. */
+  level: 'ok' | 'notice' | 'problem';
+  about: string;
+  /** What is so and, unless all is well, what to do. */
+  text: string;
+}
+
+export type Check = (database: CheckedDatabase) => Promise<Finding[]>;

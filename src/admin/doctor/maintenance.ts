@@ -1,0 +1,72 @@
+import { type SqlBool, sql } from 'kysely';
+import { typedDatabase } from '../../postgres/statements/typed-database.ts';
+import type { CheckedDatabase, Finding } from './finding.ts';
+
+/** With this many count deltas waiting, the database is clearly in use. */
+const manyDeltas = 1_000;
+
+interface Status {
+  ageSeconds: number | null;
+  runBy: string | null;
+  isOverdue: boolean | null;
+  recentError: string | null;
+  deltas: number;
+  hasMessages: SqlBool;
+  /** Servers of 0.1.0 do maintenance without recording it. */
+  wasFoldedRecently: SqlBool;
+}
+
+export async function checkMaintenance({ pool }: CheckedDatabase): Promise<Finding[]> {
+  const recently = sql<Date>`now() - interval '5 minutes'`;
+  const database = typedDatabase(pool);
+  const deltas = database.selectFrom('trunkline.count_deltas').select('id').limit(manyDeltas);
+  const messages = database.selectFrom('trunkline.messages').select('id');
+  const recentFolds = database
+    .selectFrom('trunkline.commit_horizon')
+    .select('version')
+    .where('horizon_at', '>', recently);
+  const rows = await database
+    .selectFrom('trunkline.maintenance_status')
+    .select((eb) => [
+      sql<
+        number | null
+      >`extract(epoch from clock_timestamp() - ${eb.ref('last_run_at')})::integer`.as('ageSeconds'),
+      'last_run_by as runBy',
+      'is_overdue as isOverdue',
+      eb
+        .case()
+        .when('last_error_at', '>', recently)
+        .then(eb.ref('last_error'))
+        .end()
+        .as('recentError'),
+      sql<number>`(select count(*)::integer from ${deltas} as delta)`.as('deltas'),
+      eb.exists(messages).as('hasMessages'),
+      eb('last_run_at', 'is', null).and(eb.exists(recentFolds)).as('wasFoldedRecently'),
+    ])
+    .execute();
+  return rows.map((status) => ({ about: 'maintenance', ...assess(status) }));
+}
+
+function assess(status: Status): Omit<Finding, 'about'> {
+  const { ageSeconds, runBy, isOverdue, recentError, deltas, hasMessages } = status;
+  const lastRun =
+    ageSeconds === null
+      ? 'It has never run.'
+      : `It last ran ${ageSeconds} s ago, ${runBy === 'server' ? 'in a server' : 'from the library or SQL'}.`;
+  if (recentError !== null) {
+    return { level: 'problem', text: `${lastRun} It failed to ${recentError}` };
+  }
+  if (status.wasFoldedRecently) {
+    return { level: 'ok', text: 'A server of an earlier version ran it in the last five minutes.' };
+  }
+  if (!isOverdue) {
+    return { level: 'ok', text: lastRun };
+  }
+  if (deltas === 0 && !hasMessages) {
+    return { level: 'ok', text: `${lastRun} There are no messages to maintain.` };
+  }
+  return {
+    level: deltas >= manyDeltas ? 'problem' : 'notice',
+    text: `${lastRun} Without it, expired messages are never removed and calls slow down. Run a server or a database Consumer, or schedule this every minute: call trunkline.run_maintenance();`,
+  };
+}

@@ -1,0 +1,168 @@
+import { checkCompatibility } from '../../postgres/migrate/compatibility.ts';
+import type { CheckedDatabase, Finding } from './finding.ts';
+
+/** Checks of the PostgreSQL server and its settings. */
+
+export async function checkServer({ pool }: CheckedDatabase): Promise<Finding[]> {
+  const about = 'PostgreSQL';
+  const { version, obstacle, advice } = await checkCompatibility(pool);
+  if (obstacle !== undefined) {
+    return [{ level: 'problem', about, text: obstacle }];
+  }
+  return [
+    advice === undefined
+      ? { level: 'ok', about, text: `Version ${version} with a fitting encoding.` }
+      : { level: 'notice', about, text: advice },
+  ];
+}
+
+export async function checkAutovacuum({ pool }: CheckedDatabase): Promise<Finding[]> {
+  const about = 'autovacuum';
+  const { rows } = await pool.query<{ name: string }>(
+    `select name from pg_settings where name in ('autovacuum', 'track_counts') and setting = 'off'`,
+  );
+  return rows.length === 0
+    ? [{ level: 'ok', about, text: 'It is on.' }]
+    : rows.map(({ name }) => ({
+        level: 'problem',
+        about,
+        text: `The setting ${name} is off, so dead rows are never removed. Run: alter system set ${name} = on; select pg_reload_conf();`,
+      }));
+}
+
+/** What PostgreSQL may lose, and how much a setting matters. */
+const settingsThatLose = {
+  fsync: {
+    level: 'problem',
+    loss: 'a crash of its machine can destroy the whole database',
+  },
+  full_page_writes: {
+    level: 'problem',
+    loss: 'a crash of its machine can damage tables, unless the file system writes whole pages',
+  },
+  synchronous_commit: {
+    level: 'notice',
+    loss: 'a crash can lose the messages of the last moment, though their senders got an answer',
+  },
+} as const;
+
+export async function checkDurability({ pool }: CheckedDatabase): Promise<Finding[]> {
+  const about = 'durability';
+  const findings: Finding[] = [];
+  for (const [name, { level, loss }] of Object.entries(settingsThatLose)) {
+    const { rows } = await pool.query<{ value: string }>('select current_setting($1) as value', [
+      name,
+    ]);
+    if (rows[0]?.value === 'off') {
+      const how = `Run: alter system set ${name} = on; select pg_reload_conf();`;
+      findings.push({ level, about, text: `${name} is off, so ${loss}. ${how}` });
+    }
+  }
+  return findings.length > 0
+    ? findings
+    : [{ level: 'ok', about, text: 'What was answered survives a crash.' }];
+}
+
+/** Connections of a server process beside its pool for requests. */
+const otherConnections = 3;
+
+/** Of the console, which only the first process has. */
+const consoleConnections = 3;
+
+interface ConnectionLimit {
+  name: string;
+  available: number;
+  used: number;
+  /** Those of `used` that are not Trunkline's in this database. */
+  others: number;
+  processes: number;
+}
+
+/** Returns the limits of the server, the role and the database. The last two do not apply to superusers. */
+const connectionLimitsQuery = `
+  with sessions as (
+    select
+      usename = session_user as is_of_role,
+      datname = current_database() as is_in_database,
+      application_name,
+      -- A name in the connection string replaces ours, for this session too.
+      datname = current_database()
+        and (application_name like 'trunkline%' or application_name = current_setting('application_name')) as is_ours
+    from pg_stat_activity
+    -- Without pg_read_all_stats, backend_type is null for other roles' sessions.
+    where coalesce(backend_type = 'client backend', datid is not null and usesysid is not null)
+  ),
+  limits (scope, name, available) as (
+    select 'server', 'max_connections',
+      current_setting('max_connections')::integer
+        - current_setting('superuser_reserved_connections')::integer
+        - coalesce(current_setting('reserved_connections', true)::integer, 0)
+    union all
+    select 'role', format('the connection limit of role %I', rolname), rolconnlimit
+    from pg_roles
+    where rolname = session_user and rolconnlimit >= 0 and not rolsuper
+    union all
+    select 'database', format('the connection limit of database %I', datname), datconnlimit
+    from pg_database
+    where datname = current_database() and datconnlimit >= 0 and current_setting('is_superuser') = 'off'
+  )
+  select
+    name,
+    available,
+    count(*)::integer as used,
+    count(*) filter (where is_ours is not true)::integer as others,
+    count(*) filter (where is_in_database and application_name = 'trunkline maintenance')::integer as processes
+  from limits
+  join sessions on case scope when 'role' then is_of_role when 'database' then is_in_database else true end
+  group by scope, name, available
+  order by scope desc`;
+
+export async function checkConnections({ pool, config }: CheckedDatabase): Promise<Finding[]> {
+  const about = 'connections';
+  const { rows } = await pool.query<ConnectionLimit>(connectionLimitsQuery);
+  const { workerCount, poolSize } = config;
+  return rows.map(({ name, available, used, others, processes }): Finding => {
+    const needed =
+      Math.max(workerCount, processes) * (poolSize + otherConnections) +
+      (config.admin !== undefined && config.console !== 'off' ? consoleConnections : 0);
+    const use = `${used} of ${available} are in use (${name}), ${others} by other clients. Server processes: ${processes}. With pools of ${poolSize}, ${needed} may be needed.`;
+    return needed + others > available
+      ? {
+          level: 'problem',
+          about,
+          text: `${use} Lower TRUNKLINE_POOL_SIZE or TRUNKLINE_WORKERS, or raise ${name}.`,
+        }
+      : { level: 'ok', about, text: use };
+  });
+}
+
+/** Far more than NTP leaves, and far less than the 15 minutes for which a signature is valid. */
+const clockToleranceSeconds = 10;
+
+export async function checkClock({ pool }: CheckedDatabase): Promise<Finding[]> {
+  const askedAtMs = Date.now();
+  const { rows } = await pool.query<{ ms: number }>(
+    'select (1000 * extract(epoch from clock_timestamp()))::double precision as ms',
+  );
+  const answeredAtMs = Date.now();
+  const databaseMs = rows[0]?.ms ?? 0;
+  return [compareClocks(databaseMs, { askedAtMs, answeredAtMs })];
+}
+
+/** The answer may have been on its way for any part of the time since the question. */
+export function compareClocks(
+  databaseMs: number,
+  { askedAtMs, answeredAtMs }: { askedAtMs: number; answeredAtMs: number },
+): Finding {
+  const aheadSeconds = Math.max(databaseMs - answeredAtMs, 0) / 1_000;
+  const behindSeconds = Math.max(askedAtMs - databaseMs, 0) / 1_000;
+  const seconds = Math.round(Math.max(aheadSeconds, behindSeconds));
+  const about = 'clock';
+  return seconds > clockToleranceSeconds
+    ? {
+        level: 'problem',
+        about,
+        text: `The clock of the database is ${seconds} s ${aheadSeconds > 0 ? 'ahead of' : 'behind'} this machine's. Delays go by the one, signatures by the other. Let NTP set both.`,
+      }
+    : { level: 'ok', about, text: 'The database and this machine agree.' };
+}

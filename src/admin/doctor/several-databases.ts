@@ -1,0 +1,118 @@
+import {
+  distinctQueues,
+  keyOf,
+  listSharedQueues,
+  type Place,
+  readPlaces,
+} from '../../engine/routing/places.ts';
+import { isDraining, plan, type Step } from '../../engine/routing/plan.ts';
+import { StatementRunner } from '../../postgres/statements/statement.ts';
+import { typedDatabase } from '../../postgres/statements/typed-database.ts';
+import { QueueStore } from '../../postgres/stores/queue-store.ts';
+import type { QueueAddress } from '../../sqs/queue-address.ts';
+import { examine, isUsable } from './examine.ts';
+import type { CheckedDatabase, Finding } from './finding.ts';
+
+/** What was found out about one of the databases of a server. */
+export interface Examination {
+  /** Undefined when the server has only one. */
+  name: string | undefined;
+  findings: Finding[];
+  queues?: QueueAddress[];
+  places?: Map<string, Place[]>;
+}
+
+export async function examineOne(
+  name: string | undefined,
+  database: CheckedDatabase,
+): Promise<Examination> {
+  const findings = await examine(database);
+  if (name === undefined || !isUsable(findings)) {
+    return { name, findings };
+  }
+  const { pool } = database;
+  const statements = new StatementRunner(pool);
+  const queues = await new QueueStore(statements, typedDatabase(pool)).listAddresses();
+  const all = distinctQueues([...queues, ...(await listSharedQueues(statements))]);
+  return { name, findings, queues, places: await readPlaces({ name, statements }, all) };
+}
+
+/** Returns the findings of all databases, and whether a name is in several. */
+export function joinFindings(examinations: readonly Examination[]): Finding[] {
+  return examinations[0]?.name === undefined
+    ? examinations.flatMap(({ findings }) => findings)
+    : [
+        ...examinations.flatMap(({ name, findings }) =>
+          findings.map((finding) => ({ ...finding, about: `${name}: ${finding.about}` })),
+        ),
+        checkRoutes(examinations),
+        checkNames(examinations),
+      ];
+}
+
+const maxNamed = 10;
+
+function describeStep(step: Step): string {
+  const { database, role, forwardsTo, movesTo } = step.place;
+  switch (step.kind) {
+    case 'wait':
+      return `is waiting for the database ${step.waitsFor}`;
+    case 'set route':
+    case 'stop relay':
+    case 'forget move':
+      return `has ${role === 'route' ? 'an outdated' : 'no'} forwarding queue in ${database}`;
+    case 'remove route':
+      return `has an orphaned forwarding queue in ${database}`;
+    case 'give up':
+    case 'cancel move':
+    case 'hand over':
+      return `has an interrupted move from ${database} to ${movesTo ?? forwardsTo}`;
+    default:
+      return `is moving to ${forwardsTo ?? database}`;
+  }
+}
+
+function checkRoutes(examinations: readonly Examination[]): Finding {
+  const about = 'routes';
+  const isUp = new Map(examinations.map(({ name = '', places }) => [name, places !== undefined]));
+  const keys = new Set(examinations.flatMap(({ places }) => [...(places?.keys() ?? [])]));
+  const pending = [...keys].flatMap((key) => {
+    const all = examinations.flatMap(({ places }) => places?.get(key) ?? []);
+    return plan(all, isUp).map((step) => ({ key, step }));
+  });
+  const faults = pending.filter(({ step }) => !isDraining(step));
+  const shown = faults.length > 0 ? faults : pending;
+  const list = [
+    ...shown.slice(0, maxNamed).map(({ key, step }) => `${key} ${describeStep(step)}`),
+    ...(shown.length > maxNamed ? [`${shown.length - maxNamed} more`] : []),
+  ].join('; ');
+  if (faults.length > 0) {
+    const text = `Not reconciled: ${list}. A running server repairs this within seconds if it can reach the databases. Check TRUNKLINE_DATABASES and its log.`;
+    return { level: 'problem', about, text };
+  }
+  if (pending.length > 0) {
+    const text = `${list}. A move ends when the servers have transferred the messages and none is in flight in the previous database.`;
+    return { level: 'notice', about, text };
+  }
+  return [...isUp.values()].includes(false)
+    ? { level: 'notice', about, text: 'Routes to and from an unusable database were not checked.' }
+    : { level: 'ok', about, text: 'All forwarding queues are up to date, and no queue is moving.' };
+}
+
+function checkNames(examinations: readonly Examination[]): Finding {
+  const about = 'names of queues';
+  const homes = new Map<string, string[]>();
+  for (const { name = '', queues = [] } of examinations) {
+    for (const queue of queues) {
+      const key = keyOf(queue);
+      homes.set(key, [...(homes.get(key) ?? []), name]);
+    }
+  }
+  const repeated = [...homes].filter(([, names]) => names.length > 1);
+  if (repeated.length === 0) {
+    return { level: 'ok', about, text: 'Each is in one database only.' };
+  }
+  const list = repeated.slice(0, maxNamed).map(([key, names]) => `${key} (${names.join(', ')})`);
+  const text = `${repeated.length} are in several databases, and servers use only the queue in the first: ${list.join('; ')}. Delete the others, in SQL, when nobody needs their messages.`;
+  return { level: 'problem', about, text };
+}

@@ -1,0 +1,203 @@
+import { sql } from 'kysely';
+import { LRUCache } from 'lru-cache';
+import pTimeout from 'p-timeout';
+import { Counter, Gauge, Registry } from 'prom-client';
+import type { StatementRunner } from '../../postgres/statements/statement.ts';
+import type { Metric } from './metric.ts';
+
+/** All who ask within this time share one query. */
+const sharedForMs = 2_000;
+
+/** Less than the ten seconds after which Prometheus gives up, so that it gets the other metrics. */
+const limitMs = 4_000;
+
+interface DatabaseFigures {
+  dead_rows: number;
+  oldest_snapshot_seconds: number;
+}
+
+interface QueueStats {
+  account_id: string;
+  queue_name: string;
+  visible: number;
+  in_flight: number;
+  delayed: number;
+  sent: number;
+  deleted: number;
+  expired: number;
+  moved_in: number;
+  moved_out: number;
+  oldest_visible_seconds: number;
+}
+
+/** A row for each queue, and one without a queue when there is none. */
+type Row = DatabaseFigures & (QueueStats | { account_id: null });
+
+type QueueName = Pick<QueueStats, 'account_id' | 'queue_name'>;
+
+/**
+ * Returns which of the reported queues are the target of a redrive policy. Forwarding queues are included, because a
+ * dead-letter queue in another database knows nothing of the policies in this one.
+ */
+function findDeadLetterQueues(
+  statements: StatementRunner,
+  rows: Row[],
+  maxQueues: number,
+): Promise<QueueName[]> {
+  const queues = rows.filter((row) => row.account_id !== null);
+  const reported = sql<QueueName>`unnest(
+    ${queues.map((queue) => queue.account_id)}::text[], ${queues.map((queue) => queue.queue_name)}::text[]
+  )`.as<'reported'>(sql`reported (account_id, queue_name)`);
+  const forwarding = statements.typed
+    .selectFrom('trunkline.queues')
+    .select(['account_id', 'name as queue_name'])
+    .where('forwards_to', 'is not', null)
+    .limit(maxQueues);
+  const targets = statements.typed
+    .selectFrom(reported)
+    .select(['account_id', 'queue_name'])
+    .union(({ parens }) => parens(forwarding));
+  return statements.typed
+    .selectFrom(targets.as('target'))
+    .crossJoinLateral(({ selectFrom }) =>
+      selectFrom('trunkline.queues as source')
+        .select('source.name')
+        .whereRef('source.account_id', '=', 'target.account_id')
+        .where('source.dead_letter_target_arn', 'is not', null)
+        .whereRef(sql`split_part(source.dead_letter_target_arn, ':', 6)`, '=', 'target.queue_name')
+        // Keeps the planner on the index queues_dead_letter_target.
+        .orderBy('source.name', (order) => order.collate('C'))
+        .limit(sql.lit(1))
+        .as('first_source'),
+    )
+    .select(['account_id', 'queue_name'])
+    .execute();
+}
+
+const queueLabels = ['account', 'queue'] as const;
+
+/** The figures of the queues with most messages. They are in the database, so all servers have the same. */
+export class QueueMetrics {
+  readonly #rows: LRUCache<'rows', { rows: Row[]; deadLetterQueues: QueueName[] }>;
+  readonly #registry = new Registry();
+  readonly #databaseUp = this.#gauge(
+    'trunkline_database_up',
+    'Whether the database answered when it was asked for the metrics of queues: 1 or 0.',
+  );
+  readonly #deadRows = this.#gauge(
+    'trunkline_dead_message_rows',
+    'Rows of deleted messages that vacuum has not removed yet.',
+  );
+  readonly #oldestSnapshot = this.#gauge(
+    'trunkline_oldest_snapshot_age_seconds',
+    'For how long the oldest snapshot has kept dead rows from being removed.',
+  );
+  readonly #messages = this.#gauge('trunkline_queue_messages', 'Messages in a queue.', [
+    ...queueLabels,
+    'state',
+  ]);
+  readonly #oldestVisibleAge = this.#gauge(
+    'trunkline_queue_oldest_visible_age_seconds',
+    'For how long the message that is visible longest has been visible; 0 when none is.',
+    queueLabels,
+  );
+  readonly #deadLetterInfo = this.#gauge(
+    'trunkline_queue_dead_letter_info',
+    'Has the value 1 for a queue that is the target of a redrive policy.',
+    queueLabels,
+  );
+  readonly #sent = this.#counter('sent', 'Messages sent to a queue.', queueLabels);
+  readonly #deleted = this.#counter('deleted', 'Messages deleted from a queue.', queueLabels);
+  readonly #expired = this.#counter(
+    'expired',
+    'Messages removed after their retention.',
+    queueLabels,
+  );
+  readonly #moved = this.#counter('moved', 'Messages moved from or to another queue.', [
+    ...queueLabels,
+    'direction',
+  ]);
+
+  constructor(statements: StatementRunner, maxQueues: number) {
+    this.#rows = new LRUCache({
+      max: 1,
+      ttl: sharedForMs,
+      fetchMethod: async () => {
+        const rows = await statements.run<Row>(
+          `select account_id, queue_name, visible::double precision, in_flight::double precision,
+            delayed::double precision, sent::double precision, deleted::double precision, expired::double precision,
+            moved_in::double precision, moved_out::double precision,
+            coalesce(extract(epoch from oldest_visible_age), 0)::double precision as oldest_visible_seconds,
+            dead_rows, oldest_snapshot_seconds
+          from (
+            select coalesce(sum(n_dead_tup), 0)::double precision as dead_rows
+            from pg_stat_user_tables
+            where schemaname = 'trunkline' and relname = 'messages'
+          ) as vacuum
+          cross join (
+            select
+              coalesce(extract(epoch from clock_timestamp() - min(xact_start)), 0)::double precision
+                as oldest_snapshot_seconds
+            from pg_stat_activity
+            where backend_xmin is not null and pid <> pg_backend_pid() and backend_type <> 'autovacuum worker'
+          ) as snapshots
+          left join trunkline._queue_metrics($1) on true`,
+          [maxQueues],
+        );
+        return { rows, deadLetterQueues: await findDeadLetterQueues(statements, rows, maxQueues) };
+      },
+    });
+  }
+
+  /** Leaves queues out when the database does not answer. */
+  async collect(): Promise<Metric[]> {
+    const fetched = this.#rows.fetch('rows');
+    const found = await pTimeout(fetched, { milliseconds: limitMs }).catch(() => {});
+    this.#registry.resetMetrics();
+    this.#databaseUp.set(found === undefined ? 0 : 1);
+    // Gauges without labels are 0 after a reset, which would end an alert.
+    this.#deadRows.remove();
+    this.#oldestSnapshot.remove();
+    for (const row of found?.rows ?? []) {
+      this.#deadRows.set(row.dead_rows);
+      this.#oldestSnapshot.set(row.oldest_snapshot_seconds);
+      if (row.account_id !== null) {
+        this.#setQueue(row);
+      }
+    }
+    for (const { account_id: account, queue_name: queue } of found?.deadLetterQueues ?? []) {
+      this.#deadLetterInfo.set({ account, queue }, 1);
+    }
+    return await this.#registry.getMetricsAsJSON();
+  }
+
+  #setQueue(row: QueueStats): void {
+    const labels = { account: row.account_id, queue: row.queue_name };
+    for (const state of ['visible', 'in_flight', 'delayed'] as const) {
+      this.#messages.set({ ...labels, state }, row[state]);
+    }
+    this.#oldestVisibleAge.set(labels, row.oldest_visible_seconds);
+    this.#sent.inc(labels, row.sent);
+    this.#deleted.inc(labels, row.deleted);
+    this.#expired.inc(labels, row.expired);
+    this.#moved.inc({ ...labels, direction: 'in' }, row.moved_in);
+    this.#moved.inc({ ...labels, direction: 'out' }, row.moved_out);
+  }
+
+  #gauge<Label extends string>(
+    name: string,
+    help: string,
+    labelNames: readonly Label[] = [],
+  ): Gauge<Label> {
+    return new Gauge({ name, help, labelNames, registers: [this.#registry] });
+  }
+
+  #counter<Label extends string>(
+    what: string,
+    help: string,
+    labelNames: readonly Label[],
+  ): Counter<Label> {
+    const name = `trunkline_queue_messages_${what}_total`;
+    return new Counter({ name, help, labelNames, registers: [this.#registry] });
+  }
+}

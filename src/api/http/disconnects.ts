@@ -1,0 +1,33 @@
+import type { ServerResponse } from 'node:http';
+import type { Socket } from 'node:net';
+
+/**
+ * Calls back once when an answer does not go out whole: its connection closed before, or an error took its place. An
+ * answer that the operating system has accepted counts as sent.
+ *
+ * @param hangUp aborts when the connection closes. The response gets no close event while it waits behind others.
+ */
+export function onResponseLost(
+  socket: Socket,
+  response: ServerResponse,
+  hangUp: AbortSignal,
+  callBack: () => void,
+): void {
+  const lose = () => {
+    response.off('finish', finish);
+    callBack();
+  };
+  const finish = () => {
+    hangUp.removeEventListener('abort', lose);
+    // 'finish' also comes when the connection broke while the answer was written, and then before it is destroyed.
+    if (socket.destroyed || socket.errored !== null || response.statusCode !== 200) {
+      callBack();
+    }
+  };
+  if (hangUp.aborted) {
+    callBack();
+    return;
+  }
+  hangUp.addEventListener('abort', lose, { once: true });
+  response.once('finish', finish);
+}

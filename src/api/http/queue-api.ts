@@ -1,0 +1,187 @@
+import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import type { Access } from '../../access/access.ts';
+import type { AccessControl } from '../../access/access-control.ts';
+import type { Engine } from '../../engine/engine.ts';
+import { SqsError } from '../../sqs/errors.ts';
+import { addressFromPath } from '../../sqs/queue-address.ts';
+import { execute } from '../operations/execute.ts';
+import type { RequestContext } from '../operations/operation.ts';
+import { unknownOperation } from '../protocol/aws-query.ts';
+import type { Protocol, WireResponse } from '../protocol/codec.ts';
+import { AuditLog } from './audit-log.ts';
+import { introduction, isCrossSite, isFromBrowser } from './browsers.ts';
+import { protocolOf } from './protocol-of-request.ts';
+import { RequestContexts } from './request-context.ts';
+import { RequestErrors } from './request-errors.ts';
+import type { RequestLimiter } from './request-limits.ts';
+import { RequestLog } from './request-log.ts';
+import { RequestMeter, type RequestObserver } from './request-meter.ts';
+import { hostOf, splitUrl, unknownRequest } from './request-parts.ts';
+import { RequestTraces } from './request-traces.ts';
+
+export interface QueueApiOptions {
+  engine: Engine;
+  accessControl: AccessControl;
+  /** The base of queue URLs. Undefined: the host that the client used, and the prefix of the routes. */
+  baseUrl: string | undefined;
+  limiter?: RequestLimiter | undefined;
+  metrics?: RequestObserver | undefined;
+  /** The share of the requests that have a line in the log, from 0 to 1; 0 by default. */
+  requestLogShare?: number | undefined;
+}
+
+const methods = ['GET', 'POST'];
+
+/** Adds the SQS API to a Fastify instance, below its prefix. Replaces the instance's parsers and error handler. */
+export function addQueueApi(
+  app: FastifyInstance,
+  { engine, accessControl, baseUrl, limiter, metrics, requestLogShare = 0 }: QueueApiOptions,
+): void {
+  const auditLog = new AuditLog();
+  const errors = new RequestErrors(auditLog);
+  const contexts = new RequestContexts(engine, auditLog);
+  const requestLog = requestLogShare > 0 ? new RequestLog(requestLogShare) : undefined;
+  const traces = RequestTraces.open();
+  const observers = [metrics, requestLog, traces].filter((observer) => observer !== undefined);
+  const meter = observers.length > 0 ? new RequestMeter(app, observers) : undefined;
+
+  // The content type alone does not decide the protocol, so every body arrives as bytes.
+  app.removeAllContentTypeParsers();
+  // Fastify remembers the parser of a type with a name. For '*' alone it would parse the type of each request.
+  const contentTypes = ['application/x-amz-json-1.0', 'application/x-www-form-urlencoded', '*'];
+  app.addContentTypeParser(contentTypes, { parseAs: 'buffer' }, (_request, body, done) => {
+    done(null, body);
+  });
+
+  app.addHook('onRequest', (request, _reply, done) => {
+    if (mayHaveLargeBody(request)) {
+      accessControl.requireKnownKey(unknownRequest(request)).then(() => done(), done);
+    } else {
+      done();
+    }
+  });
+
+  // Called for requests that did not reach the handler, such as those with too large a body.
+  app.setErrorHandler((error, request, reply) => {
+    // Other methods get here too: Fastify refuses a QUERY without a content type, for example.
+    const answer = methods.includes(request.method)
+      ? writeError(error, request, protocolOf(request))
+      : unknownOperation();
+    writeReply(reply, request.id, answer);
+  });
+
+  // Called for methods that neither protocol has.
+  app.setNotFoundHandler((request, reply) => writeReply(reply, request.id, unknownOperation()));
+
+  for (const url of ['/', '/*']) {
+    app.route({
+      method: methods,
+      url,
+      // JSON may escape each character of a message with six bytes. A mebibyte is enough for the rest.
+      bodyLimit: 6 * engine.messageSizeLimitBytes + 1024 * 1024,
+      // A callback costs less per request than a promise.
+      handler(request, reply) {
+        respond(request, reply).catch((error: unknown) => reply.send(error));
+      },
+    });
+  }
+
+  function writeError(error: unknown, request: FastifyRequest, protocol: Protocol): WireResponse {
+    const sqsError = errors.toSqsError(error, request);
+    meter?.failed(request, sqsError);
+    const answer = protocol.writeError(sqsError);
+    return sqsError.errorName === 'RequestThrottled'
+      ? { ...answer, headers: { ...answer.headers, 'retry-after': '1' } }
+      : answer;
+  }
+
+  async function respond(request: FastifyRequest, reply: FastifyReply): Promise<void> {
+    const protocol = protocolOf(request);
+    let wireAnswer: WireResponse;
+    try {
+      wireAnswer = await answer(request, reply, protocol);
+    } catch (error) {
+      wireAnswer = writeError(error, request, protocol);
+    }
+    writeReply(reply, request.id, wireAnswer);
+  }
+
+  async function answer(
+    request: FastifyRequest,
+    reply: FastifyReply,
+    protocol: Protocol,
+  ): Promise<WireResponse> {
+    const access =
+      accessControl.withoutSignature ?? (await accessControl.accessOf(unknownRequest(request)));
+    return limiter === undefined || access.accessKeyId === undefined
+      ? await run(request, reply, protocol, access)
+      : await limiter.forAccessKey(request, access.accessKeyId, () =>
+          run(request, reply, protocol, access),
+        );
+  }
+
+  async function run(
+    request: FastifyRequest,
+    reply: FastifyReply,
+    protocol: Protocol,
+    access: Access,
+  ): Promise<WireResponse> {
+    const context = contextOf(request, reply, access);
+    meter?.identified(request, context);
+    try {
+      if (access.accessKeyId === undefined && isCrossSite(request)) {
+        throw new SqsError(
+          'AccessDenied',
+          'A page of another site sent this request. Without a signature, only programs may use queues.',
+        );
+      }
+      const decoded = protocol.decode();
+      if (decoded !== undefined) {
+        meter?.named(request, decoded.action);
+        return await execute(context, decoded);
+      }
+    } catch (error) {
+      throw access.conceal(error);
+    }
+    return isFromBrowser(request)
+      ? introduction(splitUrl(request).path.replace(/\/$/, '') === app.prefix)
+      : unknownOperation();
+  }
+
+  function contextOf(request: FastifyRequest, reply: FastifyReply, access: Access): RequestContext {
+    return contexts.of(request, reply, access, {
+      baseUrl: () => baseUrl ?? `${request.protocol}://${hostOf(request)}${app.prefix}`,
+      pathQueue: addressFromPath(splitUrl(request).path, access),
+      traceHeader: traces?.traceHeaderOf(request),
+      onDone: (output) => meter?.done(request, output),
+    });
+  }
+}
+
+/** Signatures are checked with the body, and this much of it may come from anybody. */
+const maxUncheckedBodyBytes = 64 * 1024;
+
+function mayHaveLargeBody({ headers }: FastifyRequest): boolean {
+  return (
+    headers['transfer-encoding'] !== undefined ||
+    Number(headers['content-length'] ?? 0) > maxUncheckedBodyBytes
+  );
+}
+
+export function writeReply(
+  reply: FastifyReply,
+  requestId: string,
+  { status, headers, body }: WireResponse,
+): void {
+  reply
+    .status(status)
+    .headers(headers)
+    .header('x-amzn-requestid', requestId)
+    // The body is text already. Without a serializer Fastify adds a charset to the content type.
+    .serializer(unchanged)
+    .send(body);
+}
+
+function unchanged(body: unknown): string {
+  return String(body);
+}

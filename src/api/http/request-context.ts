@@ -1,0 +1,64 @@
+import type { FastifyReply, FastifyRequest } from 'fastify';
+import type { Access } from '../../access/access.ts';
+import type { Engine } from '../../engine/engine.ts';
+import type { RequestContext } from '../operations/operation.ts';
+import type { AuditLog } from './audit-log.ts';
+import { onResponseLost } from './disconnects.ts';
+import { HangUpSignals } from './hang-up-signals.ts';
+import { header } from './request-parts.ts';
+
+/** What depends on where the API is mounted. */
+interface Mount extends Pick<RequestContext, 'baseUrl' | 'pathQueue'> {
+  /** The trace context of a client that sends no X-Amzn-Trace-Id. */
+  traceHeader?: string | undefined;
+  /** Called after an action. */
+  onDone?(output: unknown): void;
+}
+
+/** Makes of HTTP requests what operations see. */
+export class RequestContexts {
+  readonly #engine: Engine;
+  readonly #auditLog: AuditLog;
+  readonly #hangUpSignals = new HangUpSignals();
+
+  constructor(engine: Engine, auditLog: AuditLog) {
+    this.#engine = engine;
+    this.#auditLog = auditLog;
+  }
+
+  of(
+    request: FastifyRequest,
+    reply: FastifyReply,
+    access: Access,
+    { baseUrl, pathQueue, traceHeader, onDone }: Mount,
+  ): RequestContext {
+    const { socket } = request.raw;
+    const hangUpSignal = () => this.#hangUpSignals.of(socket);
+    const { activeRequests } = this.#engine;
+    return {
+      access,
+      senderId: access.senderId,
+      baseUrl,
+      pathQueue,
+      queue: undefined,
+      traceHeader: header(request, 'x-amzn-trace-id') || traceHeader,
+      startedAtMs: performance.now(),
+      hangUpSignal,
+      noteDone: (action, input, output) => {
+        this.#auditLog.done(request, access, action, input);
+        onDone?.(output);
+      },
+      undoIfResponseLost: (undo) =>
+        onResponseLost(socket, reply.raw, hangUpSignal(), () => {
+          activeRequests.begin();
+          undo()
+            .catch((error: unknown) =>
+              request.log.warn({ err: error }, 'Messages of a lost answer stay in flight.'),
+            )
+            .finally(() => activeRequests.end());
+        }),
+      // In front of as many other properties, it would take Node.js 20 a hundred times as long.
+      ...this.#engine,
+    };
+  }
+}

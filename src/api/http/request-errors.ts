@@ -1,0 +1,80 @@
+import type { FastifyRequest } from 'fastify';
+import { DatabaseFault } from '../../postgres/statements/database-fault.ts';
+import { toClientError } from '../../postgres/statements/sqlstate.ts';
+import { SqsError } from '../../sqs/errors.ts';
+import type { AuditLog } from './audit-log.ts';
+
+/**
+ * Turns anything that a request fails with into the error that its client gets. Logs bugs, and each database fault
+ * once.
+ */
+export class RequestErrors {
+  readonly #loggedFaults = new Set<string>();
+  readonly #auditLog: AuditLog;
+
+  constructor(auditLog: AuditLog) {
+    this.#auditLog = auditLog;
+  }
+
+  toSqsError(thrown: unknown, request: FastifyRequest): SqsError {
+    const error = toClientError(thrown);
+    if (error instanceof DatabaseFault) {
+      this.#logOnce(error, request);
+    }
+    if (error instanceof SqsError) {
+      this.#auditLog.denied(request, error);
+      return error;
+    }
+    const code = typeof error === 'object' && error !== null && 'code' in error ? error.code : '';
+    if (code === 'FST_ERR_CTP_BODY_TOO_LARGE') {
+      return new SqsError(
+        'RequestEntityTooLarge',
+        `The request must be no larger than ${request.routeOptions.bodyLimit} bytes.`,
+      );
+    }
+    if (isRefusedByFastify(error)) {
+      return new SqsError('MalformedInput', 'The request body could not be read.');
+    }
+    if (request.raw.readableAborted) {
+      // Nobody reads this answer. It only keeps the log from reporting a failure of the server.
+      return new SqsError('MalformedInput', 'The client hung up within the request.');
+    }
+    request.log.error({ err: error, requestId: request.id }, 'A request failed unexpectedly.');
+    return new SqsError(
+      'InternalFailure',
+      'The request failed because of an error in the server. Its log has the details under this request id.',
+    );
+  }
+
+  #logOnce({ logMessage, cause }: DatabaseFault, request: FastifyRequest): void {
+    if (!this.#loggedFaults.has(logMessage)) {
+      this.#loggedFaults.add(logMessage);
+      request.log.error({ err: cause, requestId: request.id }, logMessage);
+    }
+  }
+}
+
+function isRefusedByFastify(error: unknown): boolean {
+  return (
+    error instanceof Error &&
+    'code' in error &&
+    String(error.code).startsWith('FST_ERR_') &&
+    'statusCode' in error &&
+    Number(error.statusCode) < 500
+  );
+}
+
+/** Returns what is logged of an error. pg attaches whole clients to its errors, with their cancellation keys. */
+export function describeError(error: Error): {
+  type: string;
+  message: string;
+  stack: string;
+  code?: string;
+} {
+  return {
+    type: error.name,
+    message: error.message,
+    stack: error.stack ?? '',
+    ...('code' in error && { code: String(error.code) }),
+  };
+}

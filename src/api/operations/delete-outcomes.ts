@@ -1,0 +1,24 @@
+import type { LocatedQueue } from '../../engine/routing/queue-database.ts';
+import { deleteMessages } from '../../engine/routing/queue-messages.ts';
+import { contention } from '../../postgres/contention/contention.ts';
+import { invalidParameter, invalidReceiptHandle, type SqsError } from '../../sqs/errors.ts';
+
+/** Deletes by receipt handles. Returns for each the error that its client gets, if any. */
+export async function deleteByHandles(
+  queue: LocatedQueue,
+  receiptHandles: readonly string[],
+): Promise<(SqsError | undefined)[]> {
+  const outcomes = await deleteMessages(queue, receiptHandles);
+  return receiptHandles.map((receiptHandle, index) => {
+    switch (outcomes[index]) {
+      case 'invalid':
+        return invalidReceiptHandle(receiptHandle);
+      case 'busy':
+        return contention.message.error();
+      case 'stale':
+        return invalidParameter(receiptHandle, 'ReceiptHandle', 'The receipt handle has expired.');
+      default:
+        return undefined;
+    }
+  });
+}

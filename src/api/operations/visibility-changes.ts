@@ -1,0 +1,46 @@
+import type { ChangeOutcome } from '../../engine/messages/message-statements.ts';
+import { contention } from '../../postgres/contention/contention.ts';
+import type { Queue } from '../../postgres/stores/queue-store.ts';
+import { invalidParameter, invalidReceiptHandle, type SqsError } from '../../sqs/errors.ts';
+import { isWithin, type Range } from '../../sqs/limits.ts';
+
+/** Returns the error for a timeout that no message can have. AWS words it differently in a batch. */
+export function timeoutOutOfRange(
+  queue: Queue,
+  seconds: number,
+  reasonOf: (allowed: Range) => string,
+): SqsError | undefined {
+  const allowed = { minimum: 0, maximum: queue.visibilityTimeoutLimitSeconds };
+  return isWithin(seconds, allowed)
+    ? undefined
+    : invalidParameter(seconds, 'VisibilityTimeout', reasonOf(allowed));
+}
+
+/** Returns the error for the outcome of a change, if it is one. */
+export function changeError(
+  queue: Queue,
+  outcome: ChangeOutcome | undefined,
+  receiptHandle: string,
+  timeoutSeconds: number,
+): SqsError | undefined {
+  switch (outcome) {
+    case 'invalid':
+      return invalidReceiptHandle(receiptHandle);
+    case 'busy':
+      return contention.message.error();
+    case 'missing':
+      return invalidParameter(
+        receiptHandle,
+        'ReceiptHandle',
+        'Message does not exist or is not available for visibility timeout change.',
+      );
+    case 'too_long':
+      return invalidParameter(
+        timeoutSeconds,
+        'VisibilityTimeout',
+        `Total VisibilityTimeout for the message is beyond the limit [${queue.visibilityTimeoutLimitSeconds} seconds]`,
+      );
+    default:
+      return undefined;
+  }
+}

@@ -1,0 +1,163 @@
+import type { DatabaseSettings } from '../config/database-settings.ts';
+import type { Pools } from '../postgres/connections/pools.ts';
+import { StatementRunner } from '../postgres/statements/statement.ts';
+import { catchUpSequences } from '../postgres/stores/sequences.ts';
+import { CommitHorizonLag } from './maintenance/commit-horizon-lag.ts';
+import { forwardMessagesService, queuesToForward } from './maintenance/forward-messages.ts';
+import { Maintenance } from './maintenance/maintenance.ts';
+import { moveMessagesService } from './maintenance/move-messages.ts';
+import { noisyGroupsService } from './maintenance/noisy-groups.ts';
+import { recordRunsServices } from './maintenance/record-runs.ts';
+import {
+  commitHorizonService,
+  expireService,
+  finishReceivesService,
+  reapDeduplicationsService,
+  reapFifoHistoryService,
+  reapTombstonesService,
+  reapTransfersService,
+  rescanService,
+} from './maintenance/services.ts';
+import { statisticsService } from './maintenance/statistics.ts';
+import { WorkProbe } from './maintenance/work-probe.ts';
+import { WakeChannel } from './polling/wake-channel.ts';
+import type { Databases } from './routing/databases.ts';
+import {
+  createQueueDatabase,
+  type QueueDatabase,
+  type QueueDatabaseOptions,
+} from './routing/queue-database.ts';
+
+export interface DatabaseRuntimeOptions extends QueueDatabaseOptions {
+  /** For LISTEN. Undefined: due checks find what was sent through other servers. */
+  directUrl: string | undefined;
+  /** The name of the setting that directUrl comes from, for warnings. */
+  directUrlSetting: string;
+}
+
+/** The queues of a migrated database, and what runs for them in the background. */
+export class DatabaseRuntime {
+  readonly database: QueueDatabase;
+  readonly #wakeChannel: WakeChannel | undefined;
+  readonly #commitHorizonLag: CommitHorizonLag;
+  readonly #maintenance: Maintenance;
+  readonly #maintenanceStatements: StatementRunner;
+  readonly #probe: WorkProbe;
+  readonly #options: DatabaseRuntimeOptions;
+
+  /** @param pools to be ended after the runtime is closed, by whoever opened them */
+  constructor(
+    settings: Pick<DatabaseSettings, 'name' | 'takesNewQueues' | 'queuePatterns'>,
+    pools: Pools,
+    options: DatabaseRuntimeOptions,
+  ) {
+    const { warn, directUrl } = options;
+    const maintenanceStatements = new StatementRunner(pools.maintenance);
+    const database = createQueueDatabase(settings, pools, options, {
+      onMessages: (queueId) => wakeChannel?.notify(queueId),
+      onWaitingChange: (isWaiting) => wakeChannel?.setWaiting(isWaiting),
+    });
+    const wakeChannel =
+      directUrl === undefined
+        ? undefined
+        : new WakeChannel({
+            connectionString: directUrl,
+            onWake(queueIds) {
+              for (const queueId of queueIds) {
+                database.polls.wake(queueId);
+              }
+            },
+            onDown: (error) =>
+              warn(
+                { err: error },
+                `The wake channel is down: it cannot use ${options.directUrlSetting}. It tries again by itself.`,
+              ),
+            onUp: () => warn({}, 'The wake channel is up again.'),
+          });
+    this.database = database;
+    this.#commitHorizonLag = new CommitHorizonLag((lagSeconds, isBehind) =>
+      warn(
+        { lagSeconds },
+        isBehind
+          ? 'An open transaction keeps count deltas from being folded and low-water marks from moving. `trunkline doctor` finds it.'
+          : 'Count deltas are folded and low-water marks move again.',
+      ),
+    );
+    const probe = new WorkProbe(maintenanceStatements);
+    this.#maintenance = new Maintenance(
+      [
+        probe.gate(
+          commitHorizonService(maintenanceStatements, this.#commitHorizonLag),
+          'is_in_use',
+        ),
+        probe.gate(finishReceivesService(maintenanceStatements), 'has_unfinished_receives'),
+        expireService(maintenanceStatements),
+        reapDeduplicationsService(maintenanceStatements),
+        reapFifoHistoryService(maintenanceStatements),
+        reapTombstonesService(maintenanceStatements),
+        reapTransfersService(maintenanceStatements),
+        statisticsService(maintenanceStatements),
+        probe.gate(noisyGroupsService(maintenanceStatements), 'is_in_use', 'has_preference_scans'),
+        ...recordRunsServices(maintenanceStatements, probe),
+        rescanService(maintenanceStatements, (queueId) =>
+          warn({ queueId }, 'A low-water mark had passed a message and was lowered.'),
+        ),
+      ],
+      (service, error) => warn({ err: error, service }, 'A maintenance run failed.'),
+    );
+    this.#maintenanceStatements = maintenanceStatements;
+    this.#probe = probe;
+    this.#wakeChannel = wakeChannel;
+    this.#options = options;
+  }
+
+  /** Adds the maintenance that depends on the other databases. Called before the runtime is opened. */
+  join(databases: Databases, others: readonly DatabaseRuntime[]): void {
+    const { database } = this;
+    const source = this.#maintenanceStatements;
+    const moves = moveMessagesService(
+      source,
+      database.wakePolls,
+      others.length > 0 ? (queue) => databases.route(database, queue) : undefined,
+    );
+    this.#maintenance.add(this.#probe.gate(moves, 'has_move_tasks'));
+    const findQueues = queuesToForward(source);
+    for (const other of others) {
+      this.#maintenance.add(
+        forwardMessagesService({
+          source,
+          findQueues,
+          sourceName: database.name,
+          target: other.#maintenanceStatements,
+          targetName: other.database.name,
+          onMessages: other.database.wakePolls,
+        }),
+      );
+    }
+  }
+
+  async open(): Promise<void> {
+    if (await catchUpSequences(this.database.pools.maintenance)) {
+      this.#options.warn({}, 'Sequences were behind the rows of the database and were moved up.');
+    }
+    await this.#wakeChannel?.open();
+    // Maintenance starts last, so that nothing runs when something before it fails.
+    this.#maintenance.start();
+  }
+
+  /** Returns what the operator should look at, though requests are answered. */
+  warnings(): string[] {
+    return this.#commitHorizonLag.warnings();
+  }
+
+  /** For how long an open transaction has kept count deltas from being folded. */
+  get commitHorizonLagSeconds(): number {
+    return this.#commitHorizonLag.lagSeconds;
+  }
+
+  /** Stops what runs in the background. Called when no request is active any more. */
+  async close(): Promise<void> {
+    await this.#maintenance.stop();
+    await this.#wakeChannel?.close();
+  }
+}

@@ -1,0 +1,206 @@
+import { Batcher } from '../../postgres/contention/batcher.ts';
+import { contention } from '../../postgres/contention/contention.ts';
+import { retryWhileBusy } from '../../postgres/contention/retries.ts';
+import type { StatementRunner } from '../../postgres/statements/statement.ts';
+import type { Queue, QueueId } from '../../postgres/stores/queue-store.ts';
+import { limits } from '../../sqs/limits.ts';
+import type { MessageToSend } from '../../sqs/message-input.ts';
+import { FifoStatements } from './fifo-statements.ts';
+import type {
+  ChangeOutcome,
+  DeleteOutcome,
+  MessageStatements,
+  ReceivedMessage,
+  ReceiveRequest,
+  ReceiveResult,
+  SendOutcome,
+  VisibilityChange,
+} from './message-statements.ts';
+import { Sends } from './sends.ts';
+import { StandardStatements } from './standard-statements.ts';
+import { atHome, atOldPlace, type QueueFinders } from './statement-values.ts';
+
+/** Receipt handles are small, and a hundred clients that receive ten messages each should need few statements. */
+const handlesInStatement = 500;
+
+/** How long a receive goes on while it meets only messages that move, or idle message groups. */
+const maxReceiveMs = 1_000;
+
+export interface MessagesOptions {
+  /** How many messages of a queue may be in flight, by its kind. */
+  inFlightLimits: { standard: number; fifo: number };
+  /** A queue may have messages to receive. */
+  onMessages(queueId: QueueId): void;
+}
+
+interface StatementsByKind {
+  standard: MessageStatements;
+  fifo: MessageStatements;
+}
+
+/** Receives share a statement when they are from one queue and hide their messages for the same time. */
+interface ReceiveKey {
+  queue: Queue;
+  visibilityTimeoutSeconds: number | undefined;
+}
+
+/**
+ * Sends, receives, deletes and changes messages, with the work of many requesters in one statement. It decides between
+ * standard and FIFO queues, retries what is locked, and has waiting polls woken.
+ */
+export class Messages {
+  readonly #options: MessagesOptions;
+  readonly #atHome: StatementsByKind;
+  readonly #atOldPlace: StatementsByKind;
+  readonly #sends: Sends;
+  readonly #receives: Batcher<ReceiveKey, ReceiveRequest, ReceiveResult>;
+  readonly #deletes: Batcher<Queue, string, DeleteOutcome>;
+  readonly #changes: Batcher<Queue, VisibilityChange, ChangeOutcome>;
+
+  constructor(statements: StatementRunner, options: MessagesOptions) {
+    this.#options = options;
+    const { standard, fifo } = options.inFlightLimits;
+    const statementsAt = (finders: QueueFinders): StatementsByKind => ({
+      standard: new StandardStatements(statements, standard, finders),
+      fifo: new FifoStatements(statements, fifo, finders),
+    });
+    this.#atHome = statementsAt(atHome);
+    this.#atOldPlace = statementsAt(atOldPlace);
+    const identify = ({ id, isForwarding }: Queue) => `${id} ${isForwarding}`;
+    this.#sends = new Sends((queue) => this.#statementsOf(queue), identify);
+    this.#receives = new Batcher({
+      identify: ({ queue, visibilityTimeoutSeconds }) => `${queue.id} ${visibilityTimeoutSeconds}`,
+      run: ({ queue }, requests) => this.#runReceives(queue, requests),
+      // Larger messages weigh more, so that a statement does not return more bytes of them.
+      weigh: ({ limit }, { queue }) =>
+        limit * Math.max(1, queue.maximumMessageSizeBytes / limits.messageSizeBytes),
+      statementCapacity: handlesInStatement,
+    });
+    this.#deletes = new Batcher({
+      identify,
+      run: (queue, handles) => this.#statementsOf(queue).delete(queue.id, handles),
+      weigh: () => 1,
+      statementCapacity: handlesInStatement,
+    });
+    this.#changes = new Batcher({
+      identify,
+      run: (queue, changes) => this.#statementsOf(queue).changeVisibility(queue.id, changes),
+      weigh: () => 1,
+      statementCapacity: handlesInStatement,
+    });
+  }
+
+  /** Returns what became of each message, in order. */
+  async send(queue: Queue, messages: readonly MessageToSend[]): Promise<SendOutcome[]> {
+    const outcomes = await this.#sends.send(queue, messages);
+    if (outcomes.some(({ outcome }) => outcome === 'sent')) {
+      this.#options.onMessages(queue.id);
+    }
+    return outcomes;
+  }
+
+  /**
+   * Receives messages, and does not wait when there is none. While statements are unfinished, another one follows, for
+   * about a second. Each is short, and its locks are gone when the next one starts.
+   *
+   * @param isWanted whether the client still waits for messages. Asked before each statement but the first.
+   * @throws {SqsError} ServiceUnavailable when the first receive of the attempt, or one of its messages, stays locked
+   */
+  async receive(
+    queue: Queue,
+    request: ReceiveRequest,
+    isWanted: () => boolean,
+  ): Promise<ReceivedMessage[]> {
+    const deadlineMs = performance.now() + maxReceiveMs;
+    for (;;) {
+      const { messages = [], isUnfinished } = (await this.#receiveOnce(queue, request)) ?? {};
+      const isOver = !isUnfinished || performance.now() >= deadlineMs || !isWanted();
+      if (messages.length > 0 || isOver) {
+        return messages;
+      }
+    }
+  }
+
+  /**
+   * Makes messages visible again whose receiver did not get them. Those of a receive attempt stay hidden, since the
+   * receiver may repeat it.
+   */
+  async giveBack(
+    queue: Queue,
+    request: ReceiveRequest,
+    messages: readonly ReceivedMessage[],
+  ): Promise<void> {
+    if (!this.#isAttempt(queue, request)) {
+      const changes = messages.map(({ receiptHandle }) => ({ receiptHandle, timeoutSeconds: 0 }));
+      await this.changeVisibility(queue, changes);
+    }
+  }
+
+  /** Returns what became of each handle, in order. */
+  async delete(queue: Queue, receiptHandles: readonly string[]): Promise<DeleteOutcome[]> {
+    const outcomes = await retryWhileBusy<string, DeleteOutcome>(receiptHandles, {
+      lock: contention.message,
+      run: (handles) => this.#deletes.submit(queue, handles),
+      busy: 'busy',
+    });
+    if (queue.isFifo && outcomes.includes('deleted')) {
+      // The next message of the group can be received now.
+      this.#options.onMessages(queue.id);
+    }
+    return outcomes;
+  }
+
+  /** Returns what became of each change, in order. */
+  async changeVisibility(
+    queue: Queue,
+    changes: readonly VisibilityChange[],
+  ): Promise<ChangeOutcome[]> {
+    const outcomes = await retryWhileBusy<VisibilityChange, ChangeOutcome>(changes, {
+      lock: contention.message,
+      run: (some) => this.#changes.submit(queue, some),
+      busy: 'busy',
+    });
+    if (changes.some(({ timeoutSeconds }) => timeoutSeconds === 0)) {
+      this.#options.onMessages(queue.id);
+    }
+    return outcomes;
+  }
+
+  async #receiveOnce(queue: Queue, request: ReceiveRequest): Promise<ReceiveResult | undefined> {
+    const key = { queue, visibilityTimeoutSeconds: request.visibilityTimeoutSeconds };
+    if (!this.#isAttempt(queue, request)) {
+      const [result] = await this.#receives.submit(key, [request]);
+      return result;
+    }
+    const [result] = await retryWhileBusy<ReceiveRequest, ReceiveResult | 'busy'>([request], {
+      lock: contention.receiveAttempt,
+      run: (requests) => this.#receives.submitAlone(key, requests),
+      busy: 'busy',
+    });
+    if (result === 'busy') {
+      throw contention.receiveAttempt.error();
+    }
+    return result;
+  }
+
+  async #runReceives(queue: Queue, requests: readonly ReceiveRequest[]): Promise<ReceiveResult[]> {
+    const { results, deadLetterQueueId } = await this.#statementsOf(queue).receive(
+      queue.id,
+      requests,
+    );
+    if (deadLetterQueueId !== undefined) {
+      this.#options.onMessages(deadLetterQueueId);
+    }
+    return results;
+  }
+
+  /** A standard queue accepts an attempt id and ignores it, as on AWS. */
+  #isAttempt({ isFifo }: Queue, { attemptId }: ReceiveRequest): boolean {
+    return isFifo && attemptId !== undefined;
+  }
+
+  #statementsOf({ isFifo, isForwarding }: Queue): MessageStatements {
+    const { standard, fifo } = isForwarding ? this.#atOldPlace : this.#atHome;
+    return isFifo ? fifo : standard;
+  }
+}

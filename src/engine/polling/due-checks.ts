@@ -1,0 +1,152 @@
+import type { DueCheck, DueMessages } from '../../postgres/stores/due-messages.ts';
+import type { QueueId } from '../../postgres/stores/queue-store.ts';
+import { RoundRobin } from './round-robin.ts';
+
+/**
+ * Asks the database for queues that have a message or will soon have one, in one query at a time, while polls wait.
+ * While the queues are few, it asks for all of them each time. Otherwise it asks for those that changed lately, and for
+ * some of the others in turn.
+ */
+export interface DueChecksOptions {
+  checkDueMessages(check: DueCheck): Promise<DueMessages>;
+  /** Whether a poll of the queue waits. */
+  isWaitedFor(queueId: QueueId): boolean;
+  /** The version of the queue by which its polls wait. Undefined: any. */
+  versionOf(queueId: QueueId): string | undefined;
+  /** A queue has a message that may be received. */
+  onDue(queueId: QueueId): void;
+  /** A queue is gone, or has another version. */
+  onChanged(queueId: QueueId): void;
+  /** A check failed. The next one comes all the same. */
+  onError(error: unknown): void;
+  /** Time between two checks. It varies at random by a tenth, so that servers do not all ask at the same moment. */
+  intervalMs?: number;
+}
+
+export class DueChecks {
+  readonly #options: DueChecksOptions;
+  readonly #intervalMs: number;
+  readonly #order = new RoundRobin();
+  readonly #dueTimers = new Map<QueueId, NodeJS.Timeout>();
+  #changedUpTo: string | undefined;
+  #timer: NodeJS.Timeout | undefined;
+  #lastEndedAtMs = Number.NEGATIVE_INFINITY;
+  #hasFailed = false;
+  #isRunning = false;
+  #isStopped = true;
+
+  constructor(options: DueChecksOptions) {
+    this.#options = options;
+    this.#intervalMs = options.intervalMs ?? 350;
+  }
+
+  /** Whether the last check failed. */
+  get hasFailed(): boolean {
+    return this.#hasFailed;
+  }
+
+  add(queueId: QueueId): void {
+    this.#order.add(queueId);
+  }
+
+  delete(queueId: QueueId): void {
+    this.#order.delete(queueId);
+    this.#clearDueTimer(queueId);
+  }
+
+  /**
+   * Checks at intervals, until stopped.
+   *
+   * @param lookedAtMs when somebody looked at the queues last. The first check comes an interval later.
+   */
+  start(lookedAtMs = performance.now()): void {
+    this.#isStopped = false;
+    if (!this.#isRunning) {
+      const dueAtMs = lookedAtMs + this.#intervalMs * (0.9 + Math.random() / 5);
+      this.#timer ??= setTimeout(() => void this.#run(), Math.max(0, dueAtMs - performance.now()));
+    }
+  }
+
+  /** As {@link start}, for polls that begin without a look at their queue. */
+  startForUnseen(): void {
+    this.start(this.#lastEndedAtMs);
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    clearTimeout(this.#timer);
+    this.#timer = undefined;
+  }
+
+  async #run(): Promise<void> {
+    this.#timer = undefined;
+    this.#isRunning = true;
+    try {
+      await this.#check();
+      this.#hasFailed = false;
+    } catch (error) {
+      this.#hasFailed = true;
+      this.#options.onError(error);
+    }
+    this.#isRunning = false;
+    this.#lastEndedAtMs = performance.now();
+    if (!this.#isStopped) {
+      this.start();
+    }
+  }
+
+  async #check(): Promise<void> {
+    const queueIds = this.#order.next(this.#options.isWaitedFor);
+    if (queueIds.length === 0) {
+      return;
+    }
+    const withChanged = this.#order.roundLength > 1;
+    const { dueInMs, leftOut, upTo } = await this.#options
+      .checkDueMessages({
+        queues: queueIds.map((id) => ({ id, version: this.#options.versionOf(id) })),
+        withinMs: this.#untilNextCheckMs,
+        withChanged,
+        since: this.#changedUpTo,
+      })
+      .catch((error: unknown) => {
+        this.#preferAll(queueIds);
+        throw error;
+      });
+    this.#changedUpTo = withChanged ? upTo : undefined;
+    for (const queueId of new Set([...queueIds, ...dueInMs.keys()])) {
+      this.#schedule(queueId, dueInMs.get(queueId));
+    }
+    this.#preferAll(leftOut);
+  }
+
+  #preferAll(queueIds: readonly QueueId[]): void {
+    for (const queueId of queueIds) {
+      this.#order.prefer(queueId);
+    }
+  }
+
+  /** How far ahead to ask for messages that become due. The queue is checked again before that. */
+  get #untilNextCheckMs(): number {
+    return Math.max(1_000, (this.#order.roundLength + 1) * this.#intervalMs * 1.25);
+  }
+
+  #schedule(queueId: QueueId, dueInMs: number | null | undefined): void {
+    if (!this.#order.has(queueId)) {
+      return;
+    }
+    this.#clearDueTimer(queueId);
+    if (dueInMs === undefined) {
+      this.#options.onChanged(queueId);
+    } else if (dueInMs !== null && dueInMs <= 0) {
+      this.#options.onDue(queueId);
+    } else if (dueInMs !== null) {
+      const timer = setTimeout(() => this.#options.onDue(queueId), Math.ceil(dueInMs));
+      this.#dueTimers.set(queueId, timer);
+    }
+  }
+
+  #clearDueTimer(queueId: QueueId): void {
+    clearTimeout(this.#dueTimers.get(queueId));
+    this.#dueTimers.delete(queueId);
+  }
+}

@@ -1,0 +1,231 @@
+import type { Queue, QueueId } from '../../postgres/stores/queue-store.ts';
+import { DueChecks, type DueChecksOptions } from './due-checks.ts';
+import { Poll } from './poll.ts';
+
+/**
+ * Long polls that wait for messages. None holds a database connection. Each waits here until it is woken because its
+ * queue may have a message, and only then asks the database.
+ *
+ * Polls are woken by sends on this server, by other servers (wake channel), and by due checks, which find messages that
+ * SQL transactions committed and messages that become visible by the passing of time.
+ *
+ * When a queue may have a message, one of its polls is woken. A poll that found messages wakes the next one. So five
+ * hundred polls of one queue do not all ask for one message.
+ */
+export interface WaitingPollsOptions
+  extends Pick<DueChecksOptions, 'checkDueMessages' | 'intervalMs' | 'onError'> {
+  /** Called when the first poll begins to wait and when the last one ends. */
+  onWaitingChange?(isWaiting: boolean): void;
+}
+
+/** The polls of one queue. */
+export interface QueuePolls {
+  queueId: QueueId;
+  /** The version of the queue by which the last poll began. Undefined: the queue has changed since. */
+  version: string | undefined;
+  /** How many polls there are, waiting or receiving. */
+  count: number;
+  /** One function for each waiting poll, which wakes it; the longest waiting first. */
+  waiting: Set<() => void>;
+  /** How often the queue was woken. By this a poll sees that a wake came while it was receiving. */
+  wakes: number;
+  /** What `wakes` was when the last receive began, if that found nothing. */
+  emptyAtWake: number | undefined;
+  /** When the last poll left, by performance.now(). */
+  leftAtMs: number;
+}
+
+/** How long a queue without polls is remembered. Most clients poll again at once, but a busy server answers late. */
+const rememberedForMs = 10_000;
+
+/**
+ * A poll that waits at least this long need not receive first when its queue was found empty: the next due check looks
+ * at the queue. That takes up to six seconds when ten thousand polls begin at once.
+ */
+const minWaitMs = 9_000;
+
+export class WaitingPolls {
+  readonly #options: WaitingPollsOptions;
+  readonly #queues = new Map<QueueId, QueuePolls>();
+  /** Those that were left last, the first of them first. */
+  readonly #withoutPolls = new Map<QueueId, QueuePolls>();
+  readonly #dueChecks: DueChecks;
+  #isWaiting = false;
+  #isClosed = false;
+
+  constructor(options: WaitingPollsOptions) {
+    this.#options = options;
+    this.#dueChecks = new DueChecks({
+      ...options,
+      isWaitedFor: (queueId) => (this.#queues.get(queueId)?.waiting.size ?? 0) > 0,
+      versionOf: (queueId) => this.#queues.get(queueId)?.version,
+      onDue: (queueId) => this.wake(queueId),
+      onChanged: (queueId) => this.#lookAgain(queueId),
+    });
+  }
+
+  get isEmpty(): boolean {
+    return this.#queues.size === 0;
+  }
+
+  get isClosed(): boolean {
+    return this.#isClosed;
+  }
+
+  /**
+   * Waits without a receive if the queue was found empty, and leaves the first look at it to the next due check.
+   *
+   * @param queue as it was known last, which may be long ago
+   * @param deadlineMs by performance.now()
+   * @returns whether the wait is over without a message. Otherwise the poll has to look the queue up and receive.
+   */
+  async staysEmpty(
+    queue: Pick<Queue, 'id' | 'version'>,
+    deadlineMs: number,
+    signal: AbortSignal,
+  ): Promise<boolean> {
+    const polls = this.#find(queue.id);
+    if (
+      polls === undefined ||
+      polls.emptyAtWake !== polls.wakes ||
+      deadlineMs - performance.now() < minWaitMs ||
+      this.#isClosed ||
+      this.#dueChecks.hasFailed
+    ) {
+      return false;
+    }
+    const poll = this.join(queue);
+    try {
+      return !(await poll.waitFirst(deadlineMs, signal));
+    } finally {
+      poll.leave();
+    }
+  }
+
+  /** Adds a poll to those of a queue, before it receives or waits for the first time. It must leave in the end. */
+  join({ id: queueId, version }: Pick<Queue, 'id' | 'version'>): Poll {
+    const polls = this.#find(queueId) ?? {
+      queueId,
+      version,
+      count: 0,
+      waiting: new Set(),
+      wakes: 0,
+      emptyAtWake: undefined,
+      leftAtMs: 0,
+    };
+    this.#queues.set(queueId, polls);
+    this.#withoutPolls.delete(queueId);
+    this.#dueChecks.add(queueId);
+    polls.count += 1;
+    if (polls.version !== undefined && polls.version !== version) {
+      this.#lookAgain(queueId);
+    }
+    polls.version = version;
+    return new Poll(this, polls);
+  }
+
+  /** Called when a queue may have got messages. Lets one of its waiting polls ask for them. */
+  wake(queueId: QueueId): void {
+    const polls = this.#find(queueId);
+    if (polls === undefined) {
+      return;
+    }
+    polls.wakes += 1;
+    const [first] = polls.waiting;
+    first?.();
+  }
+
+  /** Ends all waits now and lets no new one begin, so that every waiting poll is answered empty. */
+  close(): void {
+    this.#isClosed = true;
+    this.#dueChecks.stop();
+    for (const queueId of this.#queues.keys()) {
+      this.#wakeAll(queueId);
+    }
+  }
+
+  /**
+   * Waits until woken. Returns false when the time is up, the client is gone, or the server closes.
+   *
+   * @param isUnseen whether the poll has not received before
+   * @internal
+   */
+  async wait(
+    polls: QueuePolls,
+    forMs: number,
+    signal: AbortSignal,
+    isUnseen: boolean,
+  ): Promise<boolean> {
+    if (this.#isClosed || signal.aborted || forMs <= 0) {
+      return false;
+    }
+    this.#setWaiting(true);
+    if (isUnseen) {
+      this.#dueChecks.startForUnseen();
+    } else {
+      this.#dueChecks.start();
+    }
+    const isWoken = await new Promise<boolean>((resolve) => {
+      const end = (isWokenNow: boolean) => {
+        clearTimeout(timer);
+        signal.removeEventListener('abort', giveUp);
+        polls.waiting.delete(wake);
+        resolve(isWokenNow);
+      };
+      const giveUp = () => end(false);
+      const wake = () => end(true);
+      const timer = setTimeout(giveUp, forMs);
+      signal.addEventListener('abort', giveUp);
+      polls.waiting.add(wake);
+    });
+    return isWoken && !this.#isClosed;
+  }
+
+  /** @internal */
+  leave(polls: QueuePolls): void {
+    polls.count -= 1;
+    if (polls.count === 0) {
+      this.#dueChecks.delete(polls.queueId);
+      this.#queues.delete(polls.queueId);
+      polls.leftAtMs = performance.now();
+      this.#withoutPolls.set(polls.queueId, polls);
+    }
+    if (this.isEmpty) {
+      this.#dueChecks.stop();
+      this.#setWaiting(false);
+    }
+  }
+
+  #find(queueId: QueueId): QueuePolls | undefined {
+    const rememberedSinceMs = performance.now() - rememberedForMs;
+    for (const [leftId, { leftAtMs }] of this.#withoutPolls) {
+      if (leftAtMs >= rememberedSinceMs) {
+        break;
+      }
+      this.#withoutPolls.delete(leftId);
+    }
+    return this.#queues.get(queueId) ?? this.#withoutPolls.get(queueId);
+  }
+
+  /** Called when a queue is gone or has changed. Each of its polls finds out by itself what that means. */
+  #lookAgain(queueId: QueueId): void {
+    const polls = this.#queues.get(queueId);
+    if (polls !== undefined) {
+      polls.version = undefined;
+      this.#wakeAll(queueId);
+    }
+  }
+
+  #wakeAll(queueId: QueueId): void {
+    for (const wake of this.#queues.get(queueId)?.waiting ?? []) {
+      wake();
+    }
+  }
+
+  #setWaiting(isWaiting: boolean): void {
+    if (this.#isWaiting !== isWaiting) {
+      this.#isWaiting = isWaiting;
+      this.#options.onWaitingChange?.(isWaiting);
+    }
+  }
+}

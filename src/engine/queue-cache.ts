@@ -1,0 +1,115 @@
+import { LRUCache } from 'lru-cache';
+import { isQueueGone } from '../postgres/statements/sqlstate.ts';
+import type { QueueStore } from '../postgres/stores/queue-store.ts';
+import { queueDoesNotExist } from '../sqs/errors.ts';
+import { addressFromUrl, isPossible, type QueueAddress } from '../sqs/queue-address.ts';
+import type { Databases } from './routing/databases.ts';
+import type { LocatedQueue } from './routing/queue-database.ts';
+
+/**
+ * How long a queue is used after it was looked up. This limits for how long settings that another server changed go
+ * unnoticed here. The id needs no limit, since each statement begins with `_require_queue`, which raises TQ001 when the
+ * id is gone.
+ */
+const freshForMs = 1_000;
+
+/** Together with the limits of their lengths, this keeps made-up queue names and URLs from filling the memory. */
+const maxCached = 20_000;
+
+/** Finds queues by address, and keeps them for a moment. */
+export class QueueCache {
+  readonly #databases: Pick<Databases, 'findQueue'>;
+  readonly #region: string;
+  readonly #queues = new LRUCache<string, LocatedQueue>({
+    max: maxCached,
+    ttl: freshForMs,
+    noDeleteOnStaleGet: true,
+  });
+  /** By queue URL, since parsing a URL takes longer than anything else that a request does with it. */
+  readonly #addresses = new LRUCache<string, QueueAddress>({ max: maxCached });
+
+  constructor(databases: Pick<Databases, 'findQueue'>, region: string) {
+    this.#databases = databases;
+    this.#region = region;
+  }
+
+  /**
+   * @param accountId of the caller, whose queues are named without an account
+   * @throws {SqsError} InvalidAddress
+   */
+  addressFromUrl(url: string, accountId: string): QueueAddress | undefined {
+    const known = this.#addresses.get(url);
+    if (known !== undefined) {
+      return known;
+    }
+    const address = addressFromUrl(url, { accountId, region: this.#region });
+    // Another caller may mean another queue by a URL without an account.
+    if (
+      address !== undefined &&
+      isPossible(address) &&
+      url.endsWith(`/${address.accountId}/${address.name}`)
+    ) {
+      this.#addresses.set(url, address);
+    }
+    return address;
+  }
+
+  /** Returns a queue as it was when it was looked up last, which may be long ago. */
+  findKnown(address: QueueAddress | undefined): LocatedQueue | undefined {
+    return address && this.#queues.get(keyOf(address), { allowStale: true });
+  }
+
+  /**
+   * Runs work on a queue. When the queue was purged, deleted or moved since it was looked up, looks it up again and
+   * runs the work once more. Nothing has happened then, because each statement begins with `_require_queue`.
+   *
+   * @throws {SqsError} QueueDoesNotExist
+   */
+  async withQueue<Result>(
+    address: QueueAddress | undefined,
+    work: (queue: LocatedQueue) => Promise<Result>,
+  ): Promise<Result> {
+    if (address === undefined) {
+      throw queueDoesNotExist();
+    }
+    let queue = this.#queues.get(keyOf(address)) ?? (await this.#find(address));
+    let failed: LocatedQueue | undefined;
+    for (;;) {
+      try {
+        return await work(queue);
+      } catch (error) {
+        // A poll may outlive several queues of the name.
+        if (!isQueueGone(error) || (queue.id === failed?.id && queue.home === failed.home)) {
+          throw error;
+        }
+      }
+      failed = queue;
+      queue = await this.#find(address);
+    }
+  }
+
+  /** Changes a queue in its database, and forgets what the cache has of it. */
+  async change(queue: LocatedQueue, work: (store: QueueStore) => Promise<void>): Promise<void> {
+    await work(queue.home.store);
+    this.#invalidate(queue);
+    queue.home.wakePolls(queue.id);
+  }
+
+  #invalidate(address: QueueAddress): void {
+    this.#queues.delete(keyOf(address));
+  }
+
+  async #find(address: QueueAddress): Promise<LocatedQueue> {
+    const queue = isPossible(address) ? await this.#databases.findQueue(address) : undefined;
+    if (queue === undefined) {
+      this.#invalidate(address);
+      throw queueDoesNotExist();
+    }
+    this.#queues.set(keyOf(address), queue);
+    return queue;
+  }
+}
+
+function keyOf({ accountId, name }: QueueAddress): string {
+  return `${accountId}/${name}`;
+}

@@ -1,0 +1,61 @@
+import type { PerDatabase } from '../../config/database-settings.ts';
+import { toClientError } from '../../postgres/statements/sqlstate.ts';
+import { SqsError } from '../../sqs/errors.ts';
+import type { QueueDatabase } from './queue-database.ts';
+import { Reservations } from './reservations.ts';
+
+/** The configured databases, by name. It does not know where queues live. */
+export class DatabaseSet {
+  /** In the order of the settings. */
+  readonly all: PerDatabase<QueueDatabase>;
+  /** The first one, which has the access keys and the reservations of names. */
+  readonly main: QueueDatabase;
+  readonly reservations: Reservations;
+
+  constructor(all: PerDatabase<QueueDatabase>) {
+    this.all = all;
+    this.main = all[0];
+    this.reservations = new Reservations(this.main.statements);
+  }
+
+  get(name: string): QueueDatabase | undefined {
+    return this.all.find((database) => database.name === name);
+  }
+
+  /** @throws {SqsError} ServiceUnavailable for a database that this server does not know */
+  require(name: string): QueueDatabase {
+    const database = this.get(name);
+    if (database === undefined) {
+      throw new SqsError(
+        'ServiceUnavailable',
+        `The queue is in the database ${name}, which is missing from this server's TRUNKLINE_DATABASES.`,
+      );
+    }
+    return database;
+  }
+
+  /**
+   * Asks databases at the same time, and returns the answers in their order.
+   *
+   * @throws what the first one does, when all are down
+   */
+  async queryAll<Answer>(
+    ask: (database: QueueDatabase) => Promise<Answer>,
+    databases: readonly QueueDatabase[] = this.all,
+  ): Promise<Answer[]> {
+    const answers = await Promise.allSettled(databases.map(ask));
+    const failures = answers.filter((answer) => answer.status === 'rejected');
+    const failure =
+      failures.find(({ reason }) => !isUnavailable(reason)) ??
+      (failures.length === answers.length ? failures[0] : undefined);
+    if (failure !== undefined) {
+      throw failure.reason;
+    }
+    return answers.flatMap((answer) => (answer.status === 'fulfilled' ? [answer.value] : []));
+  }
+}
+
+export function isUnavailable(error: unknown): boolean {
+  const clientError = toClientError(error);
+  return clientError instanceof SqsError && clientError.errorName === 'ServiceUnavailable';
+}

@@ -1,0 +1,82 @@
+import type { DatabaseSettings } from '../../config/database-settings.ts';
+import type { Pools } from '../../postgres/connections/pools.ts';
+import { StatementRunner } from '../../postgres/statements/statement.ts';
+import { typedDatabase } from '../../postgres/statements/typed-database.ts';
+import { checkDueMessages } from '../../postgres/stores/due-messages.ts';
+import { MessageMoveTasks } from '../../postgres/stores/message-move-tasks.ts';
+import { type Queue, type QueueId, QueueStore } from '../../postgres/stores/queue-store.ts';
+import { Messages, type MessagesOptions } from '../messages/messages.ts';
+import { WaitingPolls } from '../polling/waiting-polls.ts';
+
+/** A database in which queues live, and what works with the queues there. */
+export interface QueueDatabase
+  extends Pick<DatabaseSettings, 'name' | 'takesNewQueues' | 'queuePatterns'> {
+  pools: Pools;
+  /** On the connections for requests. */
+  statements: StatementRunner;
+  store: QueueStore;
+  messages: Messages;
+  moveTasks: MessageMoveTasks;
+  polls: WaitingPolls;
+  /** Called when a queue may have got messages. Wakes polls here and, if somebody listens, at other servers. */
+  wakePolls(queueId: QueueId): void;
+}
+
+/** A queue with its home, the database in which it lives. */
+export interface LocatedQueue extends Queue {
+  home: QueueDatabase;
+  /** Finds the place from which the queue is moving to its home. Undefined: it is not moving. */
+  findOldPlace: (() => Promise<LocatedQueue | undefined>) | undefined;
+  /** Finds the same place, also after the move. */
+  findPreviousHome?: LocatedQueue['findOldPlace'];
+}
+
+export interface QueueDatabaseOptions extends Pick<MessagesOptions, 'inFlightLimits'> {
+  region: string;
+  /** Called for failures that the server survives. */
+  warn(details: object, message: string): void;
+}
+
+/** For those who tell other servers. */
+interface PollEvents {
+  /** A queue may have got messages. Its waiting polls here are woken already. */
+  onMessages?(queueId: QueueId): void;
+  /** The first poll begins to wait, or the last one ends. */
+  onWaitingChange?(isWaiting: boolean): void;
+}
+
+/** @param pools of a migrated database */
+export function createQueueDatabase(
+  {
+    name,
+    takesNewQueues,
+    queuePatterns,
+  }: Pick<DatabaseSettings, 'name' | 'takesNewQueues' | 'queuePatterns'>,
+  pools: Pools,
+  { region, inFlightLimits, warn }: QueueDatabaseOptions,
+  { onMessages, onWaitingChange }: PollEvents = {},
+): QueueDatabase {
+  const statements = new StatementRunner(pools.requests);
+  const pollingStatements = new StatementRunner(pools.polling);
+  const polls = new WaitingPolls({
+    checkDueMessages: (check) => checkDueMessages(pollingStatements, check),
+    onError: (error) => warn({ err: error }, 'The check for due messages failed.'),
+    ...(onWaitingChange && { onWaitingChange }),
+  });
+  const wakePolls = (queueId: QueueId) => {
+    polls.wake(queueId);
+    onMessages?.(queueId);
+  };
+  return {
+    name,
+    takesNewQueues,
+    queuePatterns,
+    pools,
+    statements,
+    store: new QueueStore(statements, typedDatabase(pools.requests)),
+    messages: new Messages(statements, { inFlightLimits, onMessages: wakePolls }),
+    moveTasks: new MessageMoveTasks(statements, region),
+    polls,
+    wakePolls,
+  };
+}

@@ -1,0 +1,123 @@
+import { LRUCache } from 'lru-cache';
+import { withResponseTimeout } from '../../postgres/statements/response-timeout.ts';
+import type { Queue } from '../../postgres/stores/queue-store.ts';
+import { SqsError } from '../../sqs/errors.ts';
+import type { QueueAddress } from '../../sqs/queue-address.ts';
+import type { DatabaseSet } from './database-set.ts';
+import { keyOf } from './places.ts';
+import { homeOf } from './plan.ts';
+import type { LocatedQueue, QueueDatabase } from './queue-database.ts';
+import { Reconciler } from './reconciler.ts';
+
+/** How long the home of a queue is known, unless the queue is not there any more. */
+const homeKnownForMs = 300_000;
+const maxKnownHomes = 100_000;
+
+/** Finds out in which database each queue lives. */
+export class QueueHomes {
+  readonly #databases: DatabaseSet;
+  readonly #known = new LRUCache<string, QueueDatabase>({
+    max: maxKnownHomes,
+    ttl: homeKnownForMs,
+  });
+
+  constructor(databases: DatabaseSet) {
+    this.#databases = databases;
+  }
+
+  async findQueue(address: QueueAddress, isPatient: boolean): Promise<LocatedQueue | undefined> {
+    const { all, main } = this.#databases;
+    const known = all.length === 1 ? main : this.#known.get(keyOf(address));
+    const there = known && (await this.#findIn(known, address));
+    if (there?.isForwarding === false) {
+      return there;
+    }
+    const queue = all.length === 1 ? undefined : await this.#search(address, isPatient);
+    this.#known.set(keyOf(address), queue?.home);
+    return queue;
+  }
+
+  async #search(address: QueueAddress, isPatient: boolean): Promise<LocatedQueue | undefined> {
+    const searches = this.#databases.all.map((database) => this.#findIn(database, address));
+    // A silent database delays nobody whose queue is in another one.
+    const quick = await firstHome(searches.map(withResponseTimeout));
+    const { queue, hasRoute, failure } =
+      quick.failure !== undefined && isPatient ? await firstHome(searches) : quick;
+    const found = queue ?? (hasRoute ? await this.#findMoved(address) : undefined);
+    if (found === undefined && failure !== undefined) {
+      throw failure;
+    }
+    return found;
+  }
+
+  /** Only forwarding queues were found, so the queue was deleted or is being handed over. */
+  async #findMoved(address: QueueAddress): Promise<LocatedQueue | undefined> {
+    const reconciler = new Reconciler(this.#databases);
+    const { places, steps } = await reconciler.reconcile(address);
+    const home = homeOf(places);
+    const queue = home && (await this.#findIn(this.#databases.require(home.database), address));
+    if (queue?.isForwarding === false) {
+      return queue;
+    }
+    const step = steps.find(({ kind }) => kind !== 'remove route');
+    const database = step?.place.forwardsTo ?? home?.database ?? reconciler.unavailable[0];
+    if (database !== undefined) {
+      throw databaseNeeded(address, this.#databases.require(database).name);
+    }
+    return undefined;
+  }
+
+  /** Finds a queue or a forwarding queue. */
+  async #findIn(home: QueueDatabase, address: QueueAddress): Promise<LocatedQueue | undefined> {
+    const queue = await home.store.findQueue(address, { orForwarding: true });
+    if (queue === undefined) {
+      return undefined;
+    }
+    const findOldPlace = this.#placeFinder(queue, queue.movesFrom);
+    const findPreviousHome = this.#placeFinder(queue, queue.previousHome);
+    // If 0.1.0 began the move, only the old place knows whether it has given the queue up.
+    if (!findPreviousHome && (await findOldPlace?.())?.isForwarding === false) {
+      return undefined;
+    }
+    return Object.assign(queue, { home, findOldPlace, findPreviousHome });
+  }
+
+  #placeFinder(queue: Queue, database: string | undefined): LocatedQueue['findOldPlace'] {
+    if (database === undefined) {
+      return undefined;
+    }
+    let place: Promise<Queue | undefined> | undefined;
+    return async () => {
+      const home = this.#databases.require(database);
+      place ??= home.store.findQueue(queue, { orForwarding: true });
+      const found = await place;
+      return found && Object.assign(found, { home, findOldPlace: undefined });
+    };
+  }
+}
+
+export function databaseNeeded({ name }: QueueAddress, database: string): SqsError {
+  return new SqsError(
+    'ServiceUnavailable',
+    `The queue ${name} needs the database ${database} of TRUNKLINE_DATABASES, which is unavailable or busy. Try again.`,
+  );
+}
+
+/** Returns the queue of the first database in which it lives, without waiting for later ones. */
+async function firstHome(
+  searches: readonly Promise<LocatedQueue | undefined>[],
+): Promise<{ queue?: LocatedQueue; hasRoute?: boolean; failure?: unknown }> {
+  let failure: unknown;
+  let hasRoute = false;
+  for (const pending of searches.map((search) => Promise.allSettled([search]))) {
+    const [result] = await pending;
+    if (result.status === 'rejected') {
+      failure ??= result.reason;
+    } else if (result.value?.isForwarding === false) {
+      return { queue: result.value };
+    } else {
+      hasRoute ||= result.value !== undefined;
+    }
+  }
+  return { hasRoute, failure };
+}

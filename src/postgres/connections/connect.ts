@@ -1,0 +1,111 @@
+import pRetry, { AbortError } from 'p-retry';
+import { DatabaseError } from 'pg';
+import { ConnectionError } from '../../config/connection-error.ts';
+import { describePlace } from '../statements/database-place.ts';
+import { isConnectionFailure } from '../statements/sqlstate.ts';
+import { PostgresClient } from './postgres-client.ts';
+
+export { ConnectionError };
+
+/** Explains a failure that waiting does not mend. Returns undefined for any other. */
+function explainFailure(error: unknown, where: string, urlSetting: string): string | undefined {
+  if (error instanceof ConnectionError) {
+    return `${error.message} The connection string is in ${urlSetting}.`;
+  }
+  if (!(error instanceof DatabaseError)) {
+    return undefined;
+  }
+  switch (error.code) {
+    case '28P01':
+    case '28000':
+      return `The database at ${where} refused the login: ${error.message}. Check the user and password in ${urlSetting}.`;
+    case '3D000':
+      return `The database at ${where} does not exist: ${error.message}. Create it (createdb) or correct ${urlSetting}.`;
+    case '22023':
+    case '42501':
+    case '42601':
+    case '42704':
+      return `The database at ${where} rejected the connection: ${error.message}. Check the role's privileges and the options in ${urlSetting}.`;
+    case '53300':
+      return `The database at ${where} has no connection left for this role: ${error.message}. Raise the limit, or lower TRUNKLINE_POOL_SIZE.`;
+    default:
+      return undefined;
+  }
+}
+
+export interface DatabaseWait {
+  connectionString: string;
+  /** The name of the setting that it comes from, for messages. */
+  urlSetting: string;
+  waitMs: number;
+  log(message: string): void;
+  signal?: AbortSignal;
+}
+
+/** @throws {AbortError} for a failure that waiting does not mend; the error of the attempt for any other */
+async function connectOnce(
+  { connectionString, urlSetting }: DatabaseWait,
+  where: string,
+): Promise<void> {
+  const client = new PostgresClient({ connectionString, connectionTimeoutMillis: 5_000 });
+  try {
+    await client.connect();
+  } catch (error) {
+    const explanation = explainFailure(error, where, urlSetting);
+    throw explanation === undefined ? error : new AbortError(new ConnectionError(explanation));
+  } finally {
+    await client.end().catch(() => {});
+  }
+}
+
+/**
+ * Waits at most `waitMs` until the database accepts connections, and does work that needs it. When the database goes
+ * away during the work, waits again and begins the work anew.
+ *
+ * @param work may be done several times
+ * @throws {ConnectionError} when it stays unreachable or refuses the login; or the error of the work
+ */
+export async function withDatabase<Result>(
+  wait: DatabaseWait,
+  work: () => Promise<Result>,
+): Promise<Result> {
+  const { connectionString, urlSetting, waitMs, log, signal } = wait;
+  const where = describePlace(connectionString);
+  const deadlineMs = performance.now() + waitMs;
+  let hasSaidSo = false;
+
+  function sayOrGiveUp(error: unknown): void {
+    const reason = error instanceof Error ? error.message || String(error) : String(error);
+    if (performance.now() > deadlineMs) {
+      throw new ConnectionError(
+        `The database at ${where} cannot be reached: ${reason}. Check that PostgreSQL runs there and that ${urlSetting} is right.`,
+      );
+    }
+    if (!hasSaidSo && !signal?.aborted) {
+      hasSaidSo = true;
+      log(`Waiting up to ${Math.round(waitMs / 1000)} s for the database at ${where}: ${reason}`);
+    }
+  }
+
+  return await pRetry(
+    async () => {
+      await connectOnce(wait, where);
+      try {
+        return await work();
+      } catch (error) {
+        // A ConnectionError is about another database, in the work on several.
+        throw (isConnectionFailure(error) && !(error instanceof ConnectionError)) ||
+          !(error instanceof Error)
+          ? error
+          : new AbortError(error);
+      }
+    },
+    {
+      retries: Number.POSITIVE_INFINITY,
+      minTimeout: 250,
+      maxTimeout: 2_000,
+      onFailedAttempt: ({ error }) => sayOrGiveUp(error),
+      ...(signal && { signal }),
+    },
+  );
+}

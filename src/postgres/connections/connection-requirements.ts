@@ -1,0 +1,86 @@
+import type { Connection } from 'pg';
+import { ConnectionError } from '../../config/connection-error.ts';
+import type { ConnectionParameters } from '../../config/connection-string.ts';
+
+/**
+ * Enforces `channel_binding`, `require_auth` and `target_session_attrs`, which pg ignores. Call it before connecting:
+ * these listeners must run before pg's, so that no password is sent by a rejected method.
+ */
+export function enforceRequirements(
+  connection: Connection,
+  parameters: ConnectionParameters,
+): void {
+  const reject = (error: Error): void => {
+    connection.emit('error', error);
+    connection.stream.destroy();
+  };
+  const check = (method: string, isBound = false): void => {
+    if (parameters.channel_binding === 'require' && !isBound) {
+      reject(
+        new ConnectionError(
+          'channel_binding=require needs SCRAM-SHA-256-PLUS over TLS, which the server did not offer',
+        ),
+      );
+    } else if (!isAllowed(method, parameters.require_auth)) {
+      reject(
+        new ConnectionError(
+          `require_auth does not allow the server's authentication method, ${method}`,
+        ),
+      );
+    }
+  };
+
+  let isAuthenticated = false;
+  for (const [event, method] of [
+    ['authenticationCleartextPassword', 'password'],
+    ['authenticationMD5Password', 'md5'],
+  ] as const) {
+    connection.on(event, () => {
+      check(method);
+      isAuthenticated = true;
+    });
+  }
+  connection.on('authenticationSASL', ({ mechanisms }: { mechanisms: string[] }) => {
+    check(
+      'scram-sha-256',
+      'encrypted' in connection.stream && mechanisms.includes('SCRAM-SHA-256-PLUS'),
+    );
+  });
+  // pg fails the connection if the server's proof in this message is wrong.
+  connection.on('authenticationSASLFinal', () => {
+    isAuthenticated = true;
+  });
+
+  const status = new Map<string, string>();
+  connection.on('parameterStatus', (message: { parameterName: string; parameterValue: string }) => {
+    status.set(message.parameterName, message.parameterValue);
+  });
+  connection.once('readyForQuery', () => {
+    if (!isAuthenticated) {
+      check('none');
+    }
+    const wanted = parameters.target_session_attrs ?? 'any';
+    if (!matchesSession(wanted, status)) {
+      // No ConnectionError: during a failover, waiting helps.
+      reject(new Error(`the server does not match target_session_attrs=${wanted}`));
+    }
+  });
+}
+
+function isAllowed(method: string, requireAuth: string | undefined): boolean {
+  if (requireAuth === undefined) {
+    return true;
+  }
+  const methods = requireAuth.split(',');
+  return requireAuth.startsWith('!') ? !methods.includes(`!${method}`) : methods.includes(method);
+}
+
+function matchesSession(wanted: string, status: ReadonlyMap<string, string>): boolean {
+  const isStandby = status.get('in_hot_standby') === 'on';
+  const isReadOnly = isStandby || status.get('default_transaction_read_only') === 'on';
+  return (
+    { primary: !isStandby, standby: isStandby, 'read-write': !isReadOnly, 'read-only': isReadOnly }[
+      wanted
+    ] ?? true
+  );
+}

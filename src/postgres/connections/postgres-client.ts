@@ -1,0 +1,188 @@
+import { Client, type ClientConfig, DatabaseError, Pool, type PoolConfig } from 'pg';
+import { ConnectionError } from '../../config/connection-error.ts';
+import {
+  type ConnectionParameters,
+  parseConnectionString,
+} from '../../config/connection-string.ts';
+import { describePlace } from '../statements/database-place.ts';
+import { adviceFor, isTlsUnsupported, isTransportRejected } from './connection-advice.ts';
+import { enforceRequirements } from './connection-requirements.ts';
+import { type Target, targetsOf, withEnvironment } from './connection-targets.ts';
+
+/** Parameters that pg knows under the same name. */
+const passedOn = [
+  'user',
+  'password',
+  'application_name',
+  'fallback_application_name',
+  'statement_timeout',
+  'lock_timeout',
+  'idle_in_transaction_session_timeout',
+  'query_timeout',
+];
+
+const defaultConnectTimeoutMs = 5_000;
+
+function connectTimeoutMs(parameters: ConnectionParameters): number | undefined {
+  const seconds = Number(parameters.connect_timeout);
+  return seconds > 0 ? Math.min(seconds, 3_600) * 1_000 : undefined;
+}
+
+/**
+ * A pg client that reads its connection string as libpq does. Use it, or {@link PostgresPool}, for every connection.
+ * `options` in the configuration are appended to those in the string.
+ */
+export class PostgresClient extends Client {
+  declare private readonly _ending: boolean;
+  readonly #config: ClientConfig;
+  readonly #parameters: ConnectionParameters;
+  readonly #place: string;
+  #isConnecting = false;
+
+  /** @throws {ConnectionError} for a malformed connection string */
+  constructor({ connectionString = '', ...given }: ClientConfig = {}) {
+    const parameters = parseConnectionString(connectionString);
+    const config: ClientConfig = {
+      ...given,
+      ...Object.fromEntries(Object.entries(parameters).filter(([name]) => passedOn.includes(name))),
+      database: parameters.dbname,
+      options: [parameters.options, given.options].filter(Boolean).join(' '),
+      connectionTimeoutMillis:
+        connectTimeoutMs(parameters) ?? given.connectionTimeoutMillis ?? defaultConnectTimeoutMs,
+      sslnegotiation: 'postgres',
+    };
+    super(config);
+    this.#config = config;
+    this.#parameters = parameters;
+    this.#place = describePlace(connectionString);
+  }
+
+  /** @throws {ConnectionError} when the parameters need correcting; pg's error for anything else */
+  override connect(): Promise<Client>;
+  override connect(callback: (error: never, client: Client) => void): void;
+  override connect(callback?: (error: never, client: Client) => void): Promise<Client> | undefined {
+    const connected = this.#connect();
+    if (callback === undefined) {
+      return connected;
+    }
+    const done = (error: unknown): void => callback(error as never, this);
+    connected.then(() => done(null), done);
+    return undefined;
+  }
+
+  /** The end of one attempt is not the end of the client. Until `connect` settles, errors go to its caller. */
+  override emit(event: string | symbol, ...values: unknown[]): boolean {
+    const isHeldBack =
+      this.#isConnecting && !this._ending && (event === 'end' || event === 'error');
+    return !isHeldBack && super.emit(event, ...values);
+  }
+
+  async #connect(): Promise<Client> {
+    let parameters = this.#parameters;
+    this.#isConnecting = true;
+    try {
+      parameters = withEnvironment(parameters);
+      await this.#tryTargets(parameters);
+      return this;
+    } catch (error) {
+      process.nextTick(() => this.emit('end'));
+      const advice = error instanceof Error ? adviceFor(error, parameters) : undefined;
+      throw advice === undefined
+        ? error
+        : new ConnectionError(`Cannot connect to the database at ${this.#place}: ${advice}.`);
+    } finally {
+      this.#isConnecting = false;
+    }
+  }
+
+  async #tryTargets(parameters: ConnectionParameters): Promise<void> {
+    const failures: Error[] = [];
+    for (const target of targetsOf(parameters)) {
+      for (const ssl of target.transports) {
+        const failure = await this.#attempt(target, ssl, parameters);
+        if (failure === undefined) {
+          return;
+        }
+        if (this._ending) {
+          throw failure;
+        }
+        failures.push(failure);
+        if (!mayDependOnTransport(failure, ssl !== false)) {
+          break;
+        }
+      }
+    }
+    // Report the attempt that got furthest.
+    throw (
+      failures.find((failure) => !isTransportRejected(failure) && !('syscall' in failure)) ??
+      failures.find((failure) => !isTlsUnsupported(failure)) ??
+      failures[0]
+    );
+  }
+
+  /** Returns the failure, if any, once the socket is closed. */
+  async #attempt(
+    { host, port }: Target,
+    ssl: Target['transports'][number],
+    parameters: ConnectionParameters,
+  ): Promise<Error | undefined> {
+    // A pg client connects only once, so each attempt takes over the state of a new one, except for its listeners.
+    const fresh = new Client({
+      ...this.#config,
+      host,
+      port,
+      ssl,
+      sslnegotiation: ssl && parameters.sslnegotiation === 'direct' ? 'direct' : 'postgres',
+      enableChannelBinding:
+        ssl !== false && (parameters.channel_binding ?? 'disable') !== 'disable',
+    });
+    const state = Object.entries(fresh).filter(([name]) => !name.startsWith('_events'));
+    Object.assign(this, Object.fromEntries(state), { password: fresh.password });
+
+    const { connection } = this;
+    const socket = connection.stream;
+    const closed = new Promise((resolve) => socket.once('close', resolve));
+    enforceRequirements(connection, parameters);
+    // The server may end the session in the same packet that completes the startup.
+    let lost: Error | undefined;
+    const onLost = (error: Error): void => {
+      lost = error;
+    };
+    connection.once('errorMessage', onLost);
+    const failure = await super.connect().then(
+      () => lost,
+      (error: Error) => error,
+    );
+    connection.off('errorMessage', onLost);
+    if (failure !== undefined) {
+      connection.stream.destroy();
+      socket.destroy();
+      await closed;
+      connection.removeAllListeners().on('error', () => {});
+    }
+    return failure;
+  }
+}
+
+/** Access rules differ by transport, and a TLS handshake can fail where an unencrypted connection works. */
+function mayDependOnTransport(failure: Error, isTls: boolean): boolean {
+  if (failure instanceof DatabaseError) {
+    // Not for a wrong password (28P01), which would be sent a second time, without encryption.
+    return failure.code === '28000' || isTransportRejected(failure);
+  }
+  return isTls && /SSL|TLS/.test(`${Object(failure).code} ${failure.message}`);
+}
+
+/** A pg pool of {@link PostgresClient}s. */
+export class PostgresPool extends Pool {
+  constructor(config: PoolConfig & { connectionString: string }) {
+    const { connectionString, connectionTimeoutMillis: waitMs } = config;
+    const connectMs = connectTimeoutMs(parseConnectionString(connectionString)) ?? 0;
+    // The pool's limit covers connecting too, and must not cut connect_timeout short.
+    super({
+      ...config,
+      Client: PostgresClient,
+      connectionTimeoutMillis: waitMs && Math.max(waitMs, connectMs),
+    });
+  }
+}

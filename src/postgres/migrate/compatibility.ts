@@ -1,0 +1,96 @@
+import { sql } from 'kysely';
+import type { ClientBase, Pool } from 'pg';
+import { typedDatabase } from '../statements/typed-database.ts';
+import { format1Notice } from './format-1.ts';
+import { isTooNewFor } from './installed-schema.ts';
+import { thisRelease } from './release.ts';
+import { readMigrationNames } from './schema-files.ts';
+
+const oldestPostgres = 150_000;
+
+export interface Compatibility {
+  /** Such as 18.1. */
+  version: string;
+  /** Why the schema cannot be in this database. Undefined when it can. */
+  obstacle: string | undefined;
+  /** What would be better otherwise. */
+  advice: string | undefined;
+}
+
+/** Finds out whether PostgreSQL and the database are such that Trunkline works there. */
+export async function checkCompatibility(connection: ClientBase | Pool): Promise<Compatibility> {
+  const { rows } = await connection.query<{
+    number: number;
+    version: string;
+    encoding: string;
+    is_read_only: boolean;
+  }>(
+    `select
+      current_setting('server_version_num')::integer as number,
+      current_setting('server_version') as version,
+      current_setting('server_encoding') as encoding,
+      current_setting('transaction_read_only')::boolean as is_read_only`,
+  );
+  const { number = 0, version = 'unknown', encoding, is_read_only: isReadOnly } = rows[0] ?? {};
+  let obstacle: string | undefined;
+  if (number < oldestPostgres) {
+    obstacle = `The database runs PostgreSQL ${version}. Trunkline needs PostgreSQL 15 or later.`;
+  } else if (encoding !== 'UTF8' && encoding !== 'SQL_ASCII') {
+    obstacle = `The database has the encoding ${encoding}, in which not every message can be stored. Use one with the encoding UTF8.`;
+  } else if (isReadOnly) {
+    obstacle =
+      'The database takes no changes: it is a standby, or set to read only. Set its URL to the primary.';
+  }
+  const advice =
+    encoding === 'SQL_ASCII'
+      ? 'The database has the encoding SQL_ASCII. Better use one with UTF8: the SQL functions cannot check characters in this one.'
+      : undefined;
+  return { version, obstacle, advice };
+}
+
+/**
+ * Returns why a server cannot do its work on this database, or undefined when it can.
+ *
+ * @param onlyReads whether the work is possible on a standby, too
+ */
+export async function findDatabaseProblem(
+  pool: Pool,
+  { onlyReads = false } = {},
+): Promise<string | undefined> {
+  const known = await readMigrationNames(thisRelease.migrationsDirectory);
+  const { rows: tables } = await pool.query<{ is_format_1: boolean; is_installed: boolean }>(
+    `select
+      to_regclass('trunkline.installed_functions') is not null as is_format_1,
+      to_regclass('trunkline.schema_version') is not null as is_installed`,
+  );
+  if (tables[0]?.is_format_1) {
+    return format1Notice;
+  }
+  if (!tables[0]?.is_installed) {
+    return 'The database has no schema trunkline yet. Start a server or run `trunkline migrate`, which sets it up.';
+  }
+  const database = typedDatabase(pool);
+  const migrations = database.selectFrom('trunkline.schema_migrations').select('name');
+  const found = await database
+    .selectFrom('trunkline.schema_version')
+    .select([
+      sql<boolean>`current_setting('transaction_read_only')::boolean`.as('is_read_only'),
+      sql<string[]>`array${migrations}`.as('migrations'),
+      'version',
+      'oldest_server_version',
+    ])
+    .executeTakeFirst();
+  if (found?.is_read_only && !onlyReads) {
+    return 'The database takes no changes: it is a standby, or set to read only. Set DATABASE_URL to the primary.';
+  }
+  if (found === undefined) {
+    return 'The schema trunkline has tables but lacks their initial rows, as after a schema-only dump. Run `trunkline migrate` or start a server to repair it.';
+  }
+  if (!known.every((name) => found.migrations.includes(name))) {
+    return 'The database schema is not up to date. Restart this server to migrate it, or run `trunkline migrate`.';
+  }
+  const { version, oldest_server_version: oldestServerVersion } = found;
+  return isTooNewFor({ version, oldestServerVersion }, thisRelease)
+    ? `The database schema was brought up to date by Trunkline ${version}, with which servers before ${oldestServerVersion} do not work. Replace this server.`
+    : undefined;
+}

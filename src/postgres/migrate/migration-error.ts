@@ -1,0 +1,16 @@
+import { DatabaseError } from 'pg';
+
+/** The schema cannot be brought up to date. The message says why and what to do. */
+export class MigrationError extends Error {
+  override readonly name = 'MigrationError';
+}
+
+/** Returns which right the role of the server needs, or undefined for an error that is about something else. */
+export function explainMissingPrivilege(error: unknown): string | undefined {
+  if (!(error instanceof DatabaseError) || error.code !== '42501') {
+    return undefined;
+  }
+  return /denied for database/.test(error.message)
+    ? `The database role may not set up the schema trunkline: ${error.message}. Grant it, as an administrator: GRANT CREATE ON DATABASE <database> TO <role>.`
+    : `The schema trunkline belongs to another database role: ${error.message}. Start with the role that set it up, or make this one a member of it: GRANT <owner> TO <role>.`;
+}

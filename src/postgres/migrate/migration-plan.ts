@@ -1,0 +1,136 @@
+import type { ClientBase } from 'pg';
+import { checkCompatibility } from './compatibility.ts';
+import { type Format1Upgrade, planFormat1Upgrade } from './format-1.ts';
+import {
+  type InstalledSchema,
+  isOfLaterVersion,
+  isTooNewFor,
+  readInstalled,
+} from './installed-schema.ts';
+import { MigrationError } from './migration-error.ts';
+import { type Release, thisRelease } from './release.ts';
+import { arePrivilegesOutdated } from './roles.ts';
+import {
+  findChangedFiles,
+  findRemovedNames,
+  readSchemaFiles,
+  readScript,
+  type SchemaFile,
+  type SchemaFiles,
+  type Script,
+} from './schema-files.ts';
+import { detectMigrations, repairSql } from './schema-repair.ts';
+
+/** What has to be done to bring the schema up to a release. */
+export interface MigrationPlan {
+  schemaFiles: SchemaFiles;
+  format1: Format1Upgrade | undefined;
+  /** SQL that restores the migration history and initial rows; empty when the schema has them. */
+  repair: string;
+  /** The numbered migrations that have not run. */
+  migrations: Script[];
+  /** Whether functions, views or rights have to be installed. */
+  areFilesDue: boolean;
+  /** The files that have to run again. */
+  changed: SchemaFile[];
+  /** Names of functions and views that no file makes any more. */
+  removed: string[];
+}
+
+function refuseNewer(release: Release, installed: InstalledSchema, known: readonly string[]): void {
+  const newer = `The database's schema is newer than this Trunkline ${release.version}: it was brought up to date by`;
+  const unknown = installed.migrations.find((name) => !known.includes(name));
+  if (isTooNewFor(installed, release)) {
+    throw new MigrationError(
+      `${newer} ${installed.version}, with which servers before ${installed.oldestServerVersion} do not work. Start one of these versions.`,
+    );
+  }
+  if (unknown !== undefined && !isOfLaterVersion(installed, release)) {
+    throw new MigrationError(
+      `${newer} another build, and has the migration ${unknown}. Start that build or a later version.`,
+    );
+  }
+}
+
+/**
+ * Returns undefined when a later version has installed the schema, which stays as it is. Changes nothing.
+ *
+ * @throws {MigrationError} when this release does not work with the database
+ */
+export async function planMigration(
+  client: ClientBase,
+  { release = thisRelease, log }: { release?: Release; log(message: string): void },
+): Promise<MigrationPlan | undefined> {
+  const { obstacle, advice } = await checkCompatibility(client);
+  if (obstacle !== undefined) {
+    throw new MigrationError(obstacle);
+  }
+  if (advice !== undefined) {
+    log(advice);
+  }
+  const schemaFiles = await readSchemaFiles(release.migrationsDirectory);
+  const installed = await readInstalled(client);
+  const known = schemaFiles.migrations;
+  const format1 = installed.isFormat1
+    ? await planFormat1Upgrade(release.migrationsDirectory, {
+        applied: installed.migrations,
+        known,
+      })
+    : undefined;
+  if (format1 === undefined) {
+    refuseNewer(release, installed, known);
+  }
+  if (isOfLaterVersion(installed, release)) {
+    log(
+      `The schema was installed by Trunkline ${installed.version}, which still works with ${release.version}.`,
+    );
+    return undefined;
+  }
+  const scripts = await Promise.all(
+    known.map((name) => readScript(release.migrationsDirectory, name)),
+  );
+  const hasHistory = installed.migrations.length > 0;
+  const applied =
+    format1?.replaces ??
+    (hasHistory ? installed.migrations : await detectMigrations(client, scripts));
+  const repair =
+    hasHistory && installed.version !== undefined
+      ? ''
+      : repairSql(scripts.filter(({ name }) => applied.includes(name)));
+  const migrations = scripts.filter(({ name }) => !applied.includes(name));
+  const files = [...schemaFiles.definitions, ...schemaFiles.afterwards];
+  const changed = findChangedFiles(files, installed.files);
+  const removed = findRemovedNames(files, installed.files);
+  const areFilesDue =
+    changed.length > 0 ||
+    removed.length > 0 ||
+    (migrations.length === 0 && (await arePrivilegesOutdated(client)));
+  return { schemaFiles, format1, repair, migrations, areFilesDue, changed, removed };
+}
+
+/** Returns the SQL of a plan for people to read, in the order in which it runs; an empty text when nothing is due. */
+export function describePlan({
+  schemaFiles,
+  format1,
+  repair,
+  migrations,
+  areFilesDue,
+  changed,
+  removed,
+}: MigrationPlan): string {
+  const show = ({ name, text }: Script) => `-- File: ${name}.sql\n\n${text}`;
+  const definitions = changed.filter((file) => schemaFiles.definitions.includes(file));
+  const files = [...migrations, ...definitions, ...(areFilesDue ? schemaFiles.afterwards : [])];
+  return [
+    ...(format1
+      ? [
+          '-- Upgrades from storage format 1. Stop all old servers first.\n',
+          ...format1.before.map(show),
+        ]
+      : []),
+    ...(repair ? [`-- Restores the migration history and initial rows.\n\n${repair}`] : []),
+    ...files.map(show),
+    ...removed.map((name) => `-- Drops what is called trunkline.${name}.\n`),
+    ...(format1 ? [show(format1.after)] : []),
+  ].join('\n');
+}

@@ -1,0 +1,21 @@
+import { join } from 'node:path';
+import { packageDirectory } from '../../config/package.ts';
+import { version } from '../../config/version.ts';
+
+/** A version of Trunkline, as the database knows it. */
+export interface Release {
+  version: string;
+  /**
+   * The oldest version whose servers work on the schema of this one. It is not later than the previous release, so that
+   * servers can be replaced one after the other. A test runs the statements of that release.
+   */
+  oldestServerVersion: string;
+  /** Holds the numbered migrations. Its folders have the files of functions, views and rights. */
+  migrationsDirectory: string;
+}
+
+export const thisRelease: Release = {
+  version,
+  oldestServerVersion: '0.1.0',
+  migrationsDirectory: join(packageDirectory, 'migrations'),
+};

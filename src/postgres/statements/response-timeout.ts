@@ -1,0 +1,21 @@
+import pTimeout from 'p-timeout';
+import { SqsError } from '../../sqs/errors.ts';
+
+const limitMs = 2_000;
+
+/**
+ * Returns an answer of a database, for those who can do without it.
+ *
+ * @throws {SqsError} ServiceUnavailable when it does not come within two seconds
+ */
+export async function withResponseTimeout<Answer>(answer: Promise<Answer>): Promise<Answer> {
+  return await pTimeout(answer, {
+    milliseconds: limitMs,
+    fallback() {
+      throw new SqsError(
+        'ServiceUnavailable',
+        'A database does not answer at the moment. Try again.',
+      );
+    },
+  });
+}

@@ -1,0 +1,74 @@
+import { DatabaseError } from 'pg';
+import { ConnectionError } from '../../config/connection-error.ts';
+import { errorCodes } from '../../sqs/error-codes.ts';
+import { queueDoesNotExist, SqsError } from '../../sqs/errors.ts';
+import { contentionError } from '../contention/contention.ts';
+import { toDatabaseFault } from './database-fault.ts';
+
+/** What a failure of the database means for the client of an action. */
+
+/** The queue was deleted or purged after its id was looked up: look it up again. */
+export function isQueueGone(error: unknown): boolean {
+  return error instanceof DatabaseError && errorCodes[error.code ?? ''] === 'QueueDoesNotExist';
+}
+
+/** The database went away, or was not there. Class 08: connection; 57P: it shuts down or starts up. */
+export function isConnectionFailure(error: unknown): boolean {
+  return error instanceof DatabaseError
+    ? /^(08|57P)/.test(error.code ?? '')
+    : error instanceof Error && isNetworkFailure(error);
+}
+
+/** Class 08: connection; 53: out of resources; 57: operator intervention. */
+function isOutage(error: DatabaseError): boolean {
+  return /^(08|53|57|XX000)/.test(error.code ?? '');
+}
+
+const networkFailure =
+  /ECONN|EPIPE|ENOTFOUND|ETIMEDOUT|EAI_AGAIN|connect E[A-Z]+|match target_session_attrs|Connection terminated|timeout exceeded when trying to connect|timeout expired|Query read timeout|Client has encountered a connection error/;
+
+function isNetworkFailure(error: Error): boolean {
+  return networkFailure.test(`${'code' in error ? error.code : ''} ${error.message}`);
+}
+
+/**
+ * Returns the error that the client gets: SQS's for what Trunkline's functions raise, a retryable one while the
+ * database cannot do its work. Any other error is a bug, and is returned as it is.
+ */
+export function toClientError(error: unknown): unknown {
+  if (!(error instanceof Error) || error instanceof SqsError) {
+    return error;
+  }
+  if (error instanceof DatabaseError) {
+    if (isQueueGone(error)) {
+      return queueDoesNotExist();
+    }
+    if (error.code === '22021' || error.code === '22P05') {
+      // Only U+0000 gets this far.
+      return new SqsError(
+        'InvalidParameterValue',
+        'A parameter holds the character U+0000, which cannot be part of any name or value.',
+      );
+    }
+    const known = toDatabaseFault(error) ?? contentionError(error);
+    if (known !== undefined) {
+      return known;
+    }
+    // The functions that the server calls return stale handles as outcomes, and never raise them.
+    const code = errorCodes[error.code ?? ''];
+    if (code !== undefined && code !== 'ReceiptHandleExpired') {
+      return new SqsError(code, error.message);
+    }
+  }
+  const isUnavailable =
+    error instanceof DatabaseError
+      ? isOutage(error)
+      : error instanceof ConnectionError || isNetworkFailure(error);
+  if (isUnavailable) {
+    return new SqsError(
+      'ServiceUnavailable',
+      'The database cannot be reached at the moment. Try again.',
+    );
+  }
+  return error;
+}

@@ -1,0 +1,188 @@
+import { sql } from 'kysely';
+import type { QueueAddress } from '../../sqs/queue-address.ts';
+import type { StatementRunner } from '../statements/statement.ts';
+import type { TypedDatabase } from '../statements/typed-database.ts';
+import { QueueChanges } from './queue-changes.ts';
+import { type Queue, type QueueId, QueueLookups } from './queue-lookups.ts';
+
+export type { Queue, QueueId } from './queue-lookups.ts';
+
+/** Raises TQ001 if the queue has moved away since it was looked up. */
+const homeId = '(trunkline._require_locked_queue($1)).id';
+
+/**
+ * Queues in the database. Each change of a queue is a call of an SQL function, and a transaction of its own. The files
+ * of the functions say what they promise.
+ */
+export class QueueStore {
+  readonly #statements: StatementRunner;
+  readonly #database: TypedDatabase;
+  readonly #changes: QueueChanges;
+  readonly #lookups: QueueLookups;
+
+  constructor(statements: StatementRunner, database: TypedDatabase) {
+    this.#statements = statements;
+    this.#database = database;
+    this.#changes = new QueueChanges(statements);
+    this.#lookups = new QueueLookups(statements);
+  }
+
+  /** Finds a queue that lives in the database or, if that is asked for, one that forwards what it gets. */
+  async findQueue(
+    address: QueueAddress,
+    { orForwarding = false } = {},
+  ): Promise<Queue | undefined> {
+    const queue = await this.#lookups.find(address);
+    return queue?.isForwarding && !orForwarding ? undefined : queue;
+  }
+
+  /** Returns names in an order that all databases have, those after `after` if it is given. */
+  async listQueueNames(query: {
+    accountId: string;
+    prefix: string;
+    after: string | undefined;
+    limit: number;
+  }): Promise<string[]> {
+    // As the index has them.
+    const accountId = sql<string>`account_id collate "C"`;
+    const name = sql<string>`name collate "C"`;
+    const rows = await this.#database
+      .selectFrom('trunkline.queues')
+      .select('name')
+      .where(accountId, '=', query.accountId)
+      .where('forwards_to', 'is', null)
+      .where((where) => where.fn('starts_with', [name, where.val(query.prefix)]))
+      .$if(query.after !== undefined, (all) => all.where(name, '>', query.after ?? ''))
+      .orderBy(name)
+      .limit(query.limit)
+      .execute();
+    return rows.map((row) => row.name);
+  }
+
+  /** Returns the names of the queues whose redrive policy names the queue, as {@link listQueueNames} does. */
+  async listDeadLetterSourceNames(
+    { accountId, name }: QueueAddress,
+    page: { after: string | undefined; limit: number },
+  ): Promise<string[]> {
+    const rows = await this.#statements.run<{ name: string }>(
+      'select name from trunkline._list_dead_letter_source_queues($1, $2, $3, $4) as name',
+      [accountId, name, page.after, page.limit],
+    );
+    return rows.map((row) => row.name);
+  }
+
+  /** Returns all queues that live in the database, without those that are still moving there. */
+  async listAddresses(): Promise<QueueAddress[]> {
+    return await this.#database
+      .selectFrom('trunkline.queues')
+      .select(['account_id as accountId', 'name'])
+      .where('forwards_to', 'is', null)
+      .where('moves_from', 'is', null)
+      .execute();
+  }
+
+  async countQueues(): Promise<number> {
+    const { count } = await this.#database
+      .selectFrom('trunkline.queues')
+      .select(({ fn }) => fn.countAll().as('count'))
+      .where('forwards_to', 'is', null)
+      .executeTakeFirstOrThrow();
+    return Number(count);
+  }
+
+  /**
+   * Creates a queue, unless there is one of the name with these attributes.
+   *
+   * @param request.attributes by their names in SQS. The database checks them.
+   * @param request.mustExist whether to raise TQ001 instead of creating it
+   */
+  async createQueue(
+    address: QueueAddress,
+    request: {
+      attributes: Record<string, string>;
+      tags: Record<string, string>;
+      cooldownSeconds: number;
+      mustExist?: boolean;
+    },
+  ): Promise<void> {
+    const { accountId, name } = address;
+    await this.#changes.run(
+      `${accountId}/${name}`,
+      '_create_queue($1, $2, $3, $4, $5, p_must_exist => $6)',
+      [
+        accountId,
+        name,
+        JSON.stringify(request.attributes),
+        JSON.stringify(request.tags),
+        request.cooldownSeconds,
+        request.mustExist ?? false,
+      ],
+    );
+  }
+
+  /** Returns those of the named attributes that the queue has. Fails for a name that no attribute has. */
+  async describeQueue(
+    queueId: QueueId,
+    request: { region: string; names: readonly string[] },
+  ): Promise<Record<string, string>> {
+    const [row] = await this.#statements.run<{ attributes: Record<string, string> }>(
+      'select trunkline._describe_queue($1, $2, $3) as attributes',
+      [queueId, request.region, request.names],
+    );
+    return row?.attributes ?? {};
+  }
+
+  async setQueueAttributes(queueId: QueueId, attributes: Record<string, string>): Promise<void> {
+    await this.#changes.run(queueId, '_set_queue_attributes($1, $2)', [
+      queueId,
+      JSON.stringify(attributes),
+    ]);
+  }
+
+  async tagQueue(queueId: QueueId, tags: Record<string, string>): Promise<void> {
+    await this.#changes.run(queueId, '_tag_queue($1, $2)', [queueId, JSON.stringify(tags)]);
+  }
+
+  async untagQueue(queueId: QueueId, keys: readonly string[]): Promise<void> {
+    await this.#changes.run(queueId, '_untag_queue($1, $2)', [queueId, keys]);
+  }
+
+  async listQueueTags(queueId: QueueId): Promise<Record<string, string>> {
+    const [row] = await this.#statements.run<{ tags: Record<string, string> }>(
+      'select tags from trunkline._require_queue($1)',
+      [queueId],
+    );
+    return row?.tags ?? {};
+  }
+
+  async addPermission(
+    queueId: QueueId,
+    permission: {
+      region: string;
+      label: string | undefined;
+      accountIds: readonly string[] | undefined;
+      actions: readonly string[] | undefined;
+    },
+  ): Promise<void> {
+    const { region, label, accountIds, actions } = permission;
+    await this.#changes.run(queueId, '_add_permission($1, $2, $3, $4, $5)', [
+      queueId,
+      region,
+      label,
+      accountIds,
+      actions,
+    ]);
+  }
+
+  async removePermission(queueId: QueueId, label: string | undefined): Promise<void> {
+    await this.#changes.run(queueId, '_remove_permission($1, $2)', [queueId, label]);
+  }
+
+  async deleteQueue(queueId: QueueId): Promise<void> {
+    await this.#changes.run(queueId, `_delete_queue(${homeId})`, [queueId]);
+  }
+
+  async purgeQueue(queueId: QueueId): Promise<void> {
+    await this.#changes.run(queueId, `_purge_queue(${homeId})`, [queueId]);
+  }
+}

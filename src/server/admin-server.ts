@@ -1,0 +1,101 @@
+import { randomUUID } from 'node:crypto';
+import fastify, { type FastifyInstance, LogController } from 'fastify';
+import { contentType, type Metric, writeMetrics } from '../admin/metrics/metric.ts';
+import { requireAddresses } from '../api/http/connection-limit.ts';
+import { describeError } from '../api/http/request-errors.ts';
+import type { AdminAddress } from '../config/config.ts';
+import { throwListenError } from './listen-address.ts';
+
+/** What a server says of itself, in this process or in others. */
+export interface MonitoredServer {
+  /** @throws {Error} with the reason why the server cannot do its work */
+  checkHealth(): Promise<void>;
+  collectServerMetrics(): Promise<Metric[]>;
+  collectQueueMetrics(): Promise<Metric[]>;
+}
+
+export interface AdminServerOptions {
+  logLevel: string;
+  /** As of the server itself. */
+  trustedProxies: readonly string[];
+  /** Adds routes beside those for metrics and health checks. */
+  addRoutes?(app: FastifyInstance): void;
+}
+
+/** A port for those who run the server: metrics and health checks. It is open from the start to the end. */
+export class AdminServer {
+  readonly #app: FastifyInstance;
+  #monitored: MonitoredServer | undefined;
+
+  private constructor(
+    stopping: AbortSignal,
+    { logLevel, trustedProxies, addRoutes }: AdminServerOptions,
+  ) {
+    this.#app = fastify({
+      forceCloseConnections: true,
+      logger: { level: logLevel, serializers: { err: describeError } },
+      logController: new LogController({ disableRequestLogging: true }),
+      genReqId: () => randomUUID(),
+      trustProxy: trustedProxies.length > 0 && [...trustedProxies],
+    });
+    requireAddresses(this.#app);
+    addRoutes?.(this.#app);
+    this.#app.get('/health/live', async () => ({ status: 'ok' }));
+    this.#app.get('/health/ready', async (_request, reply) => {
+      const reason = stopping.aborted ? 'The server is shutting down.' : await this.#unreadiness();
+      return reason === undefined
+        ? { status: 'ok' }
+        : reply.status(503).send({ status: 'unavailable', reason });
+    });
+    this.#app.get('/metrics', async (_request, reply) => {
+      const metrics = await Promise.all([
+        this.#monitored?.collectServerMetrics() ?? [],
+        this.#monitored?.collectQueueMetrics() ?? [],
+      ]);
+      return reply.type(contentType).send(await writeMetrics(metrics.flat()));
+    });
+  }
+
+  /**
+   * @param stopping aborts when the shutdown begins
+   * @throws {ListenError}
+   */
+  static async open(
+    { host, port }: AdminAddress,
+    stopping: AbortSignal,
+    options: AdminServerOptions,
+  ): Promise<AdminServer> {
+    const admin = new AdminServer(stopping, options);
+    await admin.#app
+      .listen({ host, port })
+      .catch((error: unknown) =>
+        throwListenError(error, { host: 'TRUNKLINE_ADMIN_HOST', port: 'TRUNKLINE_ADMIN_PORT' }),
+      );
+    return admin;
+  }
+
+  get url(): string {
+    return this.#app.listeningOrigin;
+  }
+
+  /** Called when the server listens. */
+  monitor(server: MonitoredServer): void {
+    this.#monitored = server;
+  }
+
+  async close(): Promise<void> {
+    await this.#app.close();
+  }
+
+  async #unreadiness(): Promise<string | undefined> {
+    if (this.#monitored === undefined) {
+      return 'The server is starting.';
+    }
+    try {
+      await this.#monitored.checkHealth();
+      return undefined;
+    } catch (error) {
+      return error instanceof Error ? error.message : String(error);
+    }
+  }
+}

@@ -1,0 +1,136 @@
+import { DatabaseMetrics } from '../admin/metrics/database-metrics.ts';
+import { type Metric, withLabel } from '../admin/metrics/metric.ts';
+import { QueueMetrics } from '../admin/metrics/queue-metrics.ts';
+import type { Config } from '../config/config.ts';
+import { type DatabaseSettings, urlSettingOf } from '../config/database-settings.ts';
+import { DatabaseRuntime } from '../engine/database-runtime.ts';
+import { ConnectionUse } from '../postgres/connections/connection-use.ts';
+import { type OpenPools, openPools } from '../postgres/connections/pools.ts';
+import { retryUntilUp } from '../postgres/connections/retry-until-up.ts';
+import { findDatabaseProblem } from '../postgres/migrate/compatibility.ts';
+import { migrate } from '../postgres/migrate/migrate.ts';
+import { StatementRunner } from '../postgres/statements/statement.ts';
+import { Health } from './health.ts';
+
+export interface MonitoredDatabaseOptions extends Config {
+  /** Called for failures that the server survives. */
+  warn(details: object, message: string): void;
+  info(message: string): void;
+}
+
+/** How long a request may wait for a database before the server counts as unable to use it. */
+const unansweredLimitMs = 4_000;
+
+/** What a standalone server adds to a database's runtime: its own pools, a health check and metrics. */
+export class MonitoredDatabase {
+  readonly name: string;
+  readonly runtime: DatabaseRuntime;
+  readonly #url: string;
+  readonly #pools: OpenPools;
+  readonly #options: MonitoredDatabaseOptions;
+  readonly #health: Health;
+  readonly #metrics: DatabaseMetrics | undefined;
+  readonly #queueMetrics: QueueMetrics | undefined;
+  readonly #closing = new AbortController();
+  #opening: Promise<void> | undefined;
+
+  constructor(settings: DatabaseSettings, options: MonitoredDatabaseOptions) {
+    const { name, url } = settings;
+    const areSeveral = options.databases !== undefined;
+    const warn = (details: object, message: string) =>
+      options.warn({ ...details, ...(areSeveral && { database: name }) }, message);
+    const pools = openPools({
+      connectionString: url,
+      poolSize: options.poolSize,
+      statementTimeoutMs: options.statementTimeoutMs,
+      onIdleError: (error) => {
+        if (!this.#closing.signal.aborted) {
+          warn({ err: error }, 'An idle database connection broke.');
+        }
+      },
+    });
+    const use = new ConnectionUse(pools.requests);
+    this.name = name;
+    this.#url = url;
+    this.#pools = pools;
+    this.#options = { ...options, warn };
+    this.runtime = new DatabaseRuntime(settings, pools, {
+      ...options,
+      warn,
+      directUrl: settings.directUrl ?? url,
+      directUrlSetting:
+        options.databases === undefined && options.directDatabaseUrl !== undefined
+          ? 'TRUNKLINE_DIRECT_DATABASE_URL'
+          : urlSettingOf(options),
+    });
+    this.#health = new Health([
+      async () =>
+        use.maxMs > unansweredLimitMs
+          ? `The database has not answered a request for ${Math.round(use.maxMs / 1000)} s.`
+          : undefined,
+      // Thousands of requests may wait for the others.
+      () => findDatabaseProblem(pools.polling),
+    ]);
+    this.#metrics =
+      options.admin &&
+      new DatabaseMetrics(pools.requests, () => this.runtime.commitHorizonLagSeconds);
+    // The connection for polling is never taken for long, whatever requests and maintenance do.
+    this.#queueMetrics =
+      options.admin &&
+      new QueueMetrics(new StatementRunner(pools.polling), options.admin.metricsQueueLimit);
+  }
+
+  /** Opens a migrated database. */
+  async open(): Promise<void> {
+    await this.#pools.prepare();
+    await this.runtime.open();
+  }
+
+  /**
+   * Migrates and opens a database that may be down. Resolves after the first try, and goes on trying.
+   *
+   * @param onUp called when it is migrated
+   */
+  async openWhenUp(onUp: () => Promise<void>): Promise<void> {
+    const { info, warn } = this.#options;
+    const { ended } = await retryUntilUp(
+      async () => {
+        await migrate(this.#url, info);
+        await this.#pools.prepare();
+        await onUp();
+        // Last, because it must not be done twice.
+        await this.runtime.open();
+      },
+      this.#closing.signal,
+      (error) =>
+        warn({ err: error }, 'A database cannot be used. The server tries again by itself.'),
+    );
+    this.#opening = ended;
+  }
+
+  /** @throws {Error} with the reason why the server cannot use the database */
+  async checkHealth(): Promise<void> {
+    await this.#health.check();
+  }
+
+  async collectMetrics(): Promise<Metric[]> {
+    return this.#withName((await this.#metrics?.collect()) ?? []);
+  }
+
+  async collectQueueMetrics(): Promise<Metric[]> {
+    return this.#withName((await this.#queueMetrics?.collect()) ?? []);
+  }
+
+  /** Called when the runtime is closed. */
+  async close(): Promise<void> {
+    this.#closing.abort();
+    await this.#opening;
+    await this.#pools.end();
+  }
+
+  #withName(metrics: Metric[]): Metric[] {
+    return this.#options.databases === undefined
+      ? metrics
+      : withLabel(metrics, 'database', this.name);
+  }
+}

@@ -1,0 +1,153 @@
+import type { FastifyInstance } from 'fastify';
+import { KeyAccessControl } from '../access/access-control.ts';
+import { AccessKeys } from '../access/access-keys.ts';
+import { SecretCipher } from '../access/secret-cipher.ts';
+import { ServerMetrics } from '../admin/metrics/server-metrics.ts';
+import { buildApp } from '../api/http/app.ts';
+import { readCertificate, watchCertificate } from '../api/http/certificate.ts';
+import type { GivenConfig } from '../config/config.ts';
+import { databasesOf, mapDatabases } from '../config/database-settings.ts';
+import { EngineRuntime } from '../engine/engine-runtime.ts';
+import { Maintenance } from '../engine/maintenance/maintenance.ts';
+import { ReconcileService } from '../engine/maintenance/reconcile.ts';
+import { typedDatabase } from '../postgres/statements/typed-database.ts';
+import { AccessKeyStore } from '../postgres/stores/access-key-store.ts';
+import { storeConfig } from '../postgres/stores/resolve-config.ts';
+import { copySettings } from '../postgres/stores/stored-settings.ts';
+import type { MonitoredServer } from './admin-server.ts';
+import { throwListenError } from './listen-address.ts';
+import { MonitoredDatabase } from './monitored-database.ts';
+
+export interface Server {
+  /** The URL that it listens on, such as http://127.0.0.1:9324. */
+  url: string;
+  app: FastifyInstance;
+  monitored: MonitoredServer;
+  /** Answers waiting polls empty, finishes the active requests, and closes everything in reverse. */
+  close(): Promise<void>;
+}
+
+/**
+ * How many new connections may wait to be accepted. Thousands of clients connect at the same moment when another server
+ * ends, and the system resets those that are too many.
+ */
+const connectionBacklog = 4_096;
+
+/** Opens a server on a migrated database, or on several, of which this is the main one. */
+export async function startServer(given: GivenConfig, connectionString: string): Promise<Server> {
+  const changes: string[] = [];
+  const config = await storeConfig(given, connectionString, (change) => changes.push(change));
+  const { certificateFiles } = config;
+  const certificate = certificateFiles && readCertificate(certificateFiles);
+  const log = {
+    warn: (details: object, message: string) => app.log.warn(details, message),
+    info: (message: string) => app.log.info(message),
+  };
+  const all = mapDatabases(
+    databasesOf(config, connectionString),
+    (settings) => new MonitoredDatabase(settings, { ...config, ...log }),
+  );
+  const runtime = new EngineRuntime(
+    mapDatabases(all, (database) => database.runtime),
+    config,
+  );
+  const { databases } = runtime.engine;
+  const reconciler = new ReconcileService(databases, log.warn);
+  const reconciling = new Maintenance(all.length > 1 ? [reconciler] : [], (name, error) =>
+    log.warn({ err: error, service: name }, 'A maintenance run failed.'),
+  );
+  const { encryptionKeys, ...access } = config.access;
+  const accessKeys = new AccessKeys(
+    new AccessKeyStore(databases.main.statements, typedDatabase(databases.main.pools.requests)),
+    encryptionKeys && new SecretCipher(encryptionKeys),
+    log.warn,
+  );
+  const metrics =
+    config.admin &&
+    new ServerMetrics(config.admin.metricsQueueLimit, () => reconciler.unreconciledCount);
+  const app = buildApp({
+    ...config,
+    certificate,
+    engine: runtime.engine,
+    metrics,
+    accessControl: new KeyAccessControl({ ...config, ...access }, accessKeys),
+    checkHealth: async () => [...(await checkDatabases(all)), ...reconciler.warnings()],
+    runtime,
+  });
+  for (const change of changes) {
+    app.log.warn(change);
+  }
+  if (certificateFiles && certificate) {
+    watchCertificate(app, certificateFiles, certificate);
+  }
+
+  async function close(): Promise<void> {
+    await app.close();
+    await reconciling.stop();
+    await Promise.all(all.map((database) => database.close()));
+  }
+
+  try {
+    const [main, ...others] = all;
+    await main.open();
+    // The server goes by this when the main database goes away before the first request.
+    await accessKeys.hasAny();
+    await Promise.all(
+      others.map((other) =>
+        other.openWhenUp(async () => {
+          await copySettings(other.runtime.database.pools.maintenance, config, given, (change) =>
+            log.warn({ database: other.name }, change),
+          );
+          await databases
+            .reserveNames(other.runtime.database)
+            .catch((error: unknown) =>
+              log.warn({ err: error }, 'The names of queues were not reserved.'),
+            );
+        }),
+      ),
+    );
+    reconciling.start();
+    const url = await app
+      .listen({ host: config.host, port: config.port, backlog: connectionBacklog })
+      .catch(throwListenError);
+    return {
+      url,
+      app,
+      monitored: {
+        async checkHealth() {
+          await checkDatabases(all);
+        },
+        async collectServerMetrics() {
+          const ofDatabases = await Promise.all(all.map((database) => database.collectMetrics()));
+          return [...((await metrics?.collect()) ?? []), ...ofDatabases.flat()];
+        },
+        async collectQueueMetrics() {
+          return (await Promise.all(all.map((database) => database.collectQueueMetrics()))).flat();
+        },
+      },
+      close,
+    };
+  } catch (error) {
+    await close();
+    throw error;
+  }
+}
+
+/**
+ * Returns what the operator should look at, though the server does its work.
+ *
+ * @throws {Error} with the reason why the server can use no database
+ */
+async function checkDatabases(databases: readonly MonitoredDatabase[]): Promise<string[]> {
+  const checks = await Promise.allSettled(databases.map((database) => database.checkHealth()));
+  const [first] = checks;
+  if (first?.status === 'rejected' && checks.every(({ status }) => status === 'rejected')) {
+    throw first.reason;
+  }
+  return databases.flatMap(({ name, runtime }, index) => {
+    const check = checks[index];
+    return check?.status === 'rejected'
+      ? [`The queues of the database ${name} cannot be used: ${check.reason.message}`]
+      : runtime.warnings();
+  });
+}

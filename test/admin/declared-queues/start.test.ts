@@ -1,0 +1,41 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import {
+  runCommand,
+  runServerProcess,
+  startServerProcess,
+  useCompiledServer,
+} from '../../support/compiled-server.ts';
+import { useDatabase } from '../../support/database.ts';
+
+const database = useDatabase();
+const compiled = useCompiledServer();
+
+function fileOf(content: string): string {
+  const path = join(compiled.command, '../../../queues.yaml');
+  writeFileSync(path, content);
+  return path;
+}
+
+it('a server creates the queues of its file at the start, and says what it changed', async () => {
+  const TRUNKLINE_QUEUES_FILE = fileOf('queues:\n  declared: { tags: { a: b } }\n');
+  const environment = { DATABASE_URL: database.url, TRUNKLINE_QUEUES_FILE };
+  const server = await startServerProcess(compiled, environment);
+  expect(server.output()).toContain('+ declared\n    tag a: b\n');
+  const answer = await fetch(`${server.url}/?Action=GetQueueUrl&QueueName=declared`);
+  expect(answer.status).toBe(200);
+  await server.kill('SIGTERM');
+  expect(await runCommand(compiled, ['apply', TRUNKLINE_QUEUES_FILE], environment)).toMatchObject({
+    output: 'The queues are as the file says.\n',
+    exitCode: 0,
+  });
+});
+
+it('a server does not start with a wrong file, and names the line', async () => {
+  const TRUNKLINE_QUEUES_FILE = fileOf('queues:\n  declared:\n    tag: {}\n');
+  const environment = { DATABASE_URL: database.url, TRUNKLINE_QUEUES_FILE };
+  const { output, exitCode } = await runServerProcess(compiled, environment);
+  expect(output).toContain('queues.yaml:3: Only attributes and tags can be here.');
+  expect(exitCode).toBe(1);
+});

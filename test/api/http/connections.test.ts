@@ -1,0 +1,140 @@
+import { once } from 'node:events';
+import { connect, type Socket } from 'node:net';
+import { expect, it, onTestFinished } from 'vitest';
+import type { Config } from '../../../src/config/config.ts';
+import { useDatabase } from '../../support/database.ts';
+import { inMainDatabase } from '../../support/other-databases.ts';
+import { createQueue, receive, send } from '../../support/plain-requests.ts';
+import { sendOnOwnConnection } from '../../support/protocol-requests.ts';
+import { openServer } from '../../support/server.ts';
+
+const database = useDatabase();
+
+async function open(settings: Partial<Config> = {}) {
+  const server = await openServer(database.url, { logLevel: 'silent', ...settings });
+  onTestFinished(() => server.close());
+  return server;
+}
+
+/** Its time limits are a hundredth of what they are. One that is off stays off. */
+async function openImpatientServer(): Promise<string> {
+  const { app, url } = await open();
+  app.server.headersTimeout /= 100;
+  app.server.requestTimeout /= 100;
+  app.server.timeout /= 100;
+  return url;
+}
+
+function connectTo(url: string): Socket {
+  const { hostname, port } = new URL(url);
+  const socket = connect(Number(port), hostname);
+  socket.on('error', () => {});
+  onTestFinished(() => {
+    socket.destroy();
+  });
+  return socket;
+}
+
+it.each([
+  { part: 'headers', begin: 'GET /health HTTP/1.1\r\nHost: here\r\nX-Slow: ' },
+  {
+    part: 'body',
+    begin: 'POST / HTTP/1.1\r\nHost: here\r\nContent-Length: 1000\r\n\r\n',
+  },
+])('closes the connection of a client that sends its $part byte by byte', async ({ begin }) => {
+  const socket = connectTo(await openImpatientServer());
+  socket.write(begin);
+  socket.resume();
+  const sending = setInterval(() => socket.write('x'), 100);
+  await once(socket, 'close');
+  clearInterval(sending);
+});
+
+it('closes the connection of a client that does not read, and makes its messages visible again', async () => {
+  const url = await openImpatientServer();
+  const queueUrl = await createQueue(url, 'unread', inMainDatabase);
+  // More than the buffers of a connection hold.
+  for (let count = 0; count < 10; count += 1) {
+    await send(url, queueUrl, 'x'.repeat(900_000));
+  }
+  const socket = connectTo(url);
+  const body = JSON.stringify({ QueueUrl: queueUrl, MaxNumberOfMessages: 10 });
+  socket.write(
+    `POST / HTTP/1.1\r\nHost: here\r\nX-Amz-Target: AmazonSQS.ReceiveMessage\r\nContent-Length: ${body.length}\r\n\r\n${body}`,
+  );
+  const countInFlight = async () => {
+    const { rows } = await database.pool.query<{ count: number }>(
+      'select count(*)::int as count from trunkline.in_flight_messages',
+    );
+    return rows[0]?.count;
+  };
+  await expect.poll(countInFlight).toBe(10);
+  await expect.poll(countInFlight, { timeout: 60_000 }).toBe(0);
+  expect(await receive(url, queueUrl)).toHaveLength(1);
+});
+
+it.each([
+  { what: 'a long header', headers: { 'x-long': 'x'.repeat(20_000) } },
+  {
+    what: 'thousands of headers',
+    headers: Object.fromEntries(Array.from({ length: 3_000 }, (_, index) => [`x-${index}`, 'x'])),
+  },
+])('refuses a request with $what', async ({ headers }) => {
+  const { hostname, port } = new URL((await open()).url);
+  expect(await sendOnOwnConnection({ hostname, port, headers })).toMatchObject({ status: 431 });
+});
+
+it('answers ten requests that come at once on a connection, and refuses further ones', async () => {
+  const { url } = await open();
+  const queueUrl = await createQueue(url, 'pipelined');
+  const request = (parameters: string) =>
+    `GET ${new URL(queueUrl).pathname}?${parameters} HTTP/1.1\r\nHost: here\r\n\r\n`;
+  const send = request('Action=SendMessage&MessageBody=sent');
+  const socket = connectTo(url);
+  let answers = '';
+  socket.on('data', (chunk) => {
+    answers += chunk;
+  });
+  const statuses = () => [...answers.matchAll(/HTTP\/1.1 (\d+)/g)].map(([, status]) => status);
+  socket.write(send.repeat(12));
+  const expected = [...Array(10).fill('200'), '403', '403'];
+  await expect.poll(statuses).toEqual(expected);
+  // The connection goes on.
+  socket.write(send);
+  await expect.poll(statuses).toEqual([...expected, '200']);
+
+  socket.write(request('Action=ReceiveMessage&WaitTimeSeconds=20').repeat(101));
+  await once(socket, 'close');
+});
+
+it('closes new connections beyond the limit, and accepts them again when others have ended', async () => {
+  const { url } = await open({ connectionLimit: 2 });
+  const held = [connectTo(url), connectTo(url)];
+  await Promise.all(held.map((socket) => once(socket, 'connect')));
+  const refused = connectTo(url);
+  refused.resume();
+  await once(refused, 'close');
+
+  held[0]?.destroy();
+  const { hostname, port } = new URL(url);
+  await expect
+    .poll(() => sendOnOwnConnection({ hostname, port, path: '/health' }).catch(() => undefined))
+    .toMatchObject({ status: 200 });
+});
+
+// Other systems have one address on loopback.
+it.runIf(process.platform === 'linux')(
+  'keeps a quarter of the connections for other addresses',
+  async () => {
+    const { url } = await open({ connectionLimit: 4 });
+    const held = [connectTo(url), connectTo(url), connectTo(url)];
+    await Promise.all(held.map((socket) => once(socket, 'connect')));
+    const refused = connectTo(url);
+    refused.resume();
+    await once(refused, 'close');
+
+    const { hostname, port } = new URL(url);
+    const other = { hostname, port, path: '/health', localAddress: '127.0.0.2' };
+    expect(await sendOnOwnConnection(other)).toMatchObject({ status: 200 });
+  },
+);

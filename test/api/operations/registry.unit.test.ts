@@ -1,0 +1,17 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import * as sdk from '@aws-sdk/client-sqs';
+import { expect, it } from 'vitest';
+import { operations } from '../../../src/api/operations/registry.ts';
+
+const awsActions = Object.keys(sdk).flatMap((name) => /^(\w+)Command$/.exec(name)?.[1] ?? []);
+
+it('has every action of SQS', () => {
+  expect([...operations.keys()].toSorted()).toEqual(awsActions.toSorted());
+});
+
+it('has the same actions as the table of docs/http-api.md', () => {
+  const file = join(import.meta.dirname, '../../../docs/http-api.md');
+  const documented = [...readFileSync(file, 'utf8').matchAll(/^\| (\w+) \| yes \|/gm)];
+  expect(documented.map(([, action]) => action)).toEqual([...operations.keys()].toSorted());
+});
