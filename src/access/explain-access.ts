@@ -5,9 +5,9 @@ import { callerOf, type Resource } from './access.ts';
 import type { RequestOrigin } from './access-control.ts';
 import { matchingActions, requireSqsAction } from './policy/actions.ts';
 import { accessDenied, type Decision, decide } from './policy/decide.ts';
+import { PolicyError } from './policy/document.ts';
 import type { AccessQuestion, Policy, PolicyKind } from './policy/model.ts';
 import { compilePolicy } from './policy/policy.ts';
-import { PolicyError } from './policy/policy-error.ts';
 import { findWarnings } from './policy/warnings.ts';
 
 /** A request that somebody might send. */

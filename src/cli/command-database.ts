@@ -1,4 +1,5 @@
 import type { Pool } from 'pg';
+import { SecretCipher } from '../access/secret-cipher.ts';
 import { type Config, type GivenConfig, readConfig } from '../config/config.ts';
 import {
   type DatabaseSettings,
@@ -15,7 +16,9 @@ import {
 import { ConnectionError, withDatabase } from '../postgres/connections/connect.ts';
 import { PostgresPool } from '../postgres/connections/postgres-client.ts';
 import { findDatabaseProblem } from '../postgres/migrate/compatibility.ts';
+import { StatementRunner } from '../postgres/statements/statement.ts';
 import { typedDatabase } from '../postgres/statements/typed-database.ts';
+import { AccessKeyStore } from '../postgres/stores/access-key-store.ts';
 import { readStoredSettings } from '../postgres/stores/stored-settings.ts';
 import { readConnectionString } from '../server/embedded/index.ts';
 import { queueDoesNotExist } from '../sqs/errors.ts';
@@ -239,4 +242,35 @@ async function hasQueue(pool: Pool, queueName: string): Promise<boolean> {
     .where('forwards_to', 'is', null)
     .executeTakeFirst();
   return queue !== undefined;
+}
+
+/** What commands about access work with. */
+interface AccessDatabase {
+  config: Config;
+  keys: AccessKeyStore;
+  /** @throws {CommandError} when the environment has no encryption key */
+  cipher(): SecretCipher;
+}
+
+/** Does work on the access keys that the server uses. */
+export async function withAccessDatabase<Result>(
+  work: (database: AccessDatabase) => Promise<Result>,
+): Promise<Result> {
+  return await withCommandDatabase(async ({ config, pool }) => {
+    const statements = new StatementRunner(pool);
+    return await work({
+      config,
+      keys: new AccessKeyStore(statements, typedDatabase(pool)),
+      cipher: () => openCipher(config),
+    });
+  });
+}
+
+function openCipher({ access }: Config): SecretCipher {
+  if (access.encryptionKeys === undefined) {
+    throw new CommandError(
+      'Secrets are stored encrypted, and TRUNKLINE_ENCRYPTION_KEY is not set. Make a key with `openssl rand -base64 32`, and set it here and for every server.',
+    );
+  }
+  return new SecretCipher(access.encryptionKeys);
 }

@@ -1,5 +1,5 @@
 import { DatabaseError } from 'pg';
-import { PolicyError } from '../access/policy/policy-error.ts';
+import { PolicyError } from '../access/policy/document.ts';
 import { TrunklineError } from '../client/error.ts';
 import { InputError } from '../config/input/input-error.ts';
 import { ConfigError } from '../config/setting-values.ts';

@@ -3,8 +3,7 @@ import { CommandError } from './command-error.ts';
 import type { Endpoint } from './copy/endpoint.ts';
 import type { CopiedQueue } from './copy/queues.ts';
 import { wholeNumber } from './options.ts';
-import { remark, report } from './output.ts';
-import { clearProgress, showProgress } from './progress.ts';
+import { clearProgress, remark, report, showProgress } from './output.ts';
 import { untilStopped } from './stopping.ts';
 
 const profile = {

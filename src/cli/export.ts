@@ -4,8 +4,7 @@ import type { Argv } from 'yargs';
 import { exportMessages } from '../postgres/stores/export-messages.ts';
 import { withQueueDatabase } from './command-database.ts';
 import { queueName } from './options.ts';
-import { remark } from './output.ts';
-import { clearProgress, showProgress } from './progress.ts';
+import { clearProgress, remark, showProgress } from './output.ts';
 
 /** The command that writes the messages of a queue as text, for `import`. */
 export function exportCommand(parser: Argv<{ json: boolean }>) {

@@ -10,8 +10,7 @@ import { withQueueDatabase } from './command-database.ts';
 import { CommandError, explain } from './command-error.ts';
 import { messagesIn } from './import-formats.ts';
 import { queueName, wholeNumber } from './options.ts';
-import { report } from './output.ts';
-import { clearProgress, showProgress } from './progress.ts';
+import { clearProgress, report, showProgress } from './output.ts';
 import { untilStopped } from './stopping.ts';
 
 /** The command that sends what `export` has written. */

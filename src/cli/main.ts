@@ -2,7 +2,7 @@
 import yargs from 'yargs';
 import { hideBin, Parser } from 'yargs/helpers';
 import { ignoredDotenvNotice } from '../config/input/dotenv.ts';
-import { version } from '../config/version.ts';
+import { version } from '../config/package.ts';
 import { applyCommand } from './apply.ts';
 import { CommandError, explain } from './command-error.ts';
 import { copyCommand } from './copy.ts';

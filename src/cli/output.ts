@@ -1,3 +1,4 @@
+import { clearLine, cursorTo } from 'node:readline';
 import { styleText } from 'node:util';
 import { escapeC1Controls } from '../sqs/text.ts';
 
@@ -35,4 +36,27 @@ export function table(names: readonly string[], rows: readonly (readonly string[
       .trimEnd(),
   );
   return [styled('bold', header), ...body].join('\n');
+}
+
+const barWidth = 30;
+
+/**
+ * Shows how far a command is, on a terminal only, on one line that the next call replaces.
+ *
+ * @param part from 0 to 1; undefined when nobody knows how much there is
+ */
+export function showProgress(text: string, part?: number): void {
+  if (process.stderr.isTTY) {
+    clearProgress();
+    const filled = Math.round(barWidth * Math.min(1, part ?? 0));
+    const bar = part === undefined ? '' : `${'█'.repeat(filled).padEnd(barWidth, '░')} `;
+    process.stderr.write(`${bar}${text}`);
+  }
+}
+
+export function clearProgress(): void {
+  if (process.stderr.isTTY) {
+    cursorTo(process.stderr, 0);
+    clearLine(process.stderr, 0);
+  }
 }

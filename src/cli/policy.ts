@@ -6,8 +6,7 @@ import { StatementRunner } from '../postgres/statements/statement.ts';
 import { typedDatabase } from '../postgres/statements/typed-database.ts';
 import { QueueStore } from '../postgres/stores/queue-store.ts';
 import type { QueueAddress } from '../sqs/queue-address.ts';
-import { withAccessDatabase } from './access-database.ts';
-import { withEachDatabase } from './command-database.ts';
+import { withAccessDatabase, withEachDatabase } from './command-database.ts';
 import { CommandError } from './command-error.ts';
 import { remark, report } from './output.ts';
 

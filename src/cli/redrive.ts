@@ -4,8 +4,7 @@ import type { Argv } from 'yargs';
 import { withLocatedQueue, withQueueDatabase } from './command-database.ts';
 import { CommandError } from './command-error.ts';
 import { queueName, wholeNumber } from './options.ts';
-import { remark, report } from './output.ts';
-import { clearProgress, showProgress } from './progress.ts';
+import { clearProgress, remark, report, showProgress } from './output.ts';
 
 const lookPauseMs = 250;
 /** A server moves the first messages within a second or two. */

@@ -1,4 +1,7 @@
-import { ConnectionError } from './connection-error.ts';
+/** The database cannot be used. The message says why and what to do. */
+export class ConnectionError extends Error {
+  override readonly name = 'ConnectionError';
+}
 
 /** Connection parameters under libpq's names. `host` and `port` are comma-separated lists. */
 export type ConnectionParameters = Readonly<Partial<Record<string, string>>>;

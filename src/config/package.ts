@@ -26,3 +26,8 @@ function isOurs(manifest: string): boolean {
 
 /** Where package.json and migrations/ are. A build puts several modules into one file, at another depth. */
 export const packageDirectory: string = findPackage(import.meta.dirname);
+
+/** The version in package.json. */
+export const version: string = String(
+  JSON.parse(readFileSync(join(packageDirectory, 'package.json'), 'utf8')).version,
+);

@@ -7,7 +7,6 @@ import { forwardMessagesService, queuesToForward } from './maintenance/forward-m
 import { Maintenance } from './maintenance/maintenance.ts';
 import { moveMessagesService } from './maintenance/move-messages.ts';
 import { noisyGroupsService } from './maintenance/noisy-groups.ts';
-import { recordRunsServices } from './maintenance/record-runs.ts';
 import {
   commitHorizonService,
   expireService,
@@ -16,6 +15,7 @@ import {
   reapFifoHistoryService,
   reapTombstonesService,
   reapTransfersService,
+  recordRunsServices,
   rescanService,
 } from './maintenance/services.ts';
 import { statisticsService } from './maintenance/statistics.ts';

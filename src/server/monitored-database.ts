@@ -1,10 +1,10 @@
+import type { Pool, PoolClient } from 'pg';
 import { DatabaseMetrics } from '../admin/metrics/database-metrics.ts';
 import { type Metric, withLabel } from '../admin/metrics/metric.ts';
 import { QueueMetrics } from '../admin/metrics/queue-metrics.ts';
 import type { Config } from '../config/config.ts';
 import { type DatabaseSettings, urlSettingOf } from '../config/database-settings.ts';
 import { DatabaseRuntime } from '../engine/database-runtime.ts';
-import { ConnectionUse } from '../postgres/connections/connection-use.ts';
 import { type OpenPools, openPools } from '../postgres/connections/pools.ts';
 import { retryUntilUp } from '../postgres/connections/retry-until-up.ts';
 import { findDatabaseProblem } from '../postgres/migrate/compatibility.ts';
@@ -132,5 +132,22 @@ export class MonitoredDatabase {
     return this.#options.databases === undefined
       ? metrics
       : withLabel(metrics, 'database', this.name);
+  }
+}
+
+/** Measures for how long statements that are running on a pool have waited for their results. */
+class ConnectionUse {
+  /** Since when each connection is in use, in the order in which they were acquired. */
+  readonly #sinceMs = new Map<PoolClient, number>();
+
+  constructor(pool: Pool) {
+    pool.on('acquire', (client) => this.#sinceMs.set(client, performance.now()));
+    pool.on('release', (_error, client) => this.#sinceMs.delete(client));
+  }
+
+  /** For how long the statement that began first has waited; 0 when none is running. */
+  get maxMs(): number {
+    const [oldestMs] = this.#sinceMs.values();
+    return oldestMs === undefined ? 0 : performance.now() - oldestMs;
   }
 }

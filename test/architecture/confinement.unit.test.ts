@@ -14,7 +14,7 @@ const confined: { text: RegExp; allowedIn: readonly string[]; reason: string }[]
       'cli/',
       'server/embedded/',
       'postgres/connections/connection-targets.ts',
-      'postgres/statements/database-place.ts',
+      'postgres/statements/database-fault.ts',
     ],
     reason: 'settings are read once, by config.ts',
   },

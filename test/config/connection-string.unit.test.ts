@@ -6,7 +6,7 @@ import {
   withDefaultParameter,
 } from '../../src/config/connection-string.ts';
 import { targetsOf } from '../../src/postgres/connections/connection-targets.ts';
-import { describePlace } from '../../src/postgres/statements/database-place.ts';
+import { describePlace } from '../../src/postgres/statements/database-fault.ts';
 
 it.each([
   ['postgresql://', {}],

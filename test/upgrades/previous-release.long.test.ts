@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { expect, it, onTestFinished } from 'vitest';
-import { version } from '../../src/config/version.ts';
+import { version } from '../../src/config/package.ts';
 import { migrate } from '../../src/postgres/migrate/migrate.ts';
 import { startServerProcess, useCompiledServer } from '../support/compiled-server.ts';
 import { useDatabase } from '../support/database.ts';

@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { version } from '../../src/config/version.ts';
+import { version } from '../../src/config/package.ts';
 import { isOfLaterVersion } from '../../src/postgres/migrate/installed-schema.ts';
 import { migrate } from '../../src/postgres/migrate/migrate.ts';
 import { thisRelease } from '../../src/postgres/migrate/release.ts';

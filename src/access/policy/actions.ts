@@ -1,5 +1,5 @@
+import { PolicyError } from './document.ts';
 import { compilePattern } from './pattern.ts';
-import { PolicyError } from './policy-error.ts';
 
 /** Actions that only the account of the queue can do, whatever policies say. */
 const ofOwner: ReadonlySet<string> = new Set([

@@ -1,8 +1,7 @@
 import { findConditionKey } from './condition-keys.ts';
-import { listOf, type StatementDocument } from './document.ts';
+import { listOf, PolicyError, type StatementDocument } from './document.ts';
 import type { Condition, Test } from './model.ts';
 import { operators } from './operators.ts';
-import { PolicyError } from './policy-error.ts';
 import { compileValues } from './variables.ts';
 
 export function compileConditions(

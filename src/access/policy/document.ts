@@ -1,6 +1,10 @@
 import Type, { type Static, type TSchema } from 'typebox';
 import Schema from 'typebox/schema';
-import { PolicyError } from './policy-error.ts';
+
+/** For a text that is no policy, or has a part that is not supported. The database refuses it when it is set. */
+export class PolicyError extends Error {
+  override readonly name = 'PolicyError';
+}
 
 /** What a policy may be. The database has the same rules, in migrations/functions/access/check_policy.sql. */
 

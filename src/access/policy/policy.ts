@@ -1,8 +1,7 @@
 import { matchingActions, requireSqsAction } from './actions.ts';
 import { compileConditions } from './conditions.ts';
-import { listOf, readDocument, type StatementDocument } from './document.ts';
+import { listOf, PolicyError, readDocument, type StatementDocument } from './document.ts';
 import type { Policy, PolicyKind, Statement, Test } from './model.ts';
-import { PolicyError } from './policy-error.ts';
 import { testNotPrincipal, testPrincipal } from './principals.ts';
 import { testResource } from './resources.ts';
 

@@ -2,8 +2,12 @@ import { hash } from 'node:crypto';
 import { LRUCache } from 'lru-cache';
 import { signatureDoesNotMatch } from '../../sqs/errors.ts';
 import { isEqual } from '../is-equal.ts';
-import { calculateSignature, deriveSigningKey, type SigningKey } from './calculate-signature.ts';
-import { canonicalRequest } from './canonical-request.ts';
+import {
+  calculateSignature,
+  canonicalRequest,
+  deriveSigningKey,
+  type SigningKey,
+} from './calculate-signature.ts';
 import type { Signature } from './read-signature.ts';
 import type { SignableRequest } from './signable-request.ts';
 

@@ -1,5 +1,5 @@
 import type { SwaggerOptions } from '@fastify/swagger';
-import { version } from '../../config/version.ts';
+import { version } from '../../config/package.ts';
 
 export const openApiOptions: SwaggerOptions = {
   openapi: {

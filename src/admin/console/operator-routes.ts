@@ -1,5 +1,5 @@
 import { explainAccess } from '../../access/explain-access.ts';
-import { PolicyError } from '../../access/policy/policy-error.ts';
+import { PolicyError } from '../../access/policy/document.ts';
 import { originOf } from '../../api/http/request-parts.ts';
 import { SqsError } from '../../sqs/errors.ts';
 import { examineOne, joinFindings } from '../doctor/several-databases.ts';

@@ -4,7 +4,6 @@ import type { StatementRunner } from '../../postgres/statements/statement.ts';
 import { queueDoesNotExist } from '../../sqs/errors.ts';
 import type { QueueAddress } from '../../sqs/queue-address.ts';
 import type { History } from './shapes.ts';
-import { fillSteps } from './steps.ts';
 
 /** A queue with its figures. */
 export interface QueueStats extends Resource {
@@ -237,4 +236,19 @@ interface ListQuery {
   /** Null: all. */
   name: string | null;
   limit: number;
+}
+
+/**
+ * Returns what holds in each of a number of steps: what was sampled in it or, without a sample, what held in the step
+ * before. Undefined until the first sample.
+ */
+function fillSteps<Sample>(
+  samples: ReadonlyMap<number, Sample>,
+  { first, count }: { first: number; count: number },
+): (Sample | undefined)[] {
+  let latest = samples.get(first - 1);
+  return Array.from({ length: count }, (_, index) => {
+    latest = samples.get(first + index) ?? latest;
+    return latest;
+  });
 }

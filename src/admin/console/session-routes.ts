@@ -1,6 +1,6 @@
 import Type from 'typebox';
 import type { Access } from '../../access/access.ts';
-import { version } from '../../config/version.ts';
+import { version } from '../../config/package.ts';
 import type { ConsoleApp, ConsoleRouteOptions } from './console-app.ts';
 import { type Session, session, signIn } from './shapes.ts';
 import type { SignIn } from './sign-in.ts';

@@ -3,8 +3,7 @@ import type { Access } from '../../access/access.ts';
 import type { Engine } from '../../engine/engine.ts';
 import type { RequestContext } from '../operations/operation.ts';
 import type { AuditLog } from './audit-log.ts';
-import { onResponseLost } from './disconnects.ts';
-import { HangUpSignals } from './hang-up-signals.ts';
+import { HangUpSignals, onResponseLost } from './disconnects.ts';
 import { header } from './request-parts.ts';
 
 /** What depends on where the API is mounted. */

@@ -1,7 +1,7 @@
 import pRetry, { AbortError } from 'p-retry';
 import { DatabaseError } from 'pg';
-import { ConnectionError } from '../../config/connection-error.ts';
-import { describePlace } from '../statements/database-place.ts';
+import { ConnectionError } from '../../config/connection-string.ts';
+import { describePlace } from '../statements/database-fault.ts';
 import { isConnectionFailure } from '../statements/sqlstate.ts';
 import { PostgresClient } from './postgres-client.ts';
 

@@ -1,6 +1,5 @@
 import { DatabaseError } from 'pg';
-import { ConnectionError } from '../../config/connection-error.ts';
-import type { ConnectionParameters } from '../../config/connection-string.ts';
+import { ConnectionError, type ConnectionParameters } from '../../config/connection-string.ts';
 
 export function isTlsUnsupported(error: Error): boolean {
   return error.message === 'The server does not support SSL connections';

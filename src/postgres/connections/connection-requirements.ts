@@ -1,6 +1,5 @@
 import type { Connection } from 'pg';
-import { ConnectionError } from '../../config/connection-error.ts';
-import type { ConnectionParameters } from '../../config/connection-string.ts';
+import { ConnectionError, type ConnectionParameters } from '../../config/connection-string.ts';
 
 /**
  * Enforces `channel_binding`, `require_auth` and `target_session_attrs`, which pg ignores. Call it before connecting:

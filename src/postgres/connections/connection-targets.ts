@@ -2,8 +2,11 @@ import { existsSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { join } from 'node:path';
 import { type ConnectionOptions, rootCertificates, type SecureVersion } from 'node:tls';
-import { ConnectionError } from '../../config/connection-error.ts';
-import { type ConnectionParameters, validated } from '../../config/connection-string.ts';
+import {
+  ConnectionError,
+  type ConnectionParameters,
+  validated,
+} from '../../config/connection-string.ts';
 import { readAsciiFile } from '../../config/input/text.ts';
 
 /** A server to try, and the transports to try it with, in order. False is an unencrypted connection. */

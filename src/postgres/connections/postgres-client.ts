@@ -1,10 +1,10 @@
 import { Client, type ClientConfig, DatabaseError, Pool, type PoolConfig } from 'pg';
-import { ConnectionError } from '../../config/connection-error.ts';
 import {
+  ConnectionError,
   type ConnectionParameters,
   parseConnectionString,
 } from '../../config/connection-string.ts';
-import { describePlace } from '../statements/database-place.ts';
+import { describePlace } from '../statements/database-fault.ts';
 import { adviceFor, isTlsUnsupported, isTransportRejected } from './connection-advice.ts';
 import { enforceRequirements } from './connection-requirements.ts';
 import { type Target, targetsOf, withEnvironment } from './connection-targets.ts';

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { isLocked, type Lock } from './contention.ts';
+import { contention, isConflict, isLocked, type Lock } from './contention.ts';
 
 const firstPauseMs = 2;
 
@@ -58,5 +58,18 @@ export async function runOnce<Item, Outcome>(
       throw error;
     }
     return items.map(() => busy);
+  }
+}
+
+/** Runs a statement, and again at once when it failed because of a conflict. It did nothing then. */
+export async function retryConflicts<Result>(run: () => Promise<Result>): Promise<Result> {
+  for (let retries = 0; ; retries += 1) {
+    try {
+      return await run();
+    } catch (error) {
+      if (!isConflict(error) || retries >= contention.conflict.retries) {
+        throw error;
+      }
+    }
   }
 }

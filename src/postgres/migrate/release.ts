@@ -1,6 +1,5 @@
 import { join } from 'node:path';
-import { packageDirectory } from '../../config/package.ts';
-import { version } from '../../config/version.ts';
+import { packageDirectory, version } from '../../config/package.ts';
 
 /** A version of Trunkline, as the database knows it. */
 export interface Release {

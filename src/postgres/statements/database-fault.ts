@@ -1,5 +1,7 @@
+import { isIPv6 } from 'node:net';
+import { DatabaseError, type Pool } from 'pg';
+import { parseConnectionString } from '../../config/connection-string.ts';
 import { SqsError } from '../../sqs/errors.ts';
-import type { PlacedError } from './database-place.ts';
 
 /** A failure of the database that the operator must know of. Every request may meet it, so it is logged only once. */
 export class DatabaseFault extends SqsError {
@@ -82,4 +84,35 @@ const faults: readonly (FaultTexts & { sqlState: RegExp })[] = [
 export function toDatabaseFault(error: PlacedError): DatabaseFault | undefined {
   const fault = faults.find(({ sqlState }) => sqlState.test(error.code ?? ''));
   return fault && new DatabaseFault(fault, error);
+}
+
+/** Returns host and database only, since the user part and the parameters may hold a password. */
+export function describePlace(connectionString: string): string {
+  const {
+    hostaddr,
+    host = hostaddr ?? process.env.PGHOST ?? '',
+    port = '',
+    dbname,
+  } = parseConnectionString(connectionString);
+  const ports = port.split(',');
+  const addresses = host.split(',').map((name, index) => {
+    const shown = isIPv6(name) ? `[${name}]` : name || 'localhost';
+    return [shown, ports[index] ?? ports[0]].filter(Boolean).join(':');
+  });
+  // An unescaped slash in a password pushes the rest of the password into the database name.
+  return dbname === undefined || dbname.includes('@')
+    ? addresses.join()
+    : `${addresses.join()}/${dbname}`;
+}
+
+/** The error of a statement, with the database that it comes from. A server may have several. */
+interface PlacedError extends DatabaseError {
+  place?: string;
+}
+
+/** Adds the place of its database to an error of a statement. */
+export function withPlace(error: unknown, { options: { connectionString } }: Pool): unknown {
+  return error instanceof DatabaseError && connectionString !== undefined
+    ? Object.assign(error, { place: describePlace(connectionString) })
+    : error;
 }

@@ -1,5 +1,5 @@
 import { DatabaseError } from 'pg';
-import { ConnectionError } from '../../config/connection-error.ts';
+import { ConnectionError } from '../../config/connection-string.ts';
 import { errorCodes } from '../../sqs/error-codes.ts';
 import { queueDoesNotExist, SqsError } from '../../sqs/errors.ts';
 import { contentionError } from '../contention/contention.ts';

@@ -1,7 +1,7 @@
 import type { Pool, QueryResultRow } from 'pg';
 import { StatementNames } from '../../client/statement-names.ts';
-import { retryConflicts } from '../contention/retry-conflicts.ts';
-import { withPlace } from './database-place.ts';
+import { retryConflicts } from '../contention/retries.ts';
+import { withPlace } from './database-fault.ts';
 import { createKysely, type TypedDatabase } from './typed-database.ts';
 
 /**

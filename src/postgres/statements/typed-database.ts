@@ -8,7 +8,7 @@ import {
 } from 'kysely';
 import type { ClientBase, Pool, QueryResult } from 'pg';
 import type { DB } from '../schema.ts';
-import { withPlace } from './database-place.ts';
+import { withPlace } from './database-fault.ts';
 
 /** Kysely over Trunkline's tables and views. Writes report no row count: use `returning` to see what changed. */
 export type TypedDatabase = Kysely<DB>;

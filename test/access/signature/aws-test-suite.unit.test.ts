@@ -2,9 +2,9 @@ import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import {
   calculateSignature,
+  canonicalRequest,
   deriveSigningKey,
 } from '../../../src/access/signature/calculate-signature.ts';
-import { canonicalRequest } from '../../../src/access/signature/canonical-request.ts';
 import { readSignature } from '../../../src/access/signature/read-signature.ts';
 import type { SignableRequest } from '../../../src/access/signature/signable-request.ts';
 import { type SignedExample, signedExamples, testSuite } from './aws-test-suite.ts';

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { readQueuesFile } from '../../../src/admin/declared-queues/queues-file.ts';
-import { identityPolicy } from '../../../src/cli/policy-options.ts';
+import { identityPolicy } from '../../../src/cli/keys.ts';
 import { readConfig } from '../../../src/config/config.ts';
 import { ignoredDotenvNotice } from '../../../src/config/input/dotenv.ts';
 import { readAsciiFile } from '../../../src/config/input/text.ts';

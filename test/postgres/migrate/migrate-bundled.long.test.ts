@@ -5,7 +5,7 @@ import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { type BuildOptions, build } from 'esbuild';
 import { expect, it, onTestFinished } from 'vitest';
-import { version } from '../../../src/config/version.ts';
+import { version } from '../../../src/config/package.ts';
 import { useDatabase } from '../../support/database.ts';
 
 const { pool, url } = useDatabase({ isMigrated: false });
