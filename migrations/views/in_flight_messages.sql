@@ -16,17 +16,13 @@ cross join lateral trunkline._report_in_flight(queue.id, statement_timestamp()) 
 
 comment on view trunkline.in_flight_messages is
   'Messages that were received, and whose visibility timeout is not over, as of the start of the statement.';
-comment on column trunkline.in_flight_messages.account_id is 'The account that the queue belongs to.';
-comment on column trunkline.in_flight_messages.queue_name is 'The name of the queue.';
-comment on column trunkline.in_flight_messages.message_id is 'The id that SendMessage answered.';
-comment on column trunkline.in_flight_messages.received_at is 'When the message was last received.';
-comment on column trunkline.in_flight_messages.visible_again_at is
-  'When its visibility timeout ends. It can then be received again, in a FIFO queue by the order of its group.';
-comment on column trunkline.in_flight_messages.receive_count is
-  'How often the message was received, this time included.';
-comment on column trunkline.in_flight_messages.first_received_at is 'When the message was first received.';
-comment on column trunkline.in_flight_messages.sent_at is 'When the message was sent.';
-comment on column trunkline.in_flight_messages.message_group_id is
-  'The message group; null in a standard queue, unless the sender gave one.';
-comment on column trunkline.in_flight_messages.sequence_number is
-  'The SequenceNumber of a FIFO message; null in a standard queue.';
+comment on column trunkline.in_flight_messages.account_id is 'Owning account.';
+comment on column trunkline.in_flight_messages.queue_name is 'Queue name.';
+comment on column trunkline.in_flight_messages.message_id is 'Message ID.';
+comment on column trunkline.in_flight_messages.received_at is 'Time of the latest receive.';
+comment on column trunkline.in_flight_messages.visible_again_at is 'When the visibility timeout expires.';
+comment on column trunkline.in_flight_messages.receive_count is 'Deliveries, including the current one.';
+comment on column trunkline.in_flight_messages.first_received_at is 'Time of the first receive.';
+comment on column trunkline.in_flight_messages.sent_at is 'Time of the send.';
+comment on column trunkline.in_flight_messages.message_group_id is 'Group ID, if set.';
+comment on column trunkline.in_flight_messages.sequence_number is 'FIFO sequence number. Null on standard queues.';

@@ -41,19 +41,15 @@ cross join lateral trunkline._report_group_head(
 
 comment on view trunkline.message_group_backlog is
   'Every message group of every FIFO queue that has messages, as of the start of the statement.';
-comment on column trunkline.message_group_backlog.account_id is 'The account that the queue belongs to.';
-comment on column trunkline.message_group_backlog.queue_name is 'The name of the FIFO queue.';
-comment on column trunkline.message_group_backlog.message_group_id is 'The message group.';
-comment on column trunkline.message_group_backlog.depth is
-  'Messages of the group, in flight and delayed ones included. Counted up to 1000: 1000 means 1000 or more.';
-comment on column trunkline.message_group_backlog.is_blocked is
-  'Whether the first message of the group is in flight or delayed, so that none of the group can be received.';
+comment on column trunkline.message_group_backlog.account_id is 'Owning account.';
+comment on column trunkline.message_group_backlog.queue_name is 'Queue name.';
+comment on column trunkline.message_group_backlog.message_group_id is 'Group ID.';
+comment on column trunkline.message_group_backlog.depth is 'Messages in any state, capped at 1000.';
+comment on column trunkline.message_group_backlog.is_blocked is 'Whether the first message is in flight or delayed.';
 comment on column trunkline.message_group_backlog.blocked_since is
-  'When the blocking message was received, or sent if it is delayed. Null when the group is not blocked.';
-comment on column trunkline.message_group_backlog.blocked_until is
-  'When the blocking message will be visible, unless it is deleted before. Null when the group is not blocked.';
-comment on column trunkline.message_group_backlog.blocked_by_message_id is
-  'The id of the blocking message. Null when the group is not blocked.';
+  'When the blocking message was received, or sent if it is delayed.';
+comment on column trunkline.message_group_backlog.blocked_until is 'When the blocking message becomes visible.';
+comment on column trunkline.message_group_backlog.blocked_by_message_id is 'ID of the blocking message.';
 comment on column trunkline.message_group_backlog.blocked_by_receive_count is
-  'How often the blocking message was received; 0 when it is delayed. Null when the group is not blocked.';
-comment on column trunkline.message_group_backlog.oldest_sent_at is 'When the first message of the group was sent.';
+  'Receive count of the blocking message; 0 if it is delayed.';
+comment on column trunkline.message_group_backlog.oldest_sent_at is 'When the first message was sent.';

@@ -25,14 +25,15 @@ left join lateral (
 
 comment on view trunkline.queue_history is
   'The figures of every queue, sampled once in a minute while a server runs, if they changed: until the next sample they are as in the one before. Kept for trunkline.settings.statistics_retention; of what is older the last sample of each queue stays, for as long as the queue. Goes on over a purge, and after a queue was deleted.';
-comment on column trunkline.queue_history.account_id is 'The account that the queue belongs to.';
-comment on column trunkline.queue_history.queue_name is 'The name of the queue.';
-comment on column trunkline.queue_history.sampled_at is 'When the sample was taken.';
-comment on column trunkline.queue_history.visible is 'As in queue_backlog, at that time.';
-comment on column trunkline.queue_history.in_flight is 'As in queue_backlog, at that time.';
-comment on column trunkline.queue_history.delayed is 'As in queue_backlog, at that time.';
+comment on column trunkline.queue_history.account_id is 'Owning account.';
+comment on column trunkline.queue_history.queue_name is 'Queue name.';
+comment on column trunkline.queue_history.sampled_at is 'Time of the sample.';
+comment on column trunkline.queue_history.visible is 'Visible messages.';
+comment on column trunkline.queue_history.in_flight is 'In-flight messages.';
+comment on column trunkline.queue_history.delayed is 'Delayed messages.';
 comment on column trunkline.queue_history.added is
-  'Messages added in the time of elapsed, which is since the sample before. Null in the first sample of a queue and after a purge.';
+  'Messages added during elapsed. Null in the first sample and after a purge.';
 comment on column trunkline.queue_history.removed is
-  'Messages removed in the time of elapsed: deleted, expired, or moved to another queue. Null as added.';
-comment on column trunkline.queue_history.elapsed is 'Time in which this was added and removed: about a minute, since the figures were last sampled or seen to be unchanged; longer after a time without a server. Null as added.';
+  'Messages deleted, expired or moved during elapsed. Null when added is.';
+comment on column trunkline.queue_history.elapsed is
+  'Time since the previous check, normally a minute. Null when added is.';

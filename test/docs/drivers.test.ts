@@ -5,16 +5,19 @@ import { useDatabase } from '../support/database.ts';
 import { prerequisite } from '../support/prerequisites.ts';
 import { isRunnable, startProgram } from '../support/programs.ts';
 
-/** The programs of drivers.md, as they stand there, with each driver that is installed. */
+/** Runs the examples of the guide with each installed driver. */
 
-const page = await readFile(resolve(import.meta.dirname, '../../docs/drivers.md'), 'utf8');
+const page = await readFile(
+  resolve(import.meta.dirname, '../../docs/guides/sql-drivers.md'),
+  'utf8',
+);
 
 /** The first program below a heading. */
 function programOf(driver: string): string {
   const section = page.split(`\n## ${driver}\n`)[1]?.split('\n## ')[0];
   const [, program] = /^```\w+\n(.*?)^```$/ms.exec(section ?? '') ?? [];
   if (program === undefined) {
-    throw new Error(`drivers.md has no program for ${driver}.`);
+    throw new Error(`sql-drivers.md has no program for ${driver}.`);
   }
   return program;
 }
@@ -71,9 +74,9 @@ describe.each(runnable)('The program for $driver', ({ driver, command, flags }) 
 
 it('says of every driver how its program was run', () => {
   const drivers = [...page.matchAll(/^## (.+)$/gm)].map(([, driver]) => driver ?? '');
-  const [, inTests = '', byHand = ''] =
-    /^\| in the project's tests \| (.*) \|\n\| by hand, .*? \| (.*) \|$/m.exec(page) ?? [];
+  const [, inTests = '', elsewhere = ''] =
+    /^\| In the test suite \| (.*) \|\n\| Outside the suite, .*? \| (.*) \|$/m.exec(page) ?? [];
   const named = (text: string) => drivers.filter((driver) => text.includes(driver));
   expect(named(inTests).sort()).toEqual(runnable.map(({ driver }) => driver).sort());
-  expect([...named(inTests), ...named(byHand)].sort()).toEqual(drivers.sort());
+  expect([...named(inTests), ...named(elsewhere)].sort()).toEqual(drivers.sort());
 });

@@ -3,7 +3,7 @@ import { dirname, join, relative, resolve } from 'node:path';
 import { expect, it } from 'vitest';
 
 const root = resolve(import.meta.dirname, '../..');
-const folders = ['bench', 'docs', 'examples', 'migrations', 'test'];
+const folders = ['bench', 'deploy', 'docs', 'examples', 'library', 'migrations', 'test'];
 
 function markdownFiles(): string[] {
   const below = folders.flatMap((folder) =>
@@ -60,4 +60,10 @@ it('has a file and a heading for each relative link in Markdown', () => {
     );
   });
   expect(broken.map(({ file, target }) => `${relative(root, file)}: ${target}`)).toEqual([]);
+});
+
+it('lists every page of the manual in its index', () => {
+  const listed = ['README.md', ...relativeLinksOf(join(root, 'docs/README.md'))];
+  const files = readdirSync(join(root, 'docs'), { recursive: true, encoding: 'utf8' });
+  expect(files.filter((file) => file.endsWith('.md') && !listed.includes(file))).toEqual([]);
 });

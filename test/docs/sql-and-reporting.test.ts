@@ -13,14 +13,25 @@ const { pool } = database;
 const repository = resolve(import.meta.dirname, '../..');
 const readDocument = (name: string) => readFile(resolve(repository, 'docs', name), 'utf8');
 
-describe.each(['sql-api.md', 'reporting.md'])('The examples of %s', (document) => {
+// Later pages use the tables and queues that earlier ones create.
+const pagesWithExamples = [
+  'guides/transactions.md',
+  'guides/visibility-timeouts.md',
+  'guides/fifo-queues.md',
+  'guides/fair-queues.md',
+  'guides/dead-letters.md',
+  'reference/sql-api.md',
+  'reference/sql-privileges.md',
+  'reference/views.md',
+];
+
+describe.each(pagesWithExamples)('The examples of %s', (document) => {
   it('runs the examples of the page from first to last', async () => {
     const text = await readDocument(document);
     const examples = [...text.matchAll(/^```sql\n(.*?)^```$/gms)].map(
       ([, example = '']) => example,
     );
-    expect(examples.length).toBeGreaterThan(5);
-    await pool.query(`select trunkline.create_queue('orders')`);
+    expect(examples.length).toBeGreaterThan(0);
     const session = await openSession(database);
     // By default a user named like the schema would make its tables there.
     await session.query('set search_path = public');
@@ -51,9 +62,9 @@ it('has the effects that the worked examples show', async () => {
   expect(rows).toEqual([{ shipped: 1, orders: 100_004, with_message: 1_000, is_queued: true }]);
 });
 
-describe('sql-api.md', () => {
+describe('reference/sql-api.md', () => {
   it('documents every public function with its arguments, in a section of its own', async () => {
-    const text = await readDocument('sql-api.md');
+    const text = await readDocument('reference/sql-api.md');
     const { rows } = await pool.query<{ name: string; arguments: string[] }>(
       `select distinct function.proname as name, function.proargnames[1 : function.pronargs] as arguments
       from pg_proc as function
@@ -87,9 +98,9 @@ describe('sql-api.md', () => {
   });
 });
 
-describe('reporting.md', () => {
+describe('reference/views.md', () => {
   it('documents every column of every view with its type, in the words of the catalogue', async () => {
-    const text = await readDocument('reporting.md');
+    const text = await readDocument('reference/views.md');
     const { rows } = await pool.query<{ view: string; row: string }>(
       `select
         view.relname as view,
@@ -116,7 +127,7 @@ describe('reporting.md', () => {
   });
 
   it('documents every column that message_peek returns', async () => {
-    const text = await readDocument('reporting.md');
+    const text = await readDocument('reference/views.md');
     const { rows } = await pool.query<{ name: string; type: string }>(
       `select result.name, format_type(result.type, null) as type
       from pg_proc as function
@@ -125,7 +136,7 @@ describe('reporting.md', () => {
       where function.oid = 'trunkline.message_peek'::regproc and result.mode = 't'`,
     );
     const section = text.split('## message_peek\n')[1]?.split('\n## ')[0] ?? '';
-    const table = section.split('| Column | Type | |\n')[1] ?? '';
+    const table = section.split('| Column | Type | Description |\n')[1] ?? '';
     expect(
       [...table.matchAll(/^\| `(\w+)` \| `(\w+)` \|/gm)].map(([, name, type]) => [name, type]),
     ).toEqual(

@@ -4,7 +4,7 @@ import { type ErrorName, errorCatalogue } from '../../src/sqs/error-catalogue.ts
 
 /** The table of SQLSTATEs as users read it. */
 
-const documentation = resolve(import.meta.dirname, '../../docs/sql-api.md');
+const documentation = resolve(import.meta.dirname, '../../docs/reference/sql-api.md');
 
 /** Each SQLSTATE in the order of the table, with the error of SQS that it stands for. */
 export async function documentedSqlStates(): Promise<Map<string, ErrorName>> {

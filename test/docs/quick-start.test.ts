@@ -1,28 +1,29 @@
 import { execFile } from 'node:child_process';
-import { mkdtemp, readFile, rm } from 'node:fs/promises';
+import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { useDatabase } from '../support/database.ts';
 import { prerequisite } from '../support/prerequisites.ts';
 import { isRunnable } from '../support/programs.ts';
 import { useServer } from '../support/server.ts';
 
-const readme = resolve(import.meta.dirname, '../../README.md');
 const documentedEndpoint = 'http://127.0.0.1:9324';
 const endOfBlock = '--- end of block ---';
 
 const hasAwsCli = prerequisite('the AWS CLI', isRunnable('aws', '--version'));
+const hasPsql = prerequisite('psql', isRunnable('psql', '--version'));
 
-/** The shell blocks of the chapter, in order. */
-async function readTour(): Promise<string[]> {
-  const text = await readFile(readme, 'utf8');
-  const [, tour = ''] = /\n## A tour\n(.*?)\n## /s.exec(text) ?? [];
-  return [...tour.matchAll(/```sh\n(.*?)```/gs)].map(([, block]) => block ?? '');
+async function readBlocks(page: string, heading: string, language: string): Promise<string[]> {
+  const text = await readFile(resolve(import.meta.dirname, '../..', page), 'utf8');
+  const section = text.split(`\n## ${heading}\n`)[1]?.split('\n## ')[0] ?? '';
+  return [...section.matchAll(/^```(\w+)\n(.*?)^```$/gms)]
+    .filter((match) => match[1] === language)
+    .map((match) => match[2] ?? '');
 }
 
-/** Runs the blocks in one shell, as a reader does who pastes them; what each printed. */
+/** Runs the blocks in one shell, as if pasted, and returns the output of each. */
 async function runBlocks(blocks: string[], endpoint: string, directory: string): Promise<string[]> {
   const script = [
     'set -euo pipefail',
@@ -41,12 +42,37 @@ async function runBlocks(blocks: string[], endpoint: string, directory: string):
       AWS_PROFILE: undefined,
       AWS_DEFAULT_OUTPUT: 'json',
       AWS_PAGER: '',
+      AWS_EC2_METADATA_DISABLED: 'true',
+      DATABASE_URL: undefined,
+      PSQLRC: join(directory, 'no-psqlrc'),
+      LC_ALL: 'C',
     },
   });
   return stdout.split(`${endOfBlock}\n`);
 }
 
-describe.skipIf(!hasAwsCli)('the tour in README.md', () => {
+describe.runIf(hasAwsCli && hasPsql)('README.md', () => {
+  const database = useDatabase();
+  const server = useServer(database);
+
+  it('stores the order and prints the output that it shows', async () => {
+    const directory = await mkdtemp(join(tmpdir(), 'trunkline-readme-'));
+    onTestFinished(() => rm(directory, { recursive: true, force: true }));
+    await mkdir(join(directory, '.trunkline'));
+    await writeFile(join(directory, '.trunkline/connection-url'), database.url);
+
+    const commands = await readBlocks('README.md', 'Example', 'sh');
+    const [, received = '', backlog = ''] = await runBlocks(commands, server.url, directory);
+
+    const shown = await readBlocks('README.md', 'Example', 'text');
+    const trimLines = (text: string): string => text.replace(/\s+$/gm, '');
+    expect([received, backlog].map(trimLines)).toEqual(shown.map(trimLines));
+    const { rows } = await database.pool.query('select * from public.orders');
+    expect(rows).toEqual([{ id: 1, customer: 'Ada' }]);
+  }, 120_000);
+});
+
+describe.runIf(hasAwsCli)('docs/getting-started.md', () => {
   const server = useServer(useDatabase());
   let directory: string;
   let event: unknown;
@@ -60,7 +86,7 @@ describe.skipIf(!hasAwsCli)('the tour in README.md', () => {
 
   beforeAll(async () => {
     directory = await mkdtemp(join(tmpdir(), 'trunkline-tour-'));
-    const blocks = await readTour();
+    const blocks = await readBlocks('docs/getting-started.md', 'Send, receive and delete', 'sh');
     expect(blocks).toHaveLength(7);
     outputs = await runBlocks(blocks, server.url, directory);
     event = await readJson('event.json');
