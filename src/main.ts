@@ -121,7 +121,9 @@ async function startWorker(signal: AbortSignal): Promise<Opened> {
 async function start(signal: AbortSignal): Promise<Opened> {
   const config = readConfig(process.env);
   for (const name of config.unknownSettings) {
-    say(`${name} is not the name of a setting, and has no effect. README.md lists the settings.`);
+    say(
+      `${name} is not the name of a setting, and has no effect. docs/reference/configuration.md lists the settings.`,
+    );
   }
   const notice = ignoredDotenvNotice(process.env);
   if (notice !== undefined) {

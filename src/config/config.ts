@@ -26,7 +26,7 @@ import {
   yearSeconds,
 } from './setting-values.ts';
 
-/** Everything that can be set from outside. README.md has the table. */
+/** Everything that can be set from outside. docs/reference/configuration.md has the table. */
 export interface GivenConfig extends ProcessConfig, GivenSettings {}
 
 /** The configuration in effect: what was given, completed with the settings that the database stores. */

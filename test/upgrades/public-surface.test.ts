@@ -74,7 +74,8 @@ function isRead(name: string): boolean {
 }
 
 it('keeps the settings', () => {
-  const documented = read('README.md').match(/(?<=^\| `)[A-Z_]+(?=` \|)/gm) ?? [];
+  const documented =
+    read('docs/reference/configuration.md').match(/(?<=^\| `)[A-Z_]+(?=` \|)/gm) ?? [];
   expect(isRead('TRUNKLINE_NO_SUCH_SETTING')).toBe(false);
   expectReleasedFacts('settings.txt', [...documented, ...secretFileNames].filter(isRead));
 });

@@ -27,7 +27,8 @@ serviceAccount:
   name: ""
   annotations: {}
 
-# Queues to create and change at each start, as in docs/command.md: { orders: { attributes: { VisibilityTimeout: 60 } } }
+# Queues to create and change at each start, as in docs/reference/files.md:
+# { orders: { attributes: { VisibilityTimeout: 60 } } }
 queues: {}
 
 # Not used with autoscaling. Servers that start at the same time bring the schema up to date one after the other.

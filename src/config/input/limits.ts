@@ -1,6 +1,6 @@
 export const mebibyte = 1024 * 1024;
 
-/** Documented in docs/command.md. Sized for a 512 MB heap. */
+/** Documented in docs/reference/files.md. Sized for a 512 MB heap. */
 export const inputLimits = {
   fileMiB: 1,
   queuesFileMiB: 8,

@@ -10,8 +10,8 @@ it('has every action of SQS', () => {
   expect([...operations.keys()].toSorted()).toEqual(awsActions.toSorted());
 });
 
-it('has the same actions as the table of docs/http-api.md', () => {
-  const file = join(import.meta.dirname, '../../../docs/http-api.md');
+it('has the same actions as the table of docs/reference/http-api.md', () => {
+  const file = join(import.meta.dirname, '../../../docs/reference/http-api.md');
   const documented = [...readFileSync(file, 'utf8').matchAll(/^\| (\w+) \| yes \|/gm)];
   expect(documented.map(([, action]) => action)).toEqual([...operations.keys()].toSorted());
 });
