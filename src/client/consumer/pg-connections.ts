@@ -15,6 +15,7 @@ const overflowOptions = {
   idleTimeoutMillis: 1_000,
   allowExitOnIdle: true,
 };
+const loginTimeoutMs = 30_000;
 const cancelRequestCode = 80_877_102;
 const cancelTimeoutMs = 2_000;
 
@@ -28,7 +29,8 @@ interface Client extends NodeJS.EventEmitter {
 }
 
 interface Pool extends NodeJS.EventEmitter {
-  options: { max: number; password?: unknown; stream?: unknown };
+  options: { max: number; password?: unknown; stream?: unknown; connectionTimeoutMillis?: unknown };
+  Client?: new (options: object) => object;
   totalCount: number;
   connect(): Promise<Client>;
 }
@@ -48,6 +50,7 @@ export class PgConnections implements Connections {
 
   constructor(pool: Pool) {
     this.#pool = pool;
+    limitLogins(pool);
     this.permits = new Semaphore(Math.max(1, pool.options.max - 1));
   }
 
@@ -132,6 +135,23 @@ export class PgConnections implements Connections {
     }
     return first;
   }
+}
+
+/**
+ * By default `pg` waits forever for a login, so attempts that hang during an outage would fill the pool for good.
+ * The timeout goes on the clients: on the pool it would also fail application queries that wait for a free connection.
+ */
+function limitLogins(pool: Pool): void {
+  if (pool.Client === undefined || pool.options.connectionTimeoutMillis !== undefined) {
+    return;
+  }
+  pool.Client = class extends pool.Client {
+    constructor(options: object) {
+      // Unlike a spread, this keeps the password, which is not enumerable.
+      const copy = Object.defineProperties({}, Object.getOwnPropertyDescriptors(options));
+      super(Object.assign(copy, { connectionTimeoutMillis: loginTimeoutMs }));
+    }
+  };
 }
 
 function overflowFor(pool: Pool): Pool {

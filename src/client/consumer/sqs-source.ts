@@ -81,6 +81,11 @@ export class SqsSource implements MessageSource {
 
   /** @param client an `SQS` of the package `@aws-sdk/client-sqs`. The caller destroys it. */
   constructor(client: SqsClient, queueUrl: string) {
+    if ('send' in client && typeof client.receiveMessage !== 'function') {
+      throw new TypeError(
+        'SqsSource needs new SQS(...) from @aws-sdk/client-sqs, not an SQSClient.',
+      );
+    }
     this.queueName =
       queueUrl
         .replace(/[?#].*/, '')
