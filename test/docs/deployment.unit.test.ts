@@ -65,11 +65,13 @@ it.runIf(hasHelm)('The Helm chart', () => {
 it.runIf(hasHelm).each([
   { serviceAccount: { create: true }, accountName: 'shop-trunkline', queues: {} },
   { serviceAccount: { name: 'existing' }, accountName: 'existing', queues: { orders: {} } },
-])('The Helm chart works as a subchart, with account $accountName', ({ accountName, ...given }) => {
+  { serviceAccount: { create: true }, accountName: 'shop-my-sqs', queues: {}, alias: 'my_SQS' },
+])('The Helm chart works as a subchart, with account $accountName', (example) => {
+  const { accountName, alias = 'trunkline', ...given } = example;
   const parent = mkdtempSync(join(tmpdir(), 'trunkline-chart-'));
   onTestFinished(() => rmSync(parent, { recursive: true }));
   cpSync(chart, join(parent, 'charts/trunkline'), { recursive: true });
-  const dependencies = [{ name: 'trunkline', version: '*', condition: 'trunkline.enabled' }];
+  const dependencies = [{ name: 'trunkline', version: '*', alias, condition: `${alias}.enabled` }];
   writeFileSync(
     join(parent, 'Chart.yaml'),
     JSON.stringify({ apiVersion: 'v2', name: 'shop', version: '1.0.0', dependencies }),
@@ -84,7 +86,7 @@ it.runIf(hasHelm).each([
   };
   const render = (values: object): string =>
     execFileSync('helm', ['template', 'shop', parent, '--values', '-'], {
-      input: JSON.stringify({ trunkline: values }),
+      input: JSON.stringify({ [alias]: values }),
       encoding: 'utf8',
       stdio: 'pipe',
     });

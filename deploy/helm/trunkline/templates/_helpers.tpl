@@ -2,7 +2,7 @@
 {{- if contains .Chart.Name .Release.Name -}}
 {{- .Release.Name | trunc 52 | trimSuffix "-" -}}
 {{- else -}}
-{{- printf "%s-%s" .Release.Name .Chart.Name | trunc 52 | trimSuffix "-" -}}
+{{- printf "%s-%s" .Release.Name .Chart.Name | lower | replace "_" "-" | trunc 52 | trimSuffix "-" -}}
 {{- end -}}
 {{- end -}}
 
