@@ -1,5 +1,42 @@
--- Requests use two of the tables that change here.
-lock table trunkline.queues in access exclusive mode;
+-- Takes every lock of the 0.2.0 upgrade at once. Callers lock these relations in different orders, so waiting for one
+-- while holding another could deadlock them. This waits only for the table that was busy last, while holding nothing.
+do $$
+declare
+  v_awaited regclass := 'trunkline.queues';
+  v_relation regclass;
+  v_is_table boolean;
+  v_deadline constant timestamptz := clock_timestamp() + interval '2 seconds';
+begin
+  loop
+    v_relation := null;
+    begin
+      execute format('lock table %s in access exclusive mode', v_awaited);
+      for v_relation, v_is_table in
+        select oid, relkind = 'r'
+        from pg_class
+        where relnamespace = 'trunkline'::regnamespace
+          and relname in (
+            'queues', 'settings', 'queue_grants', 'transfers', 'queue_moves',
+            -- The views and the tables that they read.
+            'queue_backlog', 'queue_history', 'message_group_backlog', 'in_flight_messages',
+            'queue_statistics', 'message_groups', 'noisy_groups', 'message_move_tasks', 'message_move_progress'
+          )
+        order by relkind
+      loop
+        execute format('lock table %s in access exclusive mode nowait', v_relation);
+      end loop;
+      return;
+    exception when lock_not_available then
+      if v_relation is null or clock_timestamp() > v_deadline then
+        raise;
+      end if;
+      -- Locking a view also locks its tables, one after another, so a view is never waited for.
+      v_awaited := case when v_is_table then v_relation else v_awaited end;
+    end;
+    perform pg_sleep(random() * 0.01);
+  end loop;
+end
+$$;
 
 -- Whether an operator chose the region. If not, an ARN with any region can name a queue.
 alter table trunkline.settings add column is_region_explicit boolean;

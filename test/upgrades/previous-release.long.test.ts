@@ -75,6 +75,8 @@ it.runIf(hasHistory)('completes SQL calls that were waiting for the upgrade', as
     `send_message('jobs.fifo', 'a', message_group_id => 'g', message_deduplication_id => 'd')`,
     `send_message_batch('jobs', array['a'], array[1])`,
     `receive_message('jobs')`,
+    `get_queue_attributes('jobs')`,
+    `list_queue_tags('jobs')`,
     `receive_message('jobs.fifo')`,
     `delete_message_batch('jobs', '{}')`,
     `change_message_visibility_batch('jobs', '{}', '{}')`,

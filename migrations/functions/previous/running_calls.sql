@@ -41,3 +41,9 @@ returns setof trunkline.received_message
 language sql
 set search_path = pg_catalog, pg_temp
 as $$ select * from trunkline._receive_fifo_messages($1, $2, $3, $4, $5) $$;
+
+create or replace function trunkline._refuse_queue(p_name text, p_privilege text)
+returns trunkline.refusal
+language sql
+set search_path = pg_catalog, pg_temp
+as $$ select null::trunkline.refusal from trunkline._raise_queue_not_found(p_name, p_privilege) $$;
