@@ -142,7 +142,7 @@ describe('The Fastify plugin', () => {
     const refused = fastify();
     const directDatabaseUrl = 'postgresql://localhost:none/queues';
     await expect(refused.register(trunkline, { pool, directDatabaseUrl }).ready()).rejects.toThrow(
-      'Invalid URL',
+      'the port must be a number',
     );
     expect({ waiting: pool.waitingCount, busy: pool.totalCount - pool.idleCount }).toEqual({
       waiting: 0,
