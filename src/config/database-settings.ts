@@ -136,7 +136,10 @@ function readDatabases(text: string, path: string | undefined): PerDatabase<Data
     const [, [error]] = Schema.Errors(shape, databases);
     const keys = error?.instancePath.split('/').slice(1) ?? [];
     const cause = error?.keyword === 'boolean' ? 'unknown key' : error?.message;
-    throw wrong(`${[...keys, cause].join(': ')}. docs/databases.md has the form`, ...keys);
+    throw wrong(
+      `${[...keys, cause].join(': ')}. docs/operations/several-databases.md has the form`,
+      ...keys,
+    );
   }
   const all = Object.entries(databases);
   for (const [name, given] of all) {

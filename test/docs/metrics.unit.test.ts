@@ -32,7 +32,9 @@ const names = metrics.flatMap(({ name, type }) =>
 );
 
 it('The table of metrics has each with its type', () => {
-  const table = [...read('docs/monitoring.md').matchAll(/^\| `(trunkline_\w+)` \| (\w+) \|/gm)];
+  const table = [
+    ...read('docs/reference/metrics.md').matchAll(/^\| `(trunkline_\w+)` \| (\w+) \|/gm),
+  ];
   expect(table.map(([, name, type]) => `${name} ${type}`).sort()).toEqual(
     metrics
       .filter(({ name }) => name.startsWith('trunkline_'))

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { thisRelease } from '../../src/postgres/migrate/release.ts';
 
-/** What the installer relies on; docs/upgrades.md has the reasons. */
+/** What the installer relies on; docs/internals/schema-changes.md has the reasons. */
 const files = readdirSync(thisRelease.migrationsDirectory, { recursive: true, encoding: 'utf8' })
   .filter((file) => file.endsWith('.sql'))
   .map((file) => ({

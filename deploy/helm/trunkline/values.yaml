@@ -40,7 +40,7 @@ autoscaling:
   maxReplicas: 6
   # In per cent of the request for CPU.
   targetCPUUtilization: 120
-  # One server for so many visible messages; 0 is off. It needs a metric of docs/deployment.md.
+  # One server for so many visible messages; 0 is off. It needs a metric of docs/operations/deployment.md.
   visibleMessagesPerReplica: 0
 
 podDisruptionBudget:

@@ -22,7 +22,7 @@ const databaseTag = 'trunkline:database';
  */
 const countedForMs = 10_000;
 
-/** Chooses the databases of new queues. docs/databases.md has the rules. */
+/** Chooses the databases of new queues. docs/operations/several-databases.md has the rules. */
 export class Placement {
   readonly #databases: DatabaseSet;
   readonly #findHome: FindHome;
