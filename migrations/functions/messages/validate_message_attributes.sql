@@ -124,3 +124,59 @@ begin
   end loop;
 end
 $$;
+
+-- Recognizes the usual valid attributes, strings and plain numbers under ASCII names, by one match on their JSON text.
+-- False only means that _validate_message_attributes must decide, which takes many times as long.
+create or replace function trunkline._are_common_attributes(p_attributes jsonb, p_text text)
+returns boolean
+language plpgsql
+immutable
+strict
+set search_path = pg_catalog, pg_temp
+as $$
+begin
+  if p_text !~ (
+    '^[{](?:"[A-Za-z0-9_-]+(?:[.][A-Za-z0-9_-]+)*": [{]"DataType": "'
+    || $re$(?:String", "StringValue": "(?:[^"\\\ufffe\uffff]|\\["\\nrt])+$re$
+    || '|Number", "StringValue": "-?[0-9]+(?:[.][0-9]+)?)"[}](?:, |[}]$))+$'
+  ) or p_text ~* '"(?:aws|amazon)[.]' then
+    return false;
+  end if;
+  -- Lengths are checked apart, because a counted repetition makes a regular expression slow.
+  if p_text like '%"Number"%' and p_text ~ '"-?[0-9.]{39}' then
+    return false;
+  end if;
+  -- This is too short for eleven attributes or a name of 257 bytes.
+  if octet_length(p_text) <= 300 then
+    return true;
+  end if;
+  return (select count(*) <= 10 and max(octet_length(name)) <= 256 from jsonb_object_keys(p_attributes) as name);
+end
+$$;
+
+-- Validates the attributes of each message, and returns them as the JSON text to store, or null for none.
+create or replace function trunkline._accept_message_attributes(p_attributes jsonb[])
+returns text[]
+language plpgsql
+immutable
+strict
+set search_path = pg_catalog, pg_temp
+as $$
+declare
+  v_given jsonb;
+  v_text text;
+  v_texts text[] := '{}';
+begin
+  foreach v_given in array p_attributes loop
+    v_text := v_given::text;
+    if not trunkline._are_common_attributes(v_given, v_text) then
+      -- A null counts as not given, as over HTTP.
+      v_given := nullif(nullif(jsonb_strip_nulls(v_given), '{}'), 'null');
+      perform trunkline._validate_message_attributes(v_given) where v_given is not null;
+      v_text := v_given::text;
+    end if;
+    v_texts := array_append(v_texts, v_text);
+  end loop;
+  return v_texts;
+end
+$$;

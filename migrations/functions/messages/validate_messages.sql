@@ -36,7 +36,7 @@ begin atomic
   select length(p_text) between 1 and 128 and p_text !~ '[^!-~]';
 end;
 
--- Raises an error for the first message that SQS does not accept. Sizes are checked where messages are stored.
+-- Raises an error for the first message that SQS does not accept. Attributes and sizes are checked separately.
 --
 -- src/sqs/message-input.ts has the same rules for requests over HTTP, which are checked before they get to the
 -- database.
@@ -45,7 +45,6 @@ create or replace function trunkline._validate_messages(
   p_delay_limit_seconds integer,
   p_bodies text[],
   p_delays_seconds bigint[],
-  p_attributes jsonb[],
   p_group_ids text[],
   p_deduplication_ids text[]
 )
@@ -108,12 +107,6 @@ begin
     else
       null;
   end case;
-
-  if p_attributes is not null then
-    perform trunkline._validate_message_attributes(given.attributes)
-    from unnest(p_attributes) as given (attributes)
-    where given.attributes is not null;
-  end if;
 end
 $$;
 

@@ -15,7 +15,7 @@ set search_path = pg_catalog, pg_temp
 as $$
 declare
   v_count constant integer := coalesce(cardinality(p_bodies), 0);
-  v_attributes jsonb[];
+  v_attributes text[];
   v_id_seed constant text := trunkline._message_id_seed();
   v_sizes integer[];
   -- An assignment is cheaper than `perform`.
@@ -31,26 +31,24 @@ begin
     raise exception 'Each array must be null or have one element for each message body.' using errcode = 'TQ012';
   end if;
 
-  if num_nonnulls(variadic p_attributes) > 0 then
-    v_attributes := array(
-      -- A null counts as not given, as over HTTP.
-      select nullif(nullif(jsonb_strip_nulls(given.attributes), '{}'), 'null')
-      from unnest(p_attributes) with ordinality as given (attributes, ordinality)
-      order by given.ordinality
-    );
-  end if;
   perform trunkline._validate_messages(
     (p_queue).is_fifo, trunkline._delay_limit((p_queue).message_retention_seconds), p_bodies, p_delays_seconds,
-    v_attributes, p_group_ids, p_deduplication_ids
+    p_group_ids, p_deduplication_ids
   );
+  if num_nonnulls(variadic p_attributes) > 0 then
+    v_attributes := trunkline._accept_message_attributes(p_attributes);
+  end if;
   if num_nonnulls(variadic p_trace_headers) > 0 then
     perform trunkline._validate_trace_headers(p_trace_headers);
   end if;
 
   v_sizes := array(
-    -- Without this case the calls would be a quarter of the cost of sending 100 000 messages without attributes.
-    select octet_length(given.body)
-      + case when given.attributes is null then 0 else trunkline._message_attributes_size(given.attributes) end
+    -- Sizes are only compared with the limit. Attributes count less than their JSON text, so they matter only near it.
+    select octet_length(given.body) + case
+      when octet_length(given.body) + octet_length(given.attributes) > (p_queue).maximum_message_size_bytes
+        then trunkline._message_attributes_size(given.attributes::jsonb)
+      else 0
+    end
     from unnest(p_bodies, v_attributes) with ordinality as given (body, attributes, ordinality)
     order by given.ordinality
   );
@@ -71,7 +69,7 @@ begin
       perform from trunkline.queues as queue where queue.id = (p_queue).id for key share;
     end if;
     v_sent := trunkline._send_fifo_messages(
-      p_queue, message_ids, p_bodies, v_sizes, v_attributes::text[], p_trace_headers, p_group_ids,
+      p_queue, message_ids, p_bodies, v_sizes, v_attributes, p_trace_headers, p_group_ids,
       p_deduplication_ids, null
     );
     message_ids := v_sent.message_ids;
@@ -82,7 +80,7 @@ begin
     end if;
   else
     v_ignored := trunkline._send_standard_messages(
-      p_queue, message_ids, p_bodies, v_sizes, p_delays_seconds::integer[], v_attributes::text[],
+      p_queue, message_ids, p_bodies, v_sizes, p_delays_seconds::integer[], v_attributes,
       p_trace_headers, p_group_ids, null
     );
   end if;

@@ -1,0 +1,72 @@
+import fc from 'fast-check';
+import { expect, it } from 'vitest';
+import { useDatabase } from '../../support/database.ts';
+
+const { pool } = useDatabase();
+
+const valid = { DataType: 'String', StringValue: 'x' };
+const joined = (...parts: string[]) =>
+  fc.array(fc.constantFrom(...parts), { maxLength: 4 }).map((chosen) => chosen.join(''));
+const name = joined('a', '-', '.', 'aWs.', 'AMAZON.', 'é', '×', ' ', '"', 'n'.repeat(128));
+const value = joined(
+  '1',
+  '.',
+  '-',
+  'e',
+  '9'.repeat(19),
+  '"',
+  '\\',
+  '"}, "',
+  '\n',
+  '\b',
+  '\u0001',
+  '\uffff',
+  '😀',
+);
+const attribute = fc.oneof(
+  fc.record({
+    DataType: fc.constantFrom('String', 'Number', 'Binary', 'String.x', ''),
+    StringValue: value,
+  }),
+  fc.record(
+    {
+      DataType: fc.constantFrom('String', null),
+      StringValue: fc.constantFrom('x', 1, null),
+      BinaryValue: value,
+    },
+    { requiredKeys: [] },
+  ),
+);
+/** One doubtful part among valid ones, so that no other fault hides it. */
+const attributes = fc
+  .tuple(
+    fc.oneof(fc.tuple(name, fc.constant(valid)), fc.tuple(fc.constant('a'), attribute)),
+    fc.constantFrom(0, 2, 9, 10),
+  )
+  .map(([entry, length]) =>
+    Object.fromEntries([entry, ...Array.from({ length }, (_, index) => [`k${index}`, valid])]),
+  );
+
+it('skips the detailed validation only for attributes that would pass it unchanged', async () => {
+  const { rows } = await pool.query(
+    `select trunkline._validate_message_attributes(given), given = jsonb_strip_nulls(given) as is_unchanged
+    from jsonb_array_elements($1) as given
+    where trunkline._are_common_attributes(given, given::text)`,
+    [JSON.stringify(fc.sample(attributes, 10_000))],
+  );
+  expect(rows.length).toBeGreaterThan(300);
+  expect(rows.filter((row) => !row.is_unchanged)).toEqual([]);
+});
+
+it('skips it for the attributes that applications usually send', async () => {
+  const given = {
+    'event.type': { DataType: 'String', StringValue: 'Bestellung geändert' },
+    _context: { DataType: 'String', StringValue: JSON.stringify({ trace: 'a'.repeat(400) }) },
+    'retry-count': { DataType: 'Number', StringValue: '-3.5' },
+  };
+  const { rows } = await pool.query(
+    'select trunkline._are_common_attributes($1::jsonb, $1::jsonb::text) as is_common',
+    [given],
+  );
+  expect(rows).toEqual([{ is_common: true }]);
+});
