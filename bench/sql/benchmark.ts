@@ -9,6 +9,21 @@ import { installPgmq } from './pgmq.ts';
 import { rawStatements } from './raw-statements.ts';
 import type { SqlQueue } from './sql-queue.ts';
 import { trunklineFunctions } from './trunkline.ts';
+import { bodyOnly, jsonEvents, type Workload } from './workloads.ts';
+
+const small = jsonEvents('0.3 kB', 256);
+const medium = jsonEvents('1.4 kB', 1_400);
+const cases: [workload: Workload, batchSize: number, connectionCount: number][] = [
+  [bodyOnly, 1, 1],
+  [bodyOnly, 100, 1],
+  [small, 1, 1],
+  [small, 100, 1],
+  [medium, 1, 1],
+  [medium, 10, 1],
+  [medium, 100, 1],
+  [medium, 10, 2],
+  [jsonEvents('32 kB', 32_000), 10, 1],
+];
 
 /** The SQL API against what PostgreSQL could do at most, and against another queue in SQL. */
 export const sql: Benchmark = {
@@ -33,17 +48,19 @@ export const sql: Benchmark = {
     const comparison = new Comparison('Messages/s by SQL statements', ours ?? '', others);
 
     for (let round = 1; round <= run.rounds; round += 1) {
-      for (const connections of [clients.slice(0, 1), clients]) {
-        for (const size of [1, 10, 100]) {
-          for (const queue of queues) {
-            const what = `in ${size}, ${connections.length} connection${connections.length > 1 ? 's' : ''}`;
-            run.progress(`Round ${round} of ${run.rounds}: ${queue.name}, ${what}`);
-            await peers.attempt(queue.name, async () => {
-              const figures = await measure(queue, connections, size, run.seconds);
-              comparison.record(`Send ${what}`, queue.name, figures.sent);
-              comparison.record(`Receive + delete ${what}`, queue.name, figures.drained);
-            });
-          }
+      for (const [workload, size, connectionCount] of cases) {
+        const connections = clients.slice(0, connectionCount);
+        // The raw statements store no attributes.
+        for (const queue of queues.filter(
+          (one) => one !== rawStatements || workload === bodyOnly,
+        )) {
+          const what = `${workload.name}, in ${size}, ${connections.length} connection${connections.length > 1 ? 's' : ''}`;
+          run.progress(`Round ${round} of ${run.rounds}: ${queue.name}, ${what}`);
+          await peers.attempt(queue.name, async () => {
+            const figures = await measure(queue, connections, size, workload, run.seconds);
+            comparison.record(`Send ${what}`, queue.name, figures.sent);
+            comparison.record(`Receive + delete ${what}`, queue.name, figures.drained);
+          });
         }
       }
     }
@@ -63,6 +80,7 @@ async function measure(
   queue: SqlQueue,
   connections: readonly Client[],
   size: number,
+  workload: Workload,
   seconds: number,
 ): Promise<{ sent: number; drained: number }> {
   const [first] = connections;
@@ -72,7 +90,7 @@ async function measure(
   const sent = await runLoad({
     connections,
     seconds,
-    step: (client) => queue.send(client, size),
+    step: (client) => queue.send(client, size, workload),
   });
   const drained = await runLoad({
     connections,

@@ -1,4 +1,5 @@
 import type { Client } from 'pg';
+import type { Workload } from './workloads.ts';
 
 /** A queue that is used by SQL statements, each a transaction of its own. */
 export interface SqlQueue {
@@ -6,7 +7,7 @@ export interface SqlQueue {
   /** Sets up what is not there, and removes all messages. */
   empty(client: Client): Promise<void>;
   /** Answers how many messages were sent. */
-  send(client: Client, count: number): Promise<number>;
+  send(client: Client, count: number, workload?: Workload): Promise<number>;
   /** Receives up to so many messages, then deletes them; answers how many there were. */
   drain(client: Client, count: number): Promise<number>;
 }

@@ -2,11 +2,27 @@ import { randomUUID } from 'node:crypto';
 import { messageBody } from '../harness/load.ts';
 import { truncateMessages } from '../harness/truncate-messages.ts';
 import type { SqlQueue } from './sql-queue.ts';
+import { bodyOnly, type Workload } from './workloads.ts';
 
 /** The public functions, as a program of any language calls them. */
-export const trunklineFunctions = queueOf('Trunkline', 'bench', {}, (count) => [
-  Array.from({ length: count }, () => messageBody),
-]);
+export const trunklineFunctions = queueOf(
+  'Trunkline',
+  'bench',
+  {},
+  (count, { body, attributes }) => [
+    Array.from({ length: count }, () => body),
+    null,
+    attributes && Array.from({ length: count }, () => messageAttributes(attributes())),
+  ],
+);
+
+function messageAttributes(values: Record<string, string>): string {
+  const entries = Object.entries(values).map(([name, StringValue]) => [
+    name,
+    { DataType: 'String', StringValue },
+  ]);
+  return JSON.stringify(Object.fromEntries(entries));
+}
 
 /** The same with a FIFO queue of a hundred groups. */
 export const trunklineFifoFunctions = queueOf(
@@ -27,7 +43,7 @@ function queueOf(
   name: string,
   queueName: string,
   attributes: Record<string, string>,
-  toArguments: (count: number) => unknown[],
+  toArguments: (count: number, workload: Workload) => unknown[],
 ): SqlQueue {
   return {
     name,
@@ -38,8 +54,8 @@ function queueOf(
         JSON.stringify(attributes),
       ]);
     },
-    async send(client, count) {
-      const values = [queueName, ...toArguments(count)];
+    async send(client, count, workload = bodyOnly) {
+      const values = [queueName, ...toArguments(count, workload)];
       await client.query({
         name: `send to ${queueName}`,
         text: `select * from trunkline.send_message_batch(${values.map((_, index) => `$${index + 1}`)})`,
@@ -50,7 +66,7 @@ function queueOf(
     async drain(client, count) {
       const { rows } = await client.query<{ receipt_handle: string }>({
         name: 'receive',
-        text: `select receipt_handle, body from trunkline.receive_message($1, $2, 600)`,
+        text: `select receipt_handle, body, message_attributes from trunkline.receive_message($1, $2, 600)`,
         values: [queueName, count],
       });
       if (rows.length > 0) {
