@@ -17,6 +17,8 @@ returns table (
 )
 language plpgsql
 stable
+-- The default estimate of 1,000 rows would make the view costly enough for JIT compilation.
+rows 1
 security definer
 set search_path = pg_catalog, pg_temp
 as $$
