@@ -1,4 +1,4 @@
--- State that lets servers reconcile forwarding queues and moves. docs/architecture.md has the invariants.
+-- State that lets servers reconcile forwarding queues and moves. docs/internals/routing.md has the invariants.
 
 lock table trunkline.queues in access exclusive mode;
 

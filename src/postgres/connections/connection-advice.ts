@@ -53,7 +53,7 @@ export function adviceFor(error: Error, parameters: ConnectionParameters): strin
   if (/CERT|CRL|^UNABLE_TO_|^INVALID_(CA|PURPOSE)$/.test(code)) {
     const remedy = /EXPIRED|NOT_YET_VALID|REVOKED/.test(code)
       ? 'Renew it'
-      : 'Add sslrootcert=/path/to/ca.pem with the authority that signed it';
+      : `${sslrootcert === undefined ? 'Add' : 'Use'} sslrootcert=/path/to/ca.pem with the authority that signed it`;
     const relax =
       canRelax && (isTlsOptional || (sslmode === 'require' && sslrootcert === undefined))
         ? `, or add uselibpqcompat=true to skip verification, as psql does with sslmode=${sslmode}`
