@@ -165,11 +165,11 @@ export function withSchema<Result>(
   options?: { onlyReads: boolean },
 ): Work<Result> {
   return async (database) => {
-    const reason = await findDatabaseProblem(database.pool, options);
+    const { config: given, name, pool } = database;
+    const reason = await findDatabaseProblem(pool, { ...options, urlSetting: urlSettingOf(given) });
     if (reason !== undefined) {
-      throw new CommandError(reason);
+      throw new CommandError(name === undefined ? reason : `${reason} (Database: ${name})`);
     }
-    const { config: given, pool } = database;
     const config = { ...given, ...(await readStoredSettings(pool, given)) };
     return await work({ ...database, config, given });
   };
@@ -215,7 +215,8 @@ async function open<Result>(
   { name, url: connectionString }: DatabaseSettings,
   work: Work<Result>,
 ): Promise<Result> {
-  const wait = { connectionString, urlSetting: urlSettingOf(config), waitMs: 0, log: () => {} };
+  const urlSetting = `${config.databases ? `the entry "${name}" of ` : ''}${urlSettingOf(config)}`;
+  const wait = { connectionString, urlSetting, waitMs: 0, log: () => {} };
   const done = withDatabase(wait, async () => {
     const pool = createPool(connectionString);
     try {

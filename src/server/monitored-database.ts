@@ -69,7 +69,7 @@ export class MonitoredDatabase {
           ? `The database has not answered a request for ${Math.round(use.maxMs / 1000)} s.`
           : undefined,
       // Thousands of requests may wait for the others.
-      () => findDatabaseProblem(pools.polling),
+      () => findDatabaseProblem(pools.polling, { urlSetting: urlSettingOf(options) }),
     ]);
     this.#metrics =
       options.admin &&

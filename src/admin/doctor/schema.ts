@@ -1,4 +1,5 @@
 import { SecretCipher } from '../../access/secret-cipher.ts';
+import { urlSettingOf } from '../../config/database-settings.ts';
 import { findDatabaseProblem } from '../../postgres/migrate/compatibility.ts';
 import { findMissingRoles } from '../../postgres/migrate/roles.ts';
 import { StatementRunner } from '../../postgres/statements/statement.ts';
@@ -19,7 +20,7 @@ interface SchemaRights {
   closedTables: string[];
 }
 
-export async function checkSchema({ pool }: CheckedDatabase): Promise<Finding[]> {
+export async function checkSchema({ pool, config }: CheckedDatabase): Promise<Finding[]> {
   const about = 'schema';
   const { rows } = await pool.query<SchemaRights>(
     `select
@@ -53,7 +54,7 @@ export async function checkSchema({ pool }: CheckedDatabase): Promise<Finding[]>
     const text = `The role ${role} lacks rights on tables of the schema: ${closedTables.join(', ')}. Run as an administrator: grant all on all tables in schema trunkline to ${owner};`;
     return [{ level: 'problem', about, text }];
   }
-  const reason = await findDatabaseProblem(pool);
+  const reason = await findDatabaseProblem(pool, { urlSetting: urlSettingOf(config) });
   return [
     reason === undefined
       ? { level: 'ok', about, text: 'It is up to date, and the role has its rights.' }

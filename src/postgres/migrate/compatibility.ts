@@ -55,7 +55,7 @@ export async function checkCompatibility(connection: ClientBase | Pool): Promise
  */
 export async function findDatabaseProblem(
   pool: Pool,
-  { onlyReads = false } = {},
+  { onlyReads = false, urlSetting = 'DATABASE_URL' } = {},
 ): Promise<string | undefined> {
   const known = await readMigrationNames(thisRelease.migrationsDirectory);
   const { rows: tables } = await pool.query<{ is_format_1: boolean; is_installed: boolean }>(
@@ -81,7 +81,7 @@ export async function findDatabaseProblem(
     ])
     .executeTakeFirst();
   if (found?.is_read_only && !onlyReads) {
-    return 'The database takes no changes: it is a standby, or set to read only. Set DATABASE_URL to the primary.';
+    return `The database takes no changes: it is a standby, or set to read only. Set ${urlSetting} to the primary.`;
   }
   if (found === undefined) {
     return 'The schema trunkline has tables but lacks their initial rows, as after a schema-only dump. Run `trunkline migrate` or start a server to repair it.';
