@@ -22,6 +22,9 @@ export interface Examination {
   places?: Map<string, Place[]>;
 }
 
+/** Keeps each statement far below the statement timeout. */
+const queuesPerRead = 2_000;
+
 export async function examineOne(
   name: string | undefined,
   database: CheckedDatabase,
@@ -34,7 +37,11 @@ export async function examineOne(
   const statements = new StatementRunner(pool);
   const queues = await new QueueStore(statements, typedDatabase(pool)).listAddresses();
   const all = distinctQueues([...queues, ...(await listSharedQueues(statements))]);
-  return { name, findings, queues, places: await readPlaces({ name, statements }, all) };
+  const pages: Map<string, Place[]>[] = [];
+  while (all.length > 0) {
+    pages.push(await readPlaces({ name, statements }, all.splice(0, queuesPerRead)));
+  }
+  return { name, findings, queues, places: new Map(pages.flatMap((page) => [...page])) };
 }
 
 /** Returns the findings of all databases, and whether a name is in several. */

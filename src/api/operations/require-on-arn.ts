@@ -1,6 +1,5 @@
 import type { LocatedQueue } from '../../engine/routing/queue-database.ts';
-import { SqsError } from '../../sqs/errors.ts';
-import { addressFromArn } from '../../sqs/queue-address.ts';
+import { addressFromArn, isPossible } from '../../sqs/queue-address.ts';
 import type { RequestContext } from './operation.ts';
 
 /**
@@ -15,20 +14,13 @@ export async function requireOnArn(
   ...actions: string[]
 ): Promise<LocatedQueue | undefined> {
   const address = addressFromArn(arn ?? '');
-  if (address === undefined) {
-    return undefined;
-  }
-  try {
-    return await context.queues.withQueue(address, async (queue) => {
-      for (const action of actions) {
-        context.access.require(action, queue);
-      }
-      return queue;
-    });
-  } catch (error) {
-    if (!(error instanceof SqsError && error.errorName === 'QueueDoesNotExist')) {
-      throw error;
+  // Not from the cache: statements that take an ARN would not notice that the queue has left their database.
+  const queue =
+    address && isPossible(address) ? await context.databases.findQueue(address) : undefined;
+  if (queue !== undefined) {
+    for (const action of actions) {
+      context.access.require(action, queue);
     }
-    return undefined;
   }
+  return queue;
 }

@@ -7,6 +7,7 @@ import { type QueueState, Reconciler } from '../routing/reconciler.ts';
 import type { BackgroundService } from './maintenance.ts';
 
 const pauseMs = 500;
+const fullCheckIntervalMs = 60_000;
 /** Bounds the delay of a shutdown. The queues that are left come first in the next run. */
 const runLimitMs = 1_000;
 /** The time between two checks for changes grows with their cost, so their share of a database's time does not. */
@@ -77,7 +78,9 @@ export class ReconcileService implements BackgroundService {
     const { base, perQueue, perSharedQueue } = checkIntervalMs;
     const largest = Math.max(0, ...sums.flat().map(({ count }) => count));
     this.#checkAtMs = performance.now() + base + perQueue * largest;
-    const fingerprint = JSON.stringify(sums) + JSON.stringify(reconciler.unavailable);
+    // A retired route becomes removable with time alone.
+    const period = Math.floor(performance.now() / fullCheckIntervalMs);
+    const fingerprint = JSON.stringify([period, sums]) + JSON.stringify(reconciler.unavailable);
     if (fingerprint === this.#fingerprint) {
       return undefined;
     }

@@ -11,10 +11,15 @@ export type Step =
 /** Whether each configured database has responded. */
 export type Availability = ReadonlyMap<string, boolean>;
 
-/** Returns the first home, but not one that an interrupted move of 0.1.0 has only prepared. */
-export function homeOf(places: readonly Place[]): Place | undefined {
+/** There are several if SQL programs have used a name twice. One that 0.1.0 has only prepared for a move is none. */
+function homesOf(places: readonly Place[]): Place[] {
   const homes = places.filter(({ role }) => role === 'home');
-  return homes.find(({ movesFrom }) => !homes.some(({ database }) => database === movesFrom));
+  return homes.filter(({ movesFrom }) => !homes.some(({ database }) => database === movesFrom));
+}
+
+/** Returns the home that servers use. */
+export function homeOf(places: readonly Place[]): Place | undefined {
+  return homesOf(places)[0];
 }
 
 /** These steps may take as long as a visibility timeout. The queue is fully usable meanwhile. */
@@ -102,6 +107,6 @@ export function plan(places: readonly Place[], isUp: Availability, wantedIn?: st
   return [
     ...replaced.map((place): Step => ({ kind: 'remove route', place })),
     ...current.filter(({ role }) => role !== 'home').flatMap(planRoute),
-    ...(home === undefined ? [] : planMove(home)),
+    ...homesOf(places).flatMap(planMove),
   ];
 }

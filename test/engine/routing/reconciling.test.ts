@@ -1,8 +1,10 @@
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { Pool } from 'pg';
 import { expect, it, onTestFinished } from 'vitest';
 import { applyQueuesFile } from '../../../src/admin/declared-queues/apply-queues-file.ts';
+import { checkSchema } from '../../../src/admin/doctor/schema.ts';
 import { examineOne, joinFindings } from '../../../src/admin/doctor/several-databases.ts';
 import { readConfig } from '../../../src/config/config.ts';
 import { Reconciler } from '../../../src/engine/routing/reconciler.ts';
@@ -329,6 +331,36 @@ it('applies a change at the new home, although the server has cached the old one
   await ok('DeleteQueue', { QueueUrl: 'q' });
   await settle();
   expect(await cluster.everywhere('select name from trunkline.queues')).toEqual([]);
+});
+
+it('lists the move tasks of the new home, although the server has cached the old one', async () => {
+  await createPair();
+  await ok('ListQueueTags', { QueueUrl: 'kd' });
+  await move('kd', 'a');
+  await sql('a', `select trunkline.start_message_move_task('kd')`);
+  expect(await latestTask()).toMatchObject({ Status: 'RUNNING' });
+});
+
+it('ends the move of a queue whose name is also taken in an earlier database', async () => {
+  await create('q', 'b');
+  await send('b', 'q', ['1']);
+  await move('q', 'c');
+  await sql('a', `select trunkline.create_queue('q')`);
+  await maintain();
+  await maintain();
+  await maintain();
+  expect(await sql('c', 'select moves_from from trunkline.queues')).toEqual([{ moves_from: null }]);
+  expect(await take('c', 'q')).toEqual(['1']);
+});
+
+it('names TRUNKLINE_DATABASES when a database is read-only', async () => {
+  const { url } = cluster.stores.b;
+  const pool = new Pool({ connectionString: url, options: '-c default_transaction_read_only=on' });
+  onTestFinished(() => pool.end());
+  const config = await resolveConfig(readConfig(cluster.environment()), url);
+  expect(await checkSchema({ config, pool })).toMatchObject([
+    { text: expect.stringContaining('TRUNKLINE_DATABASES') },
+  ]);
 });
 
 it('keeps deduplication ids over chained moves, which do not wait for them to expire', async () => {
