@@ -199,5 +199,7 @@ it('reads as much beside ten thousand idle queues as beside none', async () => {
     select made.id, 0, 0, clock_timestamp() - interval '30 seconds' from made`,
   );
   await pool.query('analyze trunkline.queue_progress, trunkline.queues');
+  // New statistics invalidate cached plans, and planning reads the catalog.
+  await measure();
   expect(await measure()).toBeLessThan(alone + 40);
 });
