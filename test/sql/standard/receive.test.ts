@@ -130,7 +130,7 @@ describe('Many receivers', () => {
 
 it('receives with JIT compilation turned off', async () => {
   const { rows } = await pool.query(
-    `select proname, 'jit=off' = any (proconfig) as is_off
+    `select distinct proname, 'jit=off' = any (proconfig) as is_off
     from pg_proc
     where proname in ('_receive_messages', '_receive_fifo_messages')`,
   );
