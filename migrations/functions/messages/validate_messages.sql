@@ -76,6 +76,15 @@ begin
   order by given.ordinality
   limit 1;
 
+  if not found then
+    if p_attributes is not null then
+      perform trunkline._validate_message_attributes(given.attributes)
+      from unnest(p_attributes) as given (attributes)
+      where given.attributes is not null;
+    end if;
+    return;
+  end if;
+
   case v_message.fault
     when 'no body' then
       raise exception 'The request must contain the parameter MessageBody.' using errcode = 'TQ013';
@@ -104,8 +113,6 @@ begin
       raise exception 'Value % for parameter DelaySeconds is invalid. Reason: The request include parameter that is not valid for this queue type.',
         v_message.delay_seconds
         using errcode = 'TQ012', hint = 'The messages of a FIFO queue are delayed by its attribute DelaySeconds.';
-    else
-      null;
   end case;
 end
 $$;
