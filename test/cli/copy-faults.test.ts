@@ -145,3 +145,23 @@ it('does not write a policy that requires TLS to a plain HTTP target', async () 
   expect(attributes).toMatchObject({ DelaySeconds: '7' });
   expect(attributes).not.toHaveProperty('Policy');
 });
+
+it.each([
+  ['regional', 'eu-west-1:000000000000', 'us-east-1:000000000000'],
+  ['any-region', '*:000000000000', 'us-east-1:000000000000'],
+  ['any-account', '*:*', '*:*'],
+])('keeps a Deny in force when the queue %s is renamed', async (queueName, before, after) => {
+  const foreign = `arn:aws:sqs:us-east-1:999999999999:${queueName}`;
+  const policy = (arn: string) => ({
+    Version: '2012-10-17',
+    Statement: [{ Effect: 'Deny', Principal: '*', Action: 'sqs:*', Resource: [arn, foreign] }],
+  });
+  await source.createQueue({
+    queueName,
+    attributes: { Policy: JSON.stringify(policy(`arn:aws:sqs:${before}:${queueName}`)) },
+  });
+  const path = `000000000000/${queueName}`;
+  expect(await copy(open(`${from.url}/${path}`), open(`${to.url}/${path}-2`))).toEqual([]);
+  const { Policy = '' } = await target.getQueueAttributes({ queueName: `${queueName}-2` });
+  expect(JSON.parse(Policy)).toEqual(policy(`arn:aws:sqs:${after}:${queueName}-2`));
+});

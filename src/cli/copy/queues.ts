@@ -145,9 +145,9 @@ function requiresTls(policy: string | undefined, resourceArn = ''): boolean {
   );
 }
 
-const queueArnForm = /(arn:[\w-]+:sqs:[^:"]*:\d{12}):([\w.*?-]+)/g;
+const queueArnForm = /(arn:[\w-]+:sqs:[^:"]*:(\d{12}|\*)):([\w.*?-]+)/g;
 
-/** Makes the ARNs of queues of the source's account and region those of the target's. */
+/** Points the ARNs of the source's account at the target. Their region may be a wildcard or a client's own. */
 function rewriteArns(
   attributes: Partial<Record<QueueAttributeName, string>>,
   sourceArn = '',
@@ -157,11 +157,13 @@ function rewriteArns(
   return Object.fromEntries(
     Object.entries(attributes).map(([attribute, value]) => [
       attribute,
-      value.replace(queueArnForm, (arn: string, place: string, name: string) =>
-        place === source.place
-          ? `${target.place}:${name === source.name ? target.name : name}`
-          : arn,
-      ),
+      value.replace(queueArnForm, (arn: string, place: string, account: string, name: string) => {
+        const targetName = name === source.name ? target.name : name;
+        if (account === '*') {
+          return `${place}:${targetName}`;
+        }
+        return source.place.endsWith(`:${account}`) ? `${target.place}:${targetName}` : arn;
+      }),
     ]),
   );
 }
