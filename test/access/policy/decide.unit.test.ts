@@ -308,6 +308,12 @@ describe('A statement', () => {
     },
   );
 
+  it("matches another region's ARN whose final wildcard spans the account and the name", () => {
+    const queue = [deny({ ...everyone, Resource: 'arn:aws:sqs:eu-west-1:*' })];
+    expect(outcome({ key: [allow()], queue })).toMatch('denied');
+    expect(outcome({ key: [allow()], queue, isRegionExplicit: true })).toMatch('allowed');
+  });
+
   it("of a key can only restrict access with another region's ARN", () => {
     expect(outcome({ key: [allow({ Resource: elsewhere })] })).toMatch('denied');
     expect(outcome({ key: [allow(), deny({ Resource: elsewhere })] })).toMatch('denied');
