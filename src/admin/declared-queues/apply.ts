@@ -149,6 +149,9 @@ function differences(
 
 /** An empty attribute is an absent one, and policies may be written in several ways. */
 function isSameAttribute(value: string, other = ''): boolean {
+  if (other === 'true' || other === 'false') {
+    return value.toLowerCase() === other;
+  }
   const parsed = parseObject(value);
   // A redrive policy whose members are all null is stored as no policy.
   const isUnset = other === '' && value.includes('null') && isDeepStrictEqual(parsed, {});

@@ -125,3 +125,10 @@ it.each([
 it('explains that there is no such file', () => {
   expect(() => readQueuesFile('/missing.yaml')).toThrow('/missing.yaml cannot be read');
 });
+
+it('sees no change in a boolean that differs only in case', async () => {
+  const content =
+    'queues: { case.fifo: { attributes: { FifoQueue: "True", ContentBasedDeduplication: "FALSE" } } }';
+  await apply(content);
+  expect(await apply(content)).toEqual([]);
+});
