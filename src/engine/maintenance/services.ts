@@ -1,7 +1,7 @@
 import type { StatementRunner } from '../../postgres/statements/statement.ts';
 import type { CommitHorizonLag } from './commit-horizon-lag.ts';
 import type { BackgroundService } from './maintenance.ts';
-import type { WorkProbe } from './work-probe.ts';
+import type { GatedService, WorkProbe } from './work-probe.ts';
 
 /**
  * The pause between two runs. It is short under traffic, because low-water marks lag behind by about this time, and
@@ -32,9 +32,10 @@ const pauseWithMoreMs = 20;
 export function commitHorizonService(
   statements: StatementRunner,
   lag: CommitHorizonLag,
-): BackgroundService {
+): GatedService {
   return {
     name: 'advance commit horizon',
+    onIdle: () => lag.record(0),
     async runOnce() {
       const [run] = await statements.run<{
         folded: string | null;

@@ -12,6 +12,11 @@ interface Work {
   has_preference_scans: boolean;
 }
 
+export interface GatedService extends BackgroundService {
+  /** Called instead of `runOnce` when there is no work. */
+  onIdle?(): void;
+}
+
 /** Finds out for several services whether there is something to do, in one query. */
 export class WorkProbe {
   readonly #statements: StatementRunner;
@@ -23,15 +28,17 @@ export class WorkProbe {
   }
 
   /** Returns a service that runs only while there may be work of these kinds. */
-  gate(service: BackgroundService, ...kinds: (keyof Work)[]): BackgroundService {
+  gate(service: GatedService, ...kinds: (keyof Work)[]): BackgroundService {
     return {
       name: service.name,
       runOnce: async () => {
         const work = await this.#probe();
-        return kinds.some((kind) => work?.[kind])
-          ? await service.runOnce()
-          : // All of them look again at the same moment.
-            intervalMs - (performance.now() % intervalMs) + 1;
+        if (kinds.some((kind) => work?.[kind])) {
+          return await service.runOnce();
+        }
+        service.onIdle?.();
+        // All of them look again at the same moment.
+        return intervalMs - (performance.now() % intervalMs) + 1;
       },
     };
   }
