@@ -13,6 +13,7 @@ import {
   type LocatedQueue,
   type QueueDatabase,
 } from '../engine/routing/queue-database.ts';
+import { requireDistinctDatabases } from '../engine/routing/require-distinct.ts';
 import { ConnectionError, withDatabase } from '../postgres/connections/connect.ts';
 import { PostgresPool } from '../postgres/connections/postgres-client.ts';
 import { findDatabaseProblem } from '../postgres/migrate/compatibility.ts';
@@ -107,6 +108,7 @@ export async function withDatabases<Result>(
   work: (databases: Databases, config: Config) => Promise<Result>,
 ): Promise<Result> {
   const { config, databases } = await readSettings();
+  await requireDistinctDatabases(config.databases ?? []);
   const openFrom = async (opened: readonly QueueDatabase[]): Promise<Result> => {
     const settings = databases[opened.length];
     const [main, ...others] = opened;

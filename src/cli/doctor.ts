@@ -2,6 +2,9 @@ import type { Argv } from 'yargs';
 import { isProblem } from '../admin/doctor/examine.ts';
 import type { Finding } from '../admin/doctor/finding.ts';
 import { type Examination, examineOne, joinFindings } from '../admin/doctor/several-databases.ts';
+import { readConfig } from '../config/config.ts';
+import { ConfigError } from '../config/setting-values.ts';
+import { requireDistinctDatabases } from '../engine/routing/require-distinct.ts';
 import { withEachDatabase } from './command-database.ts';
 import { explain } from './command-error.ts';
 import { report, styled } from './output.ts';
@@ -17,13 +20,24 @@ export function doctorCommand(parser: Argv<{ json: boolean }>) {
         name,
         findings: [{ level: 'problem', about: 'connection', text: explain(error) }],
       });
-      const examinations = await withEachDatabase<Examination>(
-        (database) => examineOne(database.name, database),
-        whyNot,
-      ).catch((error: unknown) => [whyNot(error)]);
+      const examinations = await rejectRepeatedDatabases()
+        .then(() => withEachDatabase((database) => examineOne(database.name, database), whyNot))
+        .catch((error: unknown) => [whyNot(error)]);
       const findings = joinFindings(examinations);
       report(json, findings, findings.map(toLine).join('\n'));
       process.exitCode = findings.some(isProblem) ? 1 : 0;
+    },
+  );
+}
+
+/** The queues of a database that is listed twice would look like duplicates to delete. */
+async function rejectRepeatedDatabases(): Promise<void> {
+  await requireDistinctDatabases(readConfig(process.env).databases ?? []).catch(
+    (error: unknown) => {
+      // Other failures are reported per database.
+      if (error instanceof ConfigError) {
+        throw error;
+      }
     },
   );
 }

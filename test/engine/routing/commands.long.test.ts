@@ -92,4 +92,11 @@ it('refuses two names for one database, whose URLs may differ', async () => {
     output: 'TRUNKLINE_DATABASES: main and again are the same database.\n',
     exitCode: 1,
   });
+  for (const command of ['doctor', 'queues move others --to again']) {
+    const { output, errors, exitCode } = await runCommand(compiled, command.split(' '), {
+      TRUNKLINE_DATABASES: databases,
+    });
+    expect(output + errors).toContain('main and again are the same database.');
+    expect(exitCode).toBe(1);
+  }
 });
