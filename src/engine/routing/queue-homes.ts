@@ -28,12 +28,34 @@ export class QueueHomes {
   async findQueue(address: QueueAddress, isPatient: boolean): Promise<LocatedQueue | undefined> {
     const { all, main } = this.#databases;
     const known = all.length === 1 ? main : this.#known.get(keyOf(address));
-    const there = known && (await this.#findIn(known, address));
+    const there =
+      known &&
+      (await this.#findIn(known, address).catch((failure: unknown) =>
+        this.#findMovedFrom(known, address, failure),
+      ));
     if (there?.isForwarding === false) {
       return there;
     }
     const queue = all.length === 1 ? undefined : await this.#search(address, isPatient);
     this.#known.set(keyOf(address), queue?.home);
+    return queue;
+  }
+
+  /** A failed database cannot report that the queue has left it, so ask the others before giving up. */
+  async #findMovedFrom(
+    failed: QueueDatabase,
+    address: QueueAddress,
+    failure: unknown,
+  ): Promise<LocatedQueue> {
+    const others = this.#databases.all.filter((database) => database !== failed);
+    const { queue } = await firstHome(
+      others.map((database) => withResponseTimeout(this.#findIn(database, address))),
+    );
+    // A queue that never moved is a different one with the same name.
+    if (queue?.previousHome === undefined) {
+      throw failure;
+    }
+    this.#known.set(keyOf(address), queue.home);
     return queue;
   }
 

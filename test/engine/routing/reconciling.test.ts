@@ -465,3 +465,23 @@ it('shows an unreconciled queue in the health check and a metric, until the serv
   await expect.poll(metric).toBe(0);
   expect(await health()).not.toContain('reconciled');
 });
+
+it('finds a moved queue while its cached former home is down', async () => {
+  await create('q', 'c');
+  await ok('ListQueueTags', { QueueUrl: 'q' });
+  await move('q', 'b');
+  await settle();
+  setDown('c');
+  await expect
+    .poll(() => cluster.http('SendMessage', { QueueUrl: 'q', MessageBody: '1' }))
+    .toMatchObject({ status: 200 });
+  expect(await take('b', 'q')).toEqual(['1']);
+});
+
+it('does not switch to a duplicate name while the cached home is down', async () => {
+  await create('twin', 'b');
+  await cluster.databases.findQueue(addressOf('twin'));
+  await sql('c', `select trunkline.create_queue('twin')`);
+  setDown('b');
+  await expect(cluster.databases.findQueue(addressOf('twin'))).rejects.toThrow('ECONNRESET');
+});
