@@ -77,11 +77,6 @@ begin
   limit 1;
 
   if not found then
-    if p_attributes is not null then
-      perform trunkline._validate_message_attributes(given.attributes)
-      from unnest(p_attributes) as given (attributes)
-      where given.attributes is not null;
-    end if;
     return;
   end if;
 
