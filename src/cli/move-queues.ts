@@ -54,7 +54,9 @@ export function moveCommands<Options extends { json: boolean }>(parser: Argv<Opt
           report(
             json,
             { queueName: name, database: queue.home.name },
-            `What programs send to ${name} in ${from} goes to ${queue.home.name}.`,
+            from === queue.home.name
+              ? `The queue ${name} is in ${from}, so it needs no forwarding there.`
+              : `What programs send to ${name} in ${from} goes to ${queue.home.name}.`,
           );
         }),
     )

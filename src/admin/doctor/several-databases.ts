@@ -88,9 +88,10 @@ function checkRoutes(examinations: readonly Examination[]): Finding {
     return plan(all, isUp).map((step) => ({ key, step }));
   });
   const faults = pending.filter(({ step }) => !isDraining(step));
-  const shown = faults.length > 0 ? faults : pending;
+  const urgent = faults.length > 0 ? faults : pending;
+  const shown = [...new Set(urgent.map(({ key, step }) => `${key} ${describeStep(step)}`))];
   const list = [
-    ...shown.slice(0, maxNamed).map(({ key, step }) => `${key} ${describeStep(step)}`),
+    ...shown.slice(0, maxNamed),
     ...(shown.length > maxNamed ? [`${shown.length - maxNamed} more`] : []),
   ].join('; ');
   if (faults.length > 0) {
