@@ -21,7 +21,7 @@ import { StatementRunner } from '../postgres/statements/statement.ts';
 import { typedDatabase } from '../postgres/statements/typed-database.ts';
 import { AccessKeyStore } from '../postgres/stores/access-key-store.ts';
 import { readStoredSettings } from '../postgres/stores/stored-settings.ts';
-import { readConnectionString } from '../server/embedded/index.ts';
+import { isOtherCluster, readConnectionString } from '../server/embedded/index.ts';
 import { queueDoesNotExist } from '../sqs/errors.ts';
 import { CommandError } from './command-error.ts';
 
@@ -222,6 +222,9 @@ async function open<Result>(
   const done = withDatabase(wait, async () => {
     const pool = createPool(connectionString);
     try {
+      if (config.databaseUrl === undefined) {
+        await requireOwnCluster(pool, config.dataDirectory);
+      }
       return await work({ config, name: config.databases && name, connectionString, pool });
     } finally {
       await pool.end();
@@ -234,6 +237,17 @@ async function open<Result>(
         )
       : error;
   });
+}
+
+/** A copied data directory has the port and password of the original, whose server may be the one running. */
+async function requireOwnCluster(pool: Pool, dataDirectory: string): Promise<void> {
+  const { rows } = await pool.query('show data_directory');
+  const running: string = rows[0].data_directory;
+  if (await isOtherCluster(dataDirectory, running)) {
+    throw new CommandError(
+      `The connection file in ${dataDirectory} points to another database, in ${running}. This happens after a data directory is copied. Start a server on ${dataDirectory} and try again.`,
+    );
+  }
 }
 
 async function hasQueue(pool: Pool, queueName: string): Promise<boolean> {

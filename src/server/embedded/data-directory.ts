@@ -9,6 +9,22 @@ import { type Account, isRoot, quote, runProgram, spawnOptions } from './run-pro
 
 type Log = (message: string) => void;
 
+/** PostgreSQL needs these even when they are empty, but Git and object stores do not keep empty directories. */
+const emptyDirectories = [
+  'pg_commit_ts',
+  'pg_dynshmem',
+  'pg_logical/mappings',
+  'pg_logical/snapshots',
+  'pg_notify',
+  'pg_replslot',
+  'pg_serial',
+  'pg_snapshots',
+  'pg_stat',
+  'pg_stat_tmp',
+  'pg_tblspc',
+  'pg_twophase',
+];
+
 /**
  * Returns the locations of the data directory's databases, ready for PostgreSQL's account. Only if there is no
  * database does it return a location for a new one.
@@ -81,6 +97,7 @@ async function openExisting(
   if (((await stat(cluster)).mode & 0o027) !== 0) {
     await runProgram('chmod', ['700', cluster], spawnOptions(account));
   }
+  await runProgram('mkdir', ['-p', ...emptyDirectories], spawnOptions(account, cluster));
   return directory;
 }
 

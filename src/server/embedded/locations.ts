@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { existsSync, lstatSync } from 'node:fs';
-import { chmod, mkdir, readdir, readlink } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { chmod, mkdir, readdir, readlink, realpath } from 'node:fs/promises';
+import { dirname, join, resolve } from 'node:path';
 import { clusterName, readPassword } from './cluster.ts';
 import { connectionFile, readConnection } from './connection-file.ts';
 import { EmbeddedPostgresError } from './embedded-postgres-error.ts';
@@ -35,6 +35,15 @@ export async function findLocations(path: string): Promise<string[]> {
   const candidates = new Set([path, ...(await followLink(path)), ...fallback]);
   const locations = [...candidates].filter((directory) => hasEntry(directory, clusterName));
   return locations.length > 0 ? locations : await findByPassword(path);
+}
+
+/** Whether the data directory has a database of its own that is not the given cluster. */
+export async function isOtherCluster(dataDirectory: string, cluster: string): Promise<boolean> {
+  const canonical = (path: string): Promise<string> => realpath(path).catch(() => path);
+  // A user who can read the connection file may be unable to see a database that root relocated.
+  const locations = await findLocations(resolve(dataDirectory)).catch(() => []);
+  const own = await Promise.all(locations.map((path) => canonical(join(path, clusterName))));
+  return own.length > 0 && !own.includes(await canonical(cluster));
 }
 
 /** Unlike existsSync, it counts a dangling link and fails on an unreadable directory. */
