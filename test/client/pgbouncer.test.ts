@@ -7,13 +7,13 @@ import { jsonClient } from '../support/clients.ts';
 import { startConsumer } from '../support/consuming.ts';
 import { useDatabase } from '../support/database.ts';
 import { program, usePgBouncer } from '../support/pgbouncer-process.ts';
+import { prerequisite } from '../support/prerequisites.ts';
 import { isRunnable } from '../support/programs.ts';
 import { openServer } from '../support/server.ts';
 
-const hasPgBouncer = isRunnable(program, '--version');
-const reason = hasPgBouncer ? '' : ' (skipped: pgbouncer is not installed)';
+const hasPgBouncer = prerequisite('PgBouncer', isRunnable(program, '--version'));
 
-describe.skipIf(!hasPgBouncer)(`Behind PgBouncer in transaction mode${reason}`, () => {
+describe.skipIf(!hasPgBouncer)('Behind PgBouncer in transaction mode', () => {
   const database = useDatabase({ isMigrated: false });
   const bouncer = usePgBouncer(database);
   let pool: Pool;

@@ -108,13 +108,10 @@ it.runIf(hasHelm).each([
   expect(() => render({ ...trunkline, extraEnv: [] })).toThrow('Set secretName');
 });
 
-const hasSystemd = isRunnable('systemd-analyze', '--version');
+const hasSystemd = prerequisite('systemd-analyze', isRunnable('systemd-analyze', '--version'));
 
-it.skipIf(!hasSystemd)(
-  `The systemd unit${hasSystemd ? '' : ' (skipped: systemd-analyze is not installed)'}`,
-  () => {
-    const unit = join(root, 'deploy/systemd/trunkline.service');
-    const { status, stderr } = spawnSync('systemd-analyze', ['verify', unit], { encoding: 'utf8' });
-    expect({ status, stderr }).toEqual({ status: 0, stderr: '' });
-  },
-);
+it.skipIf(!hasSystemd)('The systemd unit', () => {
+  const unit = join(root, 'deploy/systemd/trunkline.service');
+  const { status, stderr } = spawnSync('systemd-analyze', ['verify', unit], { encoding: 'utf8' });
+  expect({ status, stderr }).toEqual({ status: 0, stderr: '' });
+});

@@ -1,11 +1,12 @@
 import { existsSync } from 'node:fs';
 import { type Browser, chromium, type Page } from 'playwright-core';
 import { afterAll, beforeAll, onTestFinished } from 'vitest';
+import { prerequisite } from './prerequisites.ts';
 
 /** Debian's. Tests that need it are skipped where it is missing. */
 const executablePath = '/usr/bin/chromium';
 
-export const hasBrowser = existsSync(executablePath);
+export const hasBrowser = prerequisite(executablePath, existsSync(executablePath));
 
 export interface TestBrowser {
   /** Opens a page, which may write no error to its console. */

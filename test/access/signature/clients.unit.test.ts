@@ -6,6 +6,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { readSignature } from '../../../src/access/signature/read-signature.ts';
 import { verifySignature } from '../../../src/access/signature/verify-signature.ts';
 import { jsonClient, queryClient } from '../../support/clients.ts';
+import { prerequisite } from '../../support/prerequisites.ts';
 import { isRunnable, runWithAws } from '../../support/programs.ts';
 
 /** What clients send over HTTP, with the hosts and paths that they sign. */
@@ -65,7 +66,7 @@ describe.each(places)('At $host with the path "$prefix"', ({ host, prefix }) => 
   });
 });
 
-const hasBoto3 = isRunnable('python3', '-c', 'import boto3');
+const hasBoto3 = prerequisite('boto3', isRunnable('python3', '-c', 'import boto3'));
 
 const program = `
 import boto3, urllib.request
@@ -82,14 +83,11 @@ SigV4QueryAuth(credentials, "sqs", "us-east-1", expires=60).add_auth(request)
 urllib.request.urlopen(request.url).read()
 `;
 
-it.skipIf(!hasBoto3)(
-  `The signatures of boto3 hold${hasBoto3 ? '' : ' (skipped: python3 with boto3 is not installed)'}`,
-  async () => {
-    const { errors } = await runWithAws(`http://localhost:${port}/queues`, 'python3', [
-      '-c',
-      program,
-    ]);
-    expect(errors).toBe('');
-    expect(verified).toEqual(['POST /queues', 'GET /queues?']);
-  },
-);
+it.skipIf(!hasBoto3)('The signatures of boto3 hold', async () => {
+  const { errors } = await runWithAws(`http://localhost:${port}/queues`, 'python3', [
+    '-c',
+    program,
+  ]);
+  expect(errors).toBe('');
+  expect(verified).toEqual(['POST /queues', 'GET /queues?']);
+});

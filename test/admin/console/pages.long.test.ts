@@ -12,9 +12,8 @@ const { pool } = database;
 // Its maintenance moves the messages of a redrive.
 useServer(database);
 const browser = useBrowser();
-const reason = hasBrowser ? '' : ' (skipped: there is no /usr/bin/chromium)';
 
-describe.skipIf(!hasBrowser)(`The console in a browser${reason}`, () => {
+describe.skipIf(!hasBrowser)('The console in a browser', () => {
   it('lists queues, keeps their figures up to date, and has the filters in the address', async () => {
     await createQueue(pool, 'uploads');
     await createQueue(pool, 'downloads');

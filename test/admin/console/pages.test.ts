@@ -11,7 +11,6 @@ const root = resolve(import.meta.dirname, '../../..');
 const database = useDatabase();
 const { pool } = database;
 const browser = useBrowser();
-const reason = hasBrowser ? '' : ' (skipped: there is no /usr/bin/chromium)';
 
 it('The pages of the console have at most 150 kB, compressed', () => {
   const directory = join(root, 'dist/pages');
@@ -22,7 +21,7 @@ it('The pages of the console have at most 150 kB, compressed', () => {
   expect(sizes.reduce((sum, size) => sum + size, 0)).toBeLessThan(150_000);
 });
 
-describe.skipIf(!hasBrowser)(`The console in a browser${reason}`, () => {
+describe.skipIf(!hasBrowser)('The console in a browser', () => {
   it('shows where dead letters came from, and returns each to its own source', async () => {
     await createQueue(pool, 'shared');
     const deadLetterTargetArn = 'arn:aws:sqs:us-east-1:000000000000:shared';

@@ -41,13 +41,11 @@ it('needs an access key, and gives a session that ends when the key is disabled'
   expect((await call('queues', session)).status).toBe(200);
 
   await keys.store.change(key.accessKeyId, { isEnabled: false });
-  await expect
-    .poll(async () => (await call('queues', session)).status, { timeout: 10_000 })
-    .toBe(401);
+  await expect.poll(async () => (await call('queues', session)).status).toBe(401);
   // It is gone for good.
   await keys.store.change(key.accessKeyId, { isEnabled: true });
   await expect
-    .poll(async () => (await call('queues', basic(key))).status, { timeout: 10_000, interval: 500 })
+    .poll(async () => (await call('queues', basic(key))).status, { interval: 500 })
     .toBe(200);
   expect((await call('queues', session)).status).toBe(401);
 });

@@ -100,9 +100,10 @@ it('logs once that the wake channel is down, by which setting, and that it is up
     DATABASE_URL: database.url,
     TRUNKLINE_DIRECT_DATABASE_URL: direct.href,
   });
-  await vi.waitFor(() => expect(attemptsAtMs.length).toBe(3), 60_000);
-  const [first = 0, second = 0, third = 0] = attemptsAtMs;
-  expect(third - second).toBeGreaterThan((second - first) * 1.5);
+  await vi.waitFor(() => expect(attemptsAtMs.length).toBeGreaterThanOrEqual(3), 60_000);
+  const [, second = 0, third = 0] = attemptsAtMs;
+  // The pause has doubled from one second.
+  expect(third - second).toBeGreaterThan(1_500);
   isOpen = true;
   await vi.waitFor(
     () => expect(server.output()).toContain('The wake channel is up again.'),

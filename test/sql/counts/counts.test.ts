@@ -22,7 +22,7 @@ describe('Counts', () => {
     const { pool } = clockDatabase;
     const queueId = await createQueue(pool);
     const untilMs = performance.now() + 2_500;
-    const isOver = () => performance.now() > untilMs;
+    const isOver = () => performance.now() > untilMs && comparisons > 20;
 
     async function work(worker: number): Promise<void> {
       const session = await openSession(clockDatabase);

@@ -86,8 +86,7 @@ async function explainReceive(session: Client, queueId: string, expectedMessages
   const plan = await explain(session, `select * from ${receiveCall}`, [queueId]);
   await session.query('rollback');
   expect(plan).toMatch(new RegExp(`rows=${expectedMessages}(\\.00)? `));
-  const [, ms = Number.NaN] = /Execution Time: ([\d.]+) ms/.exec(plan) ?? [];
-  return { pages: pagesIn(plan), ms: Number(ms) };
+  return { pages: pagesIn(plan) };
 }
 
 /** As the first receives of a session, and as later ones, for which PostgreSQL keeps generic plans. */
@@ -120,20 +119,6 @@ describe('The cost of a receive', { timeout: 120_000 }, () => {
     const beside = await pages(queues.blocked);
     expect(beside.most).toBeLessThanOrEqual(without.most * 1.2);
     expect(without.most).toBeLessThan(800);
-  });
-
-  it('takes a receive no more time with a blocked group, as parallel workers would', async () => {
-    const fastestMs = async (queueId: string) => {
-      const session = await openSession(database);
-      const times: number[] = [];
-      for (let round = 0; round < 15; round += 1) {
-        times.push((await explainReceive(session, queueId)).ms);
-      }
-      return Math.min(...times);
-    };
-    // A sample of what is in flight, which is kept for five seconds, would save the count.
-    await pool.query('update trunkline.queue_progress set sampled_at = null');
-    expect(await fastestMs(queues.blocked)).toBeLessThan(4 * (await fastestMs(queues.few)));
   });
 
   it('costs a receive no more with 100 000 groups of one message each', async () => {

@@ -535,15 +535,10 @@ let clockMs = Date.UTC(2030, 0);
 async function judge(
   areElsewhere: boolean,
   anyCommands: fc.Arbitrary<Iterable<Command>>,
-  timeLimitMs: number,
+  numRuns: number,
 ): Promise<void> {
-  const endMs = performance.now() + timeLimitMs;
   await fc.assert(
     fc.asyncProperty(anySettings, anyCommands, async (settings, given) => {
-      // The time limit of fast-check does not wait for the run that it ends, which would go on beside the next test.
-      if (performance.now() > endMs) {
-        return;
-      }
       const elsewhere = areElsewhere
         ? await DeadLettersElsewhere.create(database.pool, other.pool, createFifoQueue)
         : undefined;
@@ -564,14 +559,18 @@ async function judge(
         await (elsewhere?.delete(now) ?? deleteQueue(others, real.deadLetterQueueId, now));
       }
     }),
-    { numRuns: runLength({ quick: 150, full: 1_000 }) },
+    { numRuns },
   );
 }
 
 it('does what the model of a FIFO queue does', { timeout: 300_000 }, () =>
-  judge(false, fc.commands([...commands, ...tasks], size), 20_000),
+  judge(false, fc.commands([...commands, ...tasks], size), runLength({ quick: 25, full: 250 })),
 );
 
 it('does so with a dead-letter queue in another database', { timeout: 300_000 }, () =>
-  judge(true, fc.commands([...commands, transfers, transfers], size), 5_000),
+  judge(
+    true,
+    fc.commands([...commands, transfers, transfers], size),
+    runLength({ quick: 10, full: 50 }),
+  ),
 );

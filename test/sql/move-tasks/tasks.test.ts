@@ -78,18 +78,17 @@ describe('A task with a rate', () => {
 
   it('keeps it when two servers run it', async () => {
     const { origin, dead } = await createQueues(200);
-    const handle = await startTask(pool, dead, { destination: origin, maxPerSecond: 40 });
     const startedMs = performance.now();
+    const handle = await startTask(pool, dead, { destination: origin, maxPerSecond: 40 });
     await Promise.all(
       Array.from({ length: 4 }, async () => {
-        while (performance.now() < startedMs + 1_000) {
+        while ((await movedTo(origin)) < 40) {
           await runTask(pool);
         }
       }),
     );
     const tookSeconds = (performance.now() - startedMs) / 1_000;
     const moved = await movedTo(origin);
-    expect(moved).toBeGreaterThan(20);
     expect(moved).toBeLessThanOrEqual(2 + 40 * tookSeconds);
     await cancelTask(pool, handle);
   });

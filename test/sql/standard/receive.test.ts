@@ -128,9 +128,9 @@ describe('Many receivers', () => {
   });
 });
 
-it('receives with JIT compilation turned off', async () => {
+it('receives without JIT compilation or parallel workers', async () => {
   const { rows } = await pool.query(
-    `select distinct proname, 'jit=off' = any (proconfig) as is_off
+    `select distinct proname, proconfig @> '{jit=off, max_parallel_workers_per_gather=0}' as is_off
     from pg_proc
     where proname in ('_receive_messages', '_receive_fifo_messages')`,
   );
