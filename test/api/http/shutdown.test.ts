@@ -8,6 +8,7 @@ import type { Server } from '../../../src/server/server.ts';
 import { jsonClient } from '../../support/clients.ts';
 import { useDatabase } from '../../support/database.ts';
 import { untilStatementsWait } from '../../support/locks.ts';
+import { inMainDatabase } from '../../support/other-databases.ts';
 import { send } from '../../support/plain-requests.ts';
 import { openServer } from '../../support/server.ts';
 import { holdTimers, until, useWaitingPolls } from '../../support/server-events.ts';
@@ -26,7 +27,10 @@ beforeEach(() => {
 async function openBoth(queueName: string): Promise<{ server: Server; sqs: SQS; url: string }> {
   const server = await openServer(database.url);
   const sqs = jsonClient(server.url);
-  const { QueueUrl: url = '' } = await sqs.createQueue({ QueueName: queueName });
+  const { QueueUrl: url = '' } = await sqs.createQueue({
+    QueueName: queueName,
+    tags: inMainDatabase,
+  });
   onTestFinished(async () => {
     sqs.destroy();
     // Whatever a server waits for here must not outlive the test.
