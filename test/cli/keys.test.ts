@@ -92,6 +92,9 @@ describe('trunkline keys', () => {
     );
     const keeper = clientOf(await runJson('keys', 'create', 'keeper'));
     const client = clientOf(key);
+    // A poll that begins while the server is still open belongs to no key.
+    const stranger = clientOf({ accessKeyId: 'any', secretAccessKey: 'any' });
+    await vi.waitFor(() => refusal(stranger.listQueues({})), noticed);
     const { QueueUrl } = await keeper.createQueue({ QueueName: 'waited-for' });
     await client.sendMessage({ QueueUrl, MessageBody: 'x' });
     const { Messages } = await client.receiveMessage({ QueueUrl, VisibilityTimeout: 600 });
