@@ -26,7 +26,9 @@ select
     ) as progress
     where task.account_id = queue.account_id and task.source_name = queue.name and task.status = 'RUNNING'
   ) as left_to_move,
-  queue.forwards_to
+  queue.forwards_to,
+  queue.paused_at,
+  queue.paused_by
 from trunkline.queues as queue
 cross join lateral trunkline._report_backlog(queue.id, statement_timestamp()) as backlog
 -- Retired forwarding queues belong to queues that were deleted.
@@ -57,3 +59,6 @@ comment on column trunkline.queue_backlog.left_to_move is
   'Approximate messages remaining in the running move task. Null if there is none.';
 comment on column trunkline.queue_backlog.forwards_to is
   'Database to which messages are forwarded. Null for a local queue.';
+comment on column trunkline.queue_backlog.paused_at is
+  'When the queue was paused. Null if it is not. Retention keeps running, so messages still expire.';
+comment on column trunkline.queue_backlog.paused_by is 'Role, access key or user that paused the queue.';

@@ -214,6 +214,8 @@ export interface TrunklineQueueBacklog {
   oldest_in_flight_age: unknown | null;
   oldest_visible_age: unknown | null;
   out_per_minute: Numeric | null;
+  paused_at: Timestamp | null;
+  paused_by: string | null;
   queue_name: string | null;
   queue_type: string | null;
   visible: Int8 | null;
@@ -307,6 +309,8 @@ export interface TrunklineQueues {
   moves_from: string | null;
   moves_to: string | null;
   name: string;
+  paused_at: Timestamp | null;
+  paused_by: string | null;
   policy: string | null;
   previous_home: string | null;
   purged_at: Timestamp | null;

@@ -28,6 +28,8 @@ begin atomic
     ('untag_queue', 'manage'),
     ('add_permission', 'manage'),
     ('remove_permission', 'manage'),
+    ('pause_queue', 'manage'),
+    ('resume_queue', 'manage'),
     ('purge_queue', 'manage'),
     ('delete_queue', 'manage'),
     ('start_message_move_task', 'manage'),

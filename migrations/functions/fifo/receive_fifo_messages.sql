@@ -11,7 +11,7 @@
 -- Moves exhausted messages of the groups to the dead-letter queue, a limited number of them. dead_letter_queue_id of
 -- the last row then has that queue.
 --
--- Returns nothing when p_in_flight_limit messages are in flight.
+-- Returns nothing when the queue is paused, or p_in_flight_limit messages are in flight.
 --
 -- With a p_attempt_id, which only a single requester can have, a repeat within five minutes returns the same messages
 -- under the same handles and hides them anew. When one of them was deleted, changed or received again since, it raises
@@ -44,7 +44,9 @@ declare
   -- The last row, which says that the call is unfinished.
   v_row trunkline.received_message;
 begin
-  if p_attempt_id is not null then
+  if (p_queue).paused_at is not null then
+    return;
+  elsif p_attempt_id is not null then
     v_ids := trunkline._repeat_receive(p_queue, p_attempt_id, v_timeout, p_is_autocommit, p_now);
     if v_ids <> '{}' then
       return query select * from trunkline._repeated_messages((p_queue).id, v_ids);

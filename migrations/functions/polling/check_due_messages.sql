@@ -44,6 +44,7 @@ begin
   ) as start
   cross join lateral (
     select case
+      when queue.paused_at is not null then null
       when queue.is_fifo then least(
         (
           select ready.visible_at

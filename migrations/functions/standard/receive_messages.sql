@@ -57,7 +57,11 @@ begin
   v_limit := least(
     p_limit, coalesce(v_headroom, trunkline._counted_headroom((p_queue).id, p_in_flight_limit, v_now))
   );
-  if v_limit <= 0 then
+  -- One condition for both, since each expression adds to every receive.
+  if v_limit <= 0 or (p_queue).paused_at is not null then
+    if (p_queue).paused_at is not null then
+      return;
+    end if;
     raise exception 'Too many messages in flight: % is the maximum for this queue.', p_in_flight_limit
       using errcode = 'TQ002';
   end if;
