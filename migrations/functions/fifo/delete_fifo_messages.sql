@@ -67,6 +67,9 @@ begin
     join unnest(v_ids, v_nonces) with ordinality as handle (id, nonce, ordinality) using (ordinality)
   ) as judged;
   if v_tids <> '{}' then
+    if (p_queue).archive_id is not null then
+      perform trunkline._archive_messages(p_queue, v_tids, 'deleted', p_now);
+    end if;
     delete from trunkline.messages as message
     where message.ctid = any (v_tids) and message.queue_id + 0 = (p_queue).id;
     insert into trunkline.count_deltas (queue_id, added, removed)

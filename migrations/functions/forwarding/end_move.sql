@@ -77,6 +77,7 @@ declare
   v_now constant timestamptz := coalesce(p_now, clock_timestamp());
   v_queue constant trunkline.queues := trunkline._require_queue(p_queue_id);
   v_move record;
+  v_tids tid[];
 begin
   select move.*, move.xmin into v_move
   from trunkline.queue_moves as move
@@ -132,9 +133,18 @@ begin
     where move.queue_id = p_queue_id and v_queue.is_fifo and move.closed_at < v_now - interval '10 seconds';
     return false;
   end if;
+  v_tids := array(
+    select message.ctid
+    from trunkline.messages as message
+    where message.queue_id = p_queue_id and message.id < v_move.until_id and trunkline._is_passed_over(message)
+    for update
+  );
+  if v_queue.archive_id is not null then
+    perform trunkline._archive_messages(v_queue, v_tids, 'expired', p_now);
+  end if;
   with expired as (
     delete from trunkline.messages as message
-    where message.queue_id = p_queue_id and message.id < v_move.until_id and trunkline._is_passed_over(message)
+    where message.ctid = any (v_tids) and message.queue_id + 0 = p_queue_id
     returning 1
   )
   insert into trunkline.count_deltas (queue_id, added, removed, cause)

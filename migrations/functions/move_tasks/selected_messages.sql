@@ -104,6 +104,9 @@ declare
   );
 begin
   if v_locked.tids <> '{}' then
+    if (p_queue).archive_id is not null then
+      perform trunkline._archive_messages(p_queue, v_locked.tids, 'discarded', p_now);
+    end if;
     delete from trunkline.messages as message
     where message.ctid = any (v_locked.tids) and message.queue_id + 0 = (p_queue).id;
     insert into trunkline.count_deltas (queue_id, added, removed)

@@ -14,13 +14,13 @@ begin
     visibility_timeout_seconds, delay_seconds, maximum_message_size_bytes, message_retention_seconds,
     receive_wait_seconds, content_based_deduplication, deduplication_scope, fifo_throughput_limit,
     policy, dead_letter_target_arn, max_receive_count, redrive_allow_policy,
-    kms_master_key_id, kms_data_key_reuse_seconds, is_sse_managed, modified_at
+    kms_master_key_id, kms_data_key_reuse_seconds, is_sse_managed, archive_id, archive_retention_seconds, modified_at
   ) = (
     select
       visibility_timeout_seconds, delay_seconds, maximum_message_size_bytes, message_retention_seconds,
       receive_wait_seconds, content_based_deduplication, deduplication_scope, fifo_throughput_limit,
       policy, dead_letter_target_arn, max_receive_count, redrive_allow_policy,
-      kms_master_key_id, kms_data_key_reuse_seconds, is_sse_managed, p_now
+      kms_master_key_id, kms_data_key_reuse_seconds, is_sse_managed, archive_id, archive_retention_seconds, p_now
     from jsonb_populate_record(queue, p_columns)
   )
   where queue.id = p_queue_id;

@@ -39,6 +39,24 @@ begin
       limit 1
       for update skip locked
     ) as locked;
+    if (p_queue).archive_id is not null then
+      perform trunkline._archive_messages(p_queue, v_tids, 'deleted');
+    end if;
+    delete from trunkline.messages as message
+    where message.ctid = any (v_tids) and message.queue_id + 0 = (p_queue).id;
+    get diagnostics v_removed = row_count;
+  elsif (p_queue).archive_id is not null then
+    select array_agg(locked.tid), array_agg(handle.nonce)
+    into v_tids, v_deleted
+    from (select id, nonce from trunkline._read_receipt_handles(p_receipt_handles) order by id) as handle
+    cross join lateral (
+      select message.ctid as tid
+      from trunkline.messages as message
+      where message.queue_id = (p_queue).id and message.id = handle.id and message.receipt_nonce = handle.nonce
+      limit 1
+      for update
+    ) as locked;
+    perform trunkline._archive_messages(p_queue, v_tids, 'deleted');
     delete from trunkline.messages as message
     where message.ctid = any (v_tids) and message.queue_id + 0 = (p_queue).id;
     get diagnostics v_removed = row_count;

@@ -1,0 +1,27 @@
+-- Records messages that the caller has locked and is about to delete, as 'deleted', 'discarded' or 'expired'.
+-- Callers test archive_id themselves, so that a queue without an archive does not pay for a call.
+create or replace function trunkline._archive_messages(
+  p_queue trunkline.queues,
+  p_tids tid[],
+  p_outcome text,
+  p_now timestamptz default null
+)
+returns void
+language plpgsql
+set search_path = pg_catalog, pg_temp
+as $$
+declare
+  -- Read after the rows were locked, so no entry can commit behind the commit horizon.
+  v_now constant timestamptz := coalesce(p_now, clock_timestamp());
+begin
+  insert into trunkline.archive_entries (
+    archive_id, archived_at, outcome, id, sent_at, received_at, first_received_at, receive_count, message_id,
+    sender_id, group_id, deduplication_id, trace_header, dead_letter_source_arn, attributes, body
+  )
+  select
+    (p_queue).archive_id, v_now, p_outcome, id, sent_at, received_at, first_received_at, receive_count, message_id,
+    sender_id, group_id, deduplication_id, trace_header, dead_letter_source_arn, attributes, body
+  from trunkline.messages as message
+  where message.ctid = any (p_tids) and message.queue_id + 0 = (p_queue).id;
+end
+$$;
