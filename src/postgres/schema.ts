@@ -70,6 +70,18 @@ export interface TrunklineDeduplications {
   scope: string;
 }
 
+export interface TrunklineDeliveryFailures {
+  account_id: string;
+  dead_letter_queue_name: string | null;
+  failed_at: Timestamp;
+  message_id: string;
+  queue_account_id: string;
+  queue_name: string;
+  reason: string;
+  subscription_id: string;
+  topic_name: string;
+}
+
 export interface TrunklineInFlightMessages {
   account_id: string | null;
   first_received_at: Timestamp | null;
@@ -395,6 +407,41 @@ export interface TrunklineStoredTransfers {
   keep_until: Timestamp;
 }
 
+export interface TrunklineSubscriptions {
+  attributes: Generated<Json>;
+  authority: string;
+  created_at: Generated<Timestamp>;
+  dead_letter_authority: string | null;
+  dead_letter_queue_name: string | null;
+  endpoint: string;
+  filter: string | null;
+  filter_body_keys: string[] | null;
+  filter_has_cidr: Generated<boolean>;
+  id: Generated<string>;
+  is_raw: Generated<boolean>;
+  principal: string;
+  queue_account_id: string;
+  queue_name: string;
+  topic_id: Int8;
+}
+
+export interface TrunklineTopicGrants {
+  account_id: string;
+  privilege: string;
+  role_name: string;
+  topic_name_pattern: string;
+}
+
+export interface TrunklineTopics {
+  account_id: string;
+  attributes: Json;
+  created_at: Generated<Timestamp>;
+  id: Generated<Int8>;
+  is_fifo: boolean;
+  name: string;
+  tags: Json;
+}
+
 export interface TrunklineTransfers {
   destination: string | null;
   id: string;
@@ -415,6 +462,7 @@ export interface DB {
   "trunkline.commit_horizon": TrunklineCommitHorizon;
   "trunkline.count_deltas": TrunklineCountDeltas;
   "trunkline.deduplications": TrunklineDeduplications;
+  "trunkline.delivery_failures": TrunklineDeliveryFailures;
   "trunkline.in_flight_messages": TrunklineInFlightMessages;
   "trunkline.initialized_roles": TrunklineInitializedRoles;
   "trunkline.installed_files": TrunklineInstalledFiles;
@@ -443,6 +491,9 @@ export interface DB {
   "trunkline.schema_version": TrunklineSchemaVersion;
   "trunkline.settings": TrunklineSettings;
   "trunkline.stored_transfers": TrunklineStoredTransfers;
+  "trunkline.subscriptions": TrunklineSubscriptions;
+  "trunkline.topic_grants": TrunklineTopicGrants;
+  "trunkline.topics": TrunklineTopics;
   "trunkline.transfers": TrunklineTransfers;
   "trunkline.unfinished_receives": TrunklineUnfinishedReceives;
 }
