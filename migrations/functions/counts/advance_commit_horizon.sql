@@ -23,11 +23,10 @@ $$;
 
 -- Advances the commit horizon: folds count deltas and moves low-water marks up to it. Takes in-flight samples.
 --
--- The commit horizon is a point before which every transaction that has written has ended. Every writer takes its
--- transaction id first, and reads the clock or draws a delta id afterwards. A candidate is made in the opposite order:
--- clock and delta id first, transaction id afterwards. So whoever may have written before the candidate has a smaller
--- transaction id, and has ended when no smaller one is running. pg_snapshot_xmin leaves out transactions that only
--- read, so that a report or a dump does not hold the horizon back.
+-- The commit horizon is a point before which every transaction that wrote to Trunkline has ended. A writer gets its
+-- transaction id and a write lock first, and then reads the clock or draws a delta id. A candidate is made in the
+-- opposite order, so every earlier writer has a lower transaction id and holds its lock until it ends. The full
+-- argument is in docs/internals/counting.md.
 --
 -- Low-water marks rest on the horizon, because a writer sets no visible_at or emptied_at before the time that it has
 -- read. So when the horizon is at a time, nothing can get an earlier one any more.
@@ -92,7 +91,7 @@ begin
     elsif v_horizon.candidate_xid >= pg_snapshot_xmax(pg_current_snapshot()) then
       -- The database was copied from another cluster, whose transaction ids mean nothing here.
       v_horizon.candidate_xid := null;
-    elsif v_horizon.candidate_xid <= pg_snapshot_xmin(pg_current_snapshot()) then
+    elsif trunkline._have_writers_ended(v_horizon.candidate_xid) then
       v_horizon.horizon_at := v_horizon.candidate_at;
       v_through := (
         select delta.id

@@ -34,11 +34,12 @@ language plpgsql
 set search_path = pg_catalog, pg_temp
 as $$
 declare
-  -- The transaction has its id before it reads the clock. The commit horizon rests on that order.
   v_transaction_id constant xid8 := pg_current_xact_id();
   v_busy_groups text[];
   v_sent record;
 begin
+  -- The commit horizon requires a transaction id and a write lock before the clock is read.
+  lock table only trunkline.messages in row exclusive mode;
   -- A subscript into a text array reads it from its start, which takes minutes for 100 000 messages. So the arrays are
   -- only read with unnest.
   if (p_queue).content_based_deduplication then

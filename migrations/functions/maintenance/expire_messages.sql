@@ -14,7 +14,7 @@ language plpgsql
 set search_path = pg_catalog, pg_temp
 as $$
 declare
-  v_now timestamptz := coalesce(p_now, clock_timestamp());
+  v_now constant timestamptz := coalesce(p_now, clock_timestamp());
   v_queue_ids bigint[];
   v_queue trunkline.queues;
 begin
@@ -53,9 +53,6 @@ begin
   then
     return;
   end if;
-  -- The transaction has its id before it reads the clock: the commit horizon rests on that order.
-  perform pg_current_xact_id();
-  v_now := coalesce(p_now, clock_timestamp());
 
   for v_queue in
     select queue.*
@@ -63,13 +60,18 @@ begin
     cross join lateral (select * from trunkline.queues as known where known.id = due.queue_id limit 1) as queue
   loop
     exit when removed >= p_limit;
-    removed := removed + trunkline._expire_queue_messages(v_queue, p_limit - removed, v_now);
+    removed := removed + trunkline._expire_queue_messages(v_queue, p_limit - removed, v_now, p_now);
   end loop;
 end
 $$;
 
 -- Removes the expired messages among the oldest p_limit of a queue, and returns their number.
-create or replace function trunkline._expire_queue_messages(p_queue trunkline.queues, p_limit bigint, p_now timestamptz)
+create or replace function trunkline._expire_queue_messages(
+  p_queue trunkline.queues,
+  p_limit bigint,
+  p_expired_by timestamptz,
+  p_now timestamptz default null
+)
 returns bigint
 language plpgsql
 set search_path = pg_catalog, pg_temp
@@ -92,7 +94,7 @@ begin
     order by message.id
     limit p_limit
   ) as oldest
-  where oldest.sent_at <= p_now - make_interval(secs => (p_queue).message_retention_seconds);
+  where oldest.sent_at <= p_expired_by - make_interval(secs => (p_queue).message_retention_seconds);
 
   -- Groups first and their messages second, as every statement locks them.
   v_locked_groups := array(
@@ -135,7 +137,8 @@ begin
     values ((p_queue).id, 0, v_removed, 'expired');
   end if;
   if v_locked_groups <> '{}' then
-    perform trunkline._refresh_message_groups(p_queue, v_locked_groups, false, p_now);
+    -- The commit horizon requires that the clock is read after rows are locked.
+    perform trunkline._refresh_message_groups(p_queue, v_locked_groups, false, coalesce(p_now, clock_timestamp()));
   end if;
   return v_removed;
 end

@@ -21,16 +21,20 @@ language plpgsql
 set search_path = pg_catalog, pg_temp
 as $$
 declare
-  -- The transaction has its id before it reads the clock. The commit horizon rests on that order.
   v_transaction_id constant xid8 := pg_current_xact_id();
-  v_now constant timestamptz := coalesce(p_now, clock_timestamp());
-  v_sent_after constant timestamptz := v_now - make_interval(secs => (p_queue).message_retention_seconds);
+  v_now timestamptz;
+  v_sent_after timestamptz;
   v_ids bigint[];
   v_found bigint[];
   v_tids tid[];
   v_received_at timestamptz[];
   v_outcomes text[];
 begin
+  -- The commit horizon requires a transaction id and a write lock before the clock is read.
+  lock table only trunkline.messages in row exclusive mode;
+  v_now := coalesce(p_now, clock_timestamp());
+  v_sent_after := v_now - make_interval(secs => (p_queue).message_retention_seconds);
+
   v_ids := array(
     select case
       -- That of an earlier receive is not stored any more.

@@ -21,13 +21,15 @@ language plpgsql
 set search_path = pg_catalog, pg_temp
 as $$
 declare
-  -- The transaction has its id before it reads the clock. The commit horizon rests on that order.
   v_transaction_id constant xid8 := pg_current_xact_id();
-  v_now constant timestamptz := coalesce(p_now, clock_timestamp());
+  v_now timestamptz;
   -- Null: none.
   v_noisy_groups text[];
   v_stored bigint;
 begin
+  -- The commit horizon requires a transaction id and a write lock before the clock is read.
+  lock table only trunkline.messages in row exclusive mode;
+  v_now := coalesce(p_now, clock_timestamp());
   if (p_queue).has_noisy_groups then
     v_noisy_groups := trunkline._noisy_groups((p_queue).id);
   end if;

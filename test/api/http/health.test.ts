@@ -88,6 +88,7 @@ it('answers 200 with a warning while an open transaction has kept count deltas f
   await foldCountDeltas(pool, queueId);
   const open = await openSession(database);
   await open.query('begin');
+  await send(open, queueId, ['uncommitted']);
   const { rows } = await open.query<{ id: string }>('select pg_current_xact_id()::text as id');
   // A candidate for the commit horizon that has to wait for it.
   await expect
