@@ -19,13 +19,14 @@ import { MigrationError, migrate } from './postgres/migrate/migrate.ts';
 import { explainMissingPrivilege } from './postgres/migrate/migration-error.ts';
 import { storeConfigEverywhere } from './postgres/stores/resolve-config.ts';
 import { AdminServer, type MonitoredServer } from './server/admin-server.ts';
-import { startupBanner } from './server/banner.ts';
+import { isOpenToAll, startupBanner } from './server/banner.ts';
 import {
   EmbeddedPostgresError,
   requireEmbeddedPostgres,
   startEmbeddedPostgres,
 } from './server/embedded/index.ts';
 import { checkListenAddress, ListenError } from './server/listen-address.ts';
+import { localConsolePort, openLocalConsole } from './server/local-console.ts';
 import { startServer } from './server/server.ts';
 import { isWorker, reportListening, startWorkers, WorkerStartError } from './server/workers.ts';
 
@@ -155,8 +156,16 @@ async function start(signal: AbortSignal): Promise<Opened> {
     if (admin !== undefined && pages !== undefined) {
       say(`The console is at ${admin.url}/console/.`);
     }
+    // After the server, which has priority if PORT names the same port.
+    const port = localConsolePort(config);
+    const local =
+      port === undefined ? undefined : await openLocalConsole(config, port, { databaseUrl, url });
+    if (local !== undefined) {
+      say(local.notice);
+    }
     return {
       async close() {
+        await local?.close();
         await pages?.disconnect();
         await close();
         await admin?.close();
@@ -190,9 +199,10 @@ async function openAll(
           say(describeChange(change));
         }
       }
+      const isOpen = await isOpenToAll(resolved, databaseUrl);
       signal.throwIfAborted();
       const opened = await openServer(config, databaseUrl, signal);
-      say(startupBanner(resolved, opened.url));
+      say(startupBanner(resolved, opened.url, isOpen));
       return opened;
     });
     return {

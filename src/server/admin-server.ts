@@ -22,24 +22,26 @@ export interface AdminServerOptions {
   addRoutes?(app: FastifyInstance): void;
 }
 
+export function createAdminApp({ logLevel, trustedProxies }: AdminServerOptions): FastifyInstance {
+  const app = fastify({
+    forceCloseConnections: true,
+    logger: { level: logLevel, serializers: { err: describeError } },
+    logController: new LogController({ disableRequestLogging: true }),
+    genReqId: () => randomUUID(),
+    trustProxy: trustedProxies.length > 0 && [...trustedProxies],
+  });
+  requireAddresses(app);
+  return app;
+}
+
 /** A port for those who run the server: metrics and health checks. It is open from the start to the end. */
 export class AdminServer {
   readonly #app: FastifyInstance;
   #monitored: MonitoredServer | undefined;
 
-  private constructor(
-    stopping: AbortSignal,
-    { logLevel, trustedProxies, addRoutes }: AdminServerOptions,
-  ) {
-    this.#app = fastify({
-      forceCloseConnections: true,
-      logger: { level: logLevel, serializers: { err: describeError } },
-      logController: new LogController({ disableRequestLogging: true }),
-      genReqId: () => randomUUID(),
-      trustProxy: trustedProxies.length > 0 && [...trustedProxies],
-    });
-    requireAddresses(this.#app);
-    addRoutes?.(this.#app);
+  private constructor(stopping: AbortSignal, options: AdminServerOptions) {
+    this.#app = createAdminApp(options);
+    options.addRoutes?.(this.#app);
     this.#app.get('/health/live', async () => ({ status: 'ok' }));
     this.#app.get('/health/ready', async (_request, reply) => {
       const reason = stopping.aborted ? 'The server is shutting down.' : await this.#unreadiness();

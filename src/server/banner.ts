@@ -1,8 +1,21 @@
 import type { Config } from '../config/config.ts';
+import { StatementRunner } from '../postgres/statements/statement.ts';
+import { AccessKeyStore } from '../postgres/stores/access-key-store.ts';
+import { withPool } from '../postgres/stores/resolve-config.ts';
+
+/** Whether the server accepts any credentials. */
+export async function isOpenToAll({ access }: Config, databaseUrl: string): Promise<boolean> {
+  if (!access.isOpenWithoutKeys || access.rootKey !== undefined) {
+    return false;
+  }
+  return await withPool(databaseUrl, async (pool) => {
+    const statements = new StatementRunner(pool);
+    return !(await new AccessKeyStore(statements, statements.typed).hasAny());
+  });
+}
 
 /** Returns what a server says to the person who started it: where it listens, and a first command to try. */
-export function startupBanner({ access, baseUrl, region }: Config, url: string): string {
-  const isOpen = access.isOpenWithoutKeys && access.rootKey === undefined;
+export function startupBanner({ baseUrl, region }: Config, url: string, isOpen: boolean): string {
   const [id, secret] = isOpen ? ['any', 'any'] : ['<access key id>', '<secret>'];
   return [
     `Trunkline listens on ${url}.`,

@@ -64,7 +64,7 @@ export class ConsoleDatabase {
       {
         ...config,
         ...access,
-        isOpenWithoutKeys: access.isOpenWithoutKeys && config.admin?.isOpenWithoutKeys === true,
+        isOpenWithoutKeys: access.isOpenWithoutKeys && config.admin?.isOpenWithoutKeys !== false,
       },
       keys,
     );

@@ -2,6 +2,7 @@ import { isIP } from 'node:net';
 import type { FastifyRequest } from 'fastify';
 import { isCrossSite } from '../../api/http/browsers.ts';
 import type { GivenConfig } from '../../config/config.ts';
+import { isLoopback } from '../../config/setting-values.ts';
 import { SqsError } from '../../sqs/errors.ts';
 
 /**
@@ -24,7 +25,8 @@ export function requireSameSite(request: FastifyRequest): void {
 export function requireOwnHost(request: FastifyRequest, { admin }: GivenConfig): void {
   const host = request.hostname.replace(/^\[|\]$/g, '');
   const isPublicName = isIP(host) === 0 && /\.(?!localhost$)/.test(host);
-  if (isPublicName && host !== admin?.host) {
+  // Without an admin port the console is on loopback, where no other name has a reason to lead.
+  if (admin === undefined ? !isLoopback(host) : isPublicName && host !== admin.host) {
     throw new SqsError(
       'AccessDenied',
       `Without access keys, the console cannot be used as ${host}. Use an IP address, or create an access key.`,

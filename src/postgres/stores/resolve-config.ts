@@ -33,7 +33,7 @@ export async function storeConfigEverywhere(
   return config;
 }
 
-async function withPool<Result>(
+export async function withPool<Result>(
   connectionString: string,
   work: (pool: Pool) => Promise<Result>,
 ): Promise<Result> {
