@@ -45,7 +45,7 @@ export interface AccessControl {
   /** The access of everybody, where no request needs a signature. Undefined: {@link accessOf} knows. */
   readonly withoutSignature: Access | undefined;
   /** @throws {SqsError} for a signature that is not valid */
-  accessOf(request: UnknownRequest): Promise<Access>;
+  accessOf(request: UnknownRequest, service?: string): Promise<Access>;
   /**
    * Keeps strangers from filling the memory with large bodies. Called before a body is read.
    *
@@ -95,7 +95,7 @@ export class KeyAccessControl implements AccessControl {
     return !this.#mayBeOpen || (await this.#keys.hasAny());
   }
 
-  async accessOf(request: UnknownRequest): Promise<Access> {
+  async accessOf(request: UnknownRequest, service = 'sqs'): Promise<Access> {
     if (!(await this.needsSignature())) {
       return this.#fullAccess;
     }
@@ -104,16 +104,19 @@ export class KeyAccessControl implements AccessControl {
     const now = new Date();
     const signature = readSignature(request);
     if (signature === undefined) {
+      if (service !== 'sqs') {
+        throw missingAuthenticationToken();
+      }
       return new AnonymousAccess(accountId, this.#describe(request, now));
     }
     if (signature.accessKeyId === rootKey?.accessKeyId) {
       const { secretAccessKey } = rootKey;
-      verifySignature(request, signature, { secretAccessKey, now, otherHosts });
+      verifySignature(request, signature, { secretAccessKey, now, service, otherHosts });
       return this.#fullAccess;
     }
     const key = await this.#keys.require(signature.accessKeyId);
     const { secretAccessKey } = key;
-    verifySignature(request, signature, { secretAccessKey, now, otherHosts });
+    verifySignature(request, signature, { secretAccessKey, now, service, otherHosts });
     this.#keys.noteUse(key);
     return new KeyAccess(this.#keys, key, this.#describe(request, now));
   }

@@ -1,14 +1,16 @@
 import { missingAuthenticationToken, SqsError } from '../sqs/errors.ts';
-import { type QueueAddress, queueArn } from '../sqs/queue-address.ts';
+import type { QueueAddress } from '../sqs/queue-address.ts';
 import type { AccessKey, AccessKeys } from './access-keys.ts';
+import { serviceOf } from './policy/actions.ts';
 import { accessDenied, decide } from './policy/decide.ts';
 import type { AccessQuestion, Caller, Policy, TagChange, Tags } from './policy/model.ts';
 import { compilePolicy } from './policy/policy.ts';
 
-/** What somebody wants to use: a queue with its attribute Policy, or an account, whose name is empty. */
+/** What somebody wants to use: a queue or topic with its Policy attribute, or an account, whose name is empty. */
 export interface Resource extends QueueAddress {
   policy?: string | undefined;
   tags?: Tags | undefined;
+  subscription?: AccessQuestion['subscription'];
 }
 
 /** Who sends a request, and what they may do. */
@@ -19,7 +21,12 @@ export interface Access {
   readonly senderId: string;
   /** Undefined when nobody has signed the request, or nobody has to. */
   readonly accessKeyId: string | undefined;
-  /** @throws {SqsError} unless the caller may do this */
+  /** Undefined for the root key and for unsigned requests. */
+  readonly user?: Caller;
+  /**
+   * @param action such as `SendMessage` on a queue, or `sns:Publish` on a topic
+   * @throws {SqsError} unless the caller may do this
+   */
   require(action: string, resource: Resource, tagChange?: TagChange): void;
   /**
    * As {@link require}, by what the access key and the queue allow now. For requests that wait.
@@ -85,6 +92,10 @@ export function callerOf({
   return { accountId, arn: `arn:aws:iam::${accountId}:user/${userName}`, userName };
 }
 
+export function principalArn({ user, accountId }: Access): string {
+  return user?.arn ?? `arn:aws:iam::${accountId}:root`;
+}
+
 /** Of an access key, by its policy and that of the queue. */
 export class KeyAccess implements Access {
   readonly #keys: AccessKeys;
@@ -109,11 +120,15 @@ export class KeyAccess implements Access {
     return this.#key.accessKeyId;
   }
 
+  get user(): Caller {
+    return callerOf(this.#key);
+  }
+
   require(action: string, resource: Resource, tagChange?: TagChange): void {
     const question = {
       ...aboutResource(action, resource, this.#request),
       tagChange,
-      caller: callerOf(this.#key),
+      caller: this.user,
       identityPolicy: this.#key.policy,
     };
     const decision = decide(question);
@@ -177,13 +192,13 @@ export class AnonymousAccess implements Access {
 /** Compiled when it is asked for, and once for each time that a queue was looked up. */
 const policies = new WeakMap<Resource, Policy>();
 
-function policyOf(resource: Resource): Policy | undefined {
+function policyOf(resource: Resource, service: string): Policy | undefined {
   if (resource.policy === undefined) {
     return undefined;
   }
   let policy = policies.get(resource);
   if (policy === undefined) {
-    policy = compilePolicy(resource.policy, 'resource');
+    policy = compilePolicy(resource.policy, 'resource', service);
     policies.set(resource, policy);
   }
   return policy;
@@ -194,13 +209,18 @@ function aboutResource(
   resource: Resource,
   { region, isRegionExplicit, conditions }: Request,
 ) {
+  const service = serviceOf(action);
   return {
     action,
     // CreateQueue is authorized before its name is validated, and matching a huge one would be costly.
-    resourceArn: queueArn(resource, region).slice(0, 512),
+    resourceArn: `arn:aws:${service}:${region}:${resource.accountId}:${resource.name}`.slice(
+      0,
+      512,
+    ),
     isRegionExplicit,
     resourceTags: resource.tags,
-    resourcePolicy: policyOf(resource),
+    resourcePolicy: policyOf(resource, service),
+    subscription: resource.subscription,
     context: conditions,
   };
 }

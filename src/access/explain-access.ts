@@ -3,7 +3,7 @@ import { SqsError } from '../sqs/errors.ts';
 import { queueArn } from '../sqs/queue-address.ts';
 import { callerOf, type Resource } from './access.ts';
 import type { RequestOrigin } from './access-control.ts';
-import { matchingActions, requireSqsAction } from './policy/actions.ts';
+import { matchingActions, requireSqsAction, serviceOf } from './policy/actions.ts';
 import { accessDenied, type Decision, decide } from './policy/decide.ts';
 import { PolicyError } from './policy/document.ts';
 import type { AccessQuestion, Policy, PolicyKind } from './policy/model.ts';
@@ -77,7 +77,9 @@ function requirePolicy(document: string, kind: PolicyKind): Policy {
 function requireAction(given: string): string {
   const name = given.replace(/Batch$/i, '');
   requireSqsAction(name);
-  const [action, ...others] = matchingActions([name], false);
+  const [action, ...others] = [...matchingActions([name], false)].filter(
+    (one) => serviceOf(one) === 'sqs',
+  );
   if (action === undefined || others.length > 0) {
     throw new SqsError('InvalidParameterValue', `${given} is not the name of one action.`);
   }

@@ -1,7 +1,7 @@
 import { PolicyError } from './document.ts';
 import { compilePattern } from './pattern.ts';
 
-/** Actions that only the account of the queue can do, whatever policies say. */
+/** Actions that only the account of the queue, topic or subscription can do, whatever policies say. */
 const ofOwner: ReadonlySet<string> = new Set([
   'AddPermission',
   'CancelMessageMoveTask',
@@ -15,6 +15,14 @@ const ofOwner: ReadonlySet<string> = new Set([
   'StartMessageMoveTask',
   'TagQueue',
   'UntagQueue',
+  'sns:CreateTopic',
+  'sns:GetSubscriptionAttributes',
+  'sns:ListSubscriptions',
+  'sns:ListTopics',
+  'sns:SetSubscriptionAttributes',
+  'sns:TagResource',
+  'sns:Unsubscribe',
+  'sns:UntagResource',
 ]);
 
 /** As on AWS, batches are no actions of their own: they need the action of a single message. */
@@ -28,7 +36,22 @@ const actions = [
   'PurgeQueue',
   'ReceiveMessage',
   'SendMessage',
+  'sns:AddPermission',
+  'sns:ConfirmSubscription',
+  'sns:DeleteTopic',
+  'sns:GetTopicAttributes',
+  'sns:ListSubscriptionsByTopic',
+  'sns:ListTagsForResource',
+  'sns:Publish',
+  'sns:RemovePermission',
+  'sns:SetTopicAttributes',
+  'sns:Subscribe',
 ];
+
+/** SQS actions have no prefix. */
+export function serviceOf(action: string): 'sqs' | 'sns' {
+  return action.startsWith('sns:') ? 'sns' : 'sqs';
+}
 
 export function isOfOwner(action: string): boolean {
   return ofOwner.has(action);
@@ -42,12 +65,17 @@ export function matchingActions(patterns: readonly string[], isNegated: boolean)
 
 /** @throws {PolicyError} unless the pattern matches an SQS action */
 export function requireSqsAction(pattern: string): void {
-  if (findActions(pattern).length === 0) {
+  if (!findActions(pattern).some((action) => serviceOf(action) === 'sqs')) {
     throw new PolicyError(`SQS has no action ${pattern}.`);
   }
 }
 
 function findActions(pattern: string): string[] {
-  const matches = compilePattern(pattern.replace(/^sqs:/i, '').toLowerCase());
-  return actions.filter((action) => matches(action.toLowerCase()));
+  if (pattern === '*') {
+    return actions;
+  }
+  const lowerCase = pattern.toLowerCase();
+  const service = serviceOf(lowerCase);
+  const matches = compilePattern(lowerCase.replace(/^sqs:/, ''));
+  return actions.filter((action) => serviceOf(action) === service && matches(action.toLowerCase()));
 }

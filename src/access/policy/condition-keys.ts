@@ -7,6 +7,7 @@ type KeyReader = (question: AccessQuestion) => string | readonly string[] | unde
 /** Bounds the cost of matching strings that the client chooses. No valid tag is longer. */
 const maxValueLength = 512;
 
+// aws:SourceOwner must stay absent. Otherwise a topic's default policy would admit every key of its account.
 const readers = new Map<string, KeyReader>([
   ['aws:currenttime', ({ context }) => context.now.toISOString()],
   ['aws:epochtime', ({ context }) => String(Math.floor(context.now.getTime() / 1_000))],
@@ -24,6 +25,8 @@ const readers = new Map<string, KeyReader>([
   ['aws:userid', ({ caller }) => caller?.userName ?? 'anonymous'],
   ['aws:username', ({ caller }) => caller?.userName],
   ['aws:viaawsservice', () => 'false'],
+  ['sns:endpoint', ({ subscription }) => subscription?.endpoint],
+  ['sns:protocol', ({ subscription }) => subscription?.protocol],
 ]);
 
 /** Returns a function that reads all values of a key, or undefined for a key that no request has. */

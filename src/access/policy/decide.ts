@@ -1,5 +1,5 @@
 import { SqsError } from '../../sqs/errors.ts';
-import { isOfOwner } from './actions.ts';
+import { isOfOwner, serviceOf } from './actions.ts';
 import { Budget } from './budget.ts';
 import {
   type AccessQuestion,
@@ -71,7 +71,8 @@ export function accessDenied(
   { caller, action, resourceArn }: AccessQuestion,
   { policy, statement }: Decision,
 ): SqsError {
-  const permission = `sqs:${action.toLowerCase()}`;
+  const permission =
+    serviceOf(action) === 'sqs' ? `sqs:${action.toLowerCase()}` : action.replace('sns', 'SNS');
   const reason = statement
     ? `with an explicit deny in ${policy === 'identity' ? 'an' : 'a'} ${policy}-based policy`
     : `because no ${policy}-based policy allows the ${permission} action`;

@@ -23,17 +23,19 @@ export interface TagChange {
 export interface AccessQuestion {
   /** Undefined for a request without a signature. */
   caller: Caller | undefined;
-  /** As in `SendMessage`, also for a batch. */
+  /** As in `SendMessage` or `sns:Publish`, also for a batch. */
   action: string;
-  /** `arn:aws:sqs:<region>:<account>:<name>`, without the name for actions on no queue. */
+  /** `arn:aws:<service>:<region>:<account>:<name>`, without the name for actions on no queue. */
   resourceArn: string;
   /** Whether the operator chose the region. Otherwise an ARN of any region can refer to the queue. */
   isRegionExplicit?: boolean;
   resourceTags?: Tags | undefined;
   tagChange?: TagChange | undefined;
+  /** What Subscribe asks for, or the account that owns an existing subscription. */
+  subscription?: { protocol?: string; endpoint?: string; owner?: string } | undefined;
   /** That of the access key. */
   identityPolicy: Policy | undefined;
-  /** That of the queue. */
+  /** That of the queue or topic. */
   resourcePolicy: Policy | undefined;
   context: {
     sourceIp: string;
@@ -43,7 +45,7 @@ export interface AccessQuestion {
   };
 }
 
-/** An identity policy belongs to an access key, a resource policy to a queue. */
+/** An identity policy belongs to an access key, a resource policy to a queue or topic. */
 export type PolicyKind = 'identity' | 'resource';
 
 export interface Policy {
@@ -76,6 +78,9 @@ export interface Condition {
 /** Returns whether a request is what a part of a statement is about. */
 export type Test = (question: AccessQuestion, budget: Budget) => boolean;
 
-export function isOfSameAccount({ caller, resourceArn }: AccessQuestion): boolean {
-  return caller !== undefined && caller.accountId === resourceArn.split(':')[4];
+export function isOfSameAccount({ caller, resourceArn, subscription }: AccessQuestion): boolean {
+  return (
+    caller !== undefined &&
+    (caller.accountId === resourceArn.split(':')[4] || caller.accountId === subscription?.owner)
+  );
 }

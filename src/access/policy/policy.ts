@@ -6,18 +6,18 @@ import { testNotPrincipal, testPrincipal } from './principals.ts';
 import { testResource } from './resources.ts';
 
 /** Compiles a policy that the database has accepted. One that it should have refused denies everything. */
-export function compilePolicy(document: string, kind: PolicyKind): Policy {
+export function compilePolicy(document: string, kind: PolicyKind, service = 'sqs'): Policy {
   try {
     const { Version, Statement } = readDocument(document);
     return {
       statements: listOf(Statement).map((statement, index) =>
-        compileStatement(statement, kind, index + 1, Version === '2012-10-17'),
+        compileStatement(statement, kind, index + 1, Version === '2012-10-17', service),
       ),
     };
   } catch (error) {
     if (error instanceof PolicyError || error instanceof SyntaxError) {
       const denial = { Effect: 'Deny', Action: '*', Resource: '*' } as const;
-      const statement = compileStatement(denial, 'identity', 1, false);
+      const statement = compileStatement(denial, 'identity', 1, false, service);
       return { statements: [{ ...statement, problem: 'is invalid' }], problem: error.message };
     }
     throw error;
@@ -29,6 +29,7 @@ function compileStatement(
   kind: PolicyKind,
   place: number,
   allowsVariables: boolean,
+  service: string,
 ): Statement {
   const actions = readEither(document, 'Action');
   const resources = readEither(document, 'Resource');
@@ -36,9 +37,12 @@ function compileStatement(
     throw new PolicyError('A statement needs Action or NotAction.');
   }
   // SQS validates the actions of a queue's policy, whereas IAM validates the resources of a user's.
-  if (kind === 'resource') {
+  if (kind === 'resource' && service === 'sqs') {
     actions.forEach(requireSqsAction);
-  } else if (!resources?.every((resource) => resource === '*' || resource.startsWith('arn:'))) {
+  } else if (
+    kind === 'identity' &&
+    !resources?.every((resource) => resource === '*' || resource.startsWith('arn:'))
+  ) {
     throw new PolicyError('A statement needs Resource or NotResource, with ARNs or "*".');
   }
   const conditions = compileConditions(document, allowsVariables);

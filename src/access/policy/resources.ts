@@ -3,8 +3,8 @@ import type { PolicyKind, Test } from './model.ts';
 import { compilePatterns } from './pattern.ts';
 import { compileValues } from './variables.ts';
 
-/** The partition and region of a queue ARN that is complete, or has a single `*` for the account and name. */
-const location = /^arn:(?:aws[a-z-]*|\*):sqs:[a-z0-9*?-]+:(?=[^:]*:|\*$)/;
+/** The partition and region of an ARN that is complete, or has a single `*` for the account and name. */
+const location = /^arn:(?:aws[a-z-]*|\*):(sqs|sns):[a-z0-9*?-]+:(?=[^:]*:|\*$)/;
 
 /** Returns the patterns of Resource or NotResource. A queue's statement with neither applies to that queue. */
 export function resourcePatterns(
@@ -21,7 +21,7 @@ export function resourcePatterns(
 }
 
 export function inAnyRegion(pattern: string): string {
-  return pattern.replace(location, 'arn:aws:sqs:*:');
+  return pattern.replace(location, 'arn:aws:$1:*:');
 }
 
 export function testResource(

@@ -15,6 +15,8 @@ export interface VerifyOptions {
   /** The secret of the signature's access key. */
   secretAccessKey: string;
   now: Date;
+  /** The service that the credential scope must name; `sqs` by default. */
+  service?: string;
   /** Hosts that the client may have signed instead of the one received, because a proxy replaced it. */
   otherHosts?: readonly string[];
 }
@@ -32,12 +34,12 @@ const signingKeys = new LRUCache<string, SigningKey>({ max: 1_000 });
 export function verifySignature(
   request: SignableRequest,
   signature: Signature,
-  { secretAccessKey, now, otherHosts = [] }: VerifyOptions,
+  { secretAccessKey, now, service = 'sqs', otherHosts = [] }: VerifyOptions,
 ): void {
   requireCurrent(signature, now);
-  requireScope(signature);
+  requireScope(signature, service);
   const { credentialScope, headers } = signature;
-  const keyName = `${credentialScope.date}/${credentialScope.region}/${secretAccessKey}`;
+  const keyName = `${credentialScope.date}/${credentialScope.region}/${service}/${secretAccessKey}`;
   const knownKey = signingKeys.get(keyName);
   const signingKey = knownKey ?? deriveSigningKey(secretAccessKey, credentialScope);
   // As on AWS, what `x-amz-content-sha256` says of the body does not count.
@@ -81,10 +83,10 @@ function basicFormat(time: Date, plusMs = 0): string {
  * AWS names all faults at once, and ends each sentence with a space. Other than there, any region will do, because
  * clients of an endpoint of one's own often name some region.
  */
-function requireScope({ credentialScope: scope, signedAt }: Signature): void {
+function requireScope({ credentialScope: scope, signedAt }: Signature, service: string): void {
   let faults = '';
-  if (scope.service !== 'sqs') {
-    faults += "Credential should be scoped to correct service: 'sqs'. ";
+  if (scope.service !== service) {
+    faults += `Credential should be scoped to correct service: '${service}'. `;
   }
   if (scope.terminator !== 'aws4_request') {
     faults += "Credential should be scoped with a valid terminator: 'aws4_request'. ";

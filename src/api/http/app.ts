@@ -3,6 +3,7 @@ import fastify, { type FastifyInstance, LogController } from 'fastify';
 import type { AccessControl } from '../../access/access-control.ts';
 import type { RequestLimits } from '../../config/config.ts';
 import type { Engine } from '../../engine/engine.ts';
+import type { Service } from '../operations/service.ts';
 import { unknownOperation } from '../protocol/aws-query.ts';
 import type { Certificate } from './certificate.ts';
 import { limitConnections, limitPipelining, requireAddresses } from './connection-limit.ts';
@@ -15,6 +16,7 @@ import { type Closable, closeInOrder } from './shutdown.ts';
 export interface AppOptions {
   engine: Engine;
   accessControl: AccessControl;
+  services: readonly Service[];
   /** The base of queue URLs. Undefined: the host that the client used. */
   baseUrl: string | undefined;
   /** IP addresses and ranges of proxies whose X-Forwarded headers are believed. */

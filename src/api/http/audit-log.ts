@@ -2,6 +2,7 @@ import type { FastifyRequest } from 'fastify';
 import type { Access } from '../../access/access.ts';
 import type { ErrorName } from '../../sqs/error-catalogue.ts';
 import type { SqsError } from '../../sqs/errors.ts';
+import type { Operation } from '../operations/operation.ts';
 import { header, loggedOrigin } from './request-parts.ts';
 
 const denials: ReadonlySet<ErrorName> = new Set([
@@ -32,7 +33,7 @@ const maxDenialsPerSecond = 10;
 /** Of what a client gives. A change with the longest policy is shorter, and a request may have megabytes. */
 const maxLength = 20_000;
 
-/** Writes a line to the server's log for each request that was denied, and for each change of a queue. */
+/** Writes a line to the server's log for each request that was denied, and for each configuration change. */
 export class AuditLog {
   #second = 0;
   #denials = 0;
@@ -60,13 +61,18 @@ export class AuditLog {
     }
   }
 
-  /** Does nothing for actions that change no queue. */
-  done(request: FastifyRequest, access: Access, action: string, input: unknown): void {
-    if (queueChanges.has(action)) {
+  /** Does nothing for actions that change no configuration. */
+  done(
+    request: FastifyRequest,
+    access: Access,
+    { action, auditMessage }: Operation,
+    input: unknown,
+  ): void {
+    if (auditMessage !== undefined || queueChanges.has(action)) {
       const { accountId, accessKeyId } = access;
       request.log.info(
         { ...loggedOrigin(request), accountId, accessKeyId, action, input: shorten(input) },
-        'A queue was changed.',
+        auditMessage ?? 'A queue was changed.',
       );
     }
   }

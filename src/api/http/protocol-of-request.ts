@@ -1,4 +1,8 @@
 import type { FastifyRequest } from 'fastify';
+import { SqsError } from '../../sqs/errors.ts';
+import { resultOrError } from '../operations/batch.ts';
+import { operations } from '../operations/registry.ts';
+import type { Service } from '../operations/service.ts';
 import { decodeJsonRequest, writeJsonError } from '../protocol/aws-json.ts';
 import {
   decodeQueryRequest,
@@ -11,19 +15,54 @@ import { header, splitUrl } from './request-parts.ts';
 
 const formType = 'application/x-www-form-urlencoded';
 
-/** Returns the protocol that a request speaks. */
-export function protocolOf(request: FastifyRequest): Protocol {
+export interface RequestProtocol extends Protocol {
+  /** Undefined for SQS. */
+  service?: Service | undefined;
+}
+
+/** Returns the protocol of a request, and the service that it is for. Never throws. */
+export function protocolOf(request: FastifyRequest, services: readonly Service[]): RequestProtocol {
   if (isJson(request)) {
     return {
       decode: () => decodeJsonRequest(header(request, 'x-amz-target'), bodyOf(request)),
       writeError: writeJsonError,
     };
   }
-  const format = queryFormat(header(request, 'accept'));
+  const parameters = resultOrError(() => queryParameters(request));
+  const service = serviceOf(
+    request,
+    parameters instanceof SqsError ? new Map() : parameters,
+    services,
+  );
+  const format = service ? 'xml' : queryFormat(header(request, 'accept'));
   return {
-    decode: () => decodeQueryRequest(queryParameters(request), format, request.id),
-    writeError: (error) => writeQueryError(error, format, request.id),
+    service,
+    decode() {
+      if (parameters instanceof SqsError) {
+        throw parameters;
+      }
+      return decodeQueryRequest(parameters, format, request.id, service?.xmlNamespace);
+    },
+    writeError: (error) => writeQueryError(error, format, request.id, service?.xmlNamespace),
   };
+}
+
+/** The action decides. If it is ambiguous, unknown or unreadable, the API version or else the signature does. */
+function serviceOf(
+  request: FastifyRequest,
+  parameters: ReadonlyMap<string, string>,
+  services: readonly Service[],
+): Service | undefined {
+  const action = parameters.get('Action') ?? '';
+  const isAddressed = ({ name, version }: Service): boolean =>
+    parameters.has('Version')
+      ? parameters.get('Version') === version
+      : (header(request, 'authorization') ?? '').includes(`/${name}/aws4_request`);
+  const candidate = services.find((service) => service.operations.has(action));
+  if (operations.has(action)) {
+    return candidate && isAddressed(candidate) ? candidate : undefined;
+  }
+  return candidate ?? services.find(isAddressed);
 }
 
 /**

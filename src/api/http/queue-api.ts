@@ -6,11 +6,12 @@ import { SqsError } from '../../sqs/errors.ts';
 import { addressFromPath } from '../../sqs/queue-address.ts';
 import { execute } from '../operations/execute.ts';
 import type { RequestContext } from '../operations/operation.ts';
+import type { Service } from '../operations/service.ts';
 import { unknownOperation } from '../protocol/aws-query.ts';
-import type { Protocol, WireResponse } from '../protocol/codec.ts';
+import type { WireResponse } from '../protocol/codec.ts';
 import { AuditLog } from './audit-log.ts';
 import { introduction, isCrossSite, isFromBrowser } from './browsers.ts';
-import { protocolOf } from './protocol-of-request.ts';
+import { protocolOf, type RequestProtocol } from './protocol-of-request.ts';
 import { RequestContexts } from './request-context.ts';
 import { RequestErrors } from './request-errors.ts';
 import type { RequestLimiter } from './request-limits.ts';
@@ -22,6 +23,7 @@ import { RequestTraces } from './request-traces.ts';
 export interface QueueApiOptions {
   engine: Engine;
   accessControl: AccessControl;
+  services: readonly Service[];
   /** The base of queue URLs. Undefined: the host that the client used, and the prefix of the routes. */
   baseUrl: string | undefined;
   limiter?: RequestLimiter | undefined;
@@ -35,7 +37,15 @@ const methods = ['GET', 'POST'];
 /** Adds the SQS API to a Fastify instance, below its prefix. Replaces the instance's parsers and error handler. */
 export function addQueueApi(
   app: FastifyInstance,
-  { engine, accessControl, baseUrl, limiter, metrics, requestLogShare = 0 }: QueueApiOptions,
+  {
+    engine,
+    accessControl,
+    services,
+    baseUrl,
+    limiter,
+    metrics,
+    requestLogShare = 0,
+  }: QueueApiOptions,
 ): void {
   const auditLog = new AuditLog();
   const errors = new RequestErrors(auditLog);
@@ -65,7 +75,7 @@ export function addQueueApi(
   app.setErrorHandler((error, request, reply) => {
     // Other methods get here too: Fastify refuses a QUERY without a content type, for example.
     const answer = methods.includes(request.method)
-      ? writeError(error, request, protocolOf(request))
+      ? writeError(error, request, protocolOf(request, services))
       : unknownOperation();
     writeReply(reply, request.id, answer);
   });
@@ -86,17 +96,22 @@ export function addQueueApi(
     });
   }
 
-  function writeError(error: unknown, request: FastifyRequest, protocol: Protocol): WireResponse {
+  function writeError(
+    error: unknown,
+    request: FastifyRequest,
+    protocol: RequestProtocol,
+  ): WireResponse {
     const sqsError = errors.toSqsError(error, request);
-    meter?.failed(request, sqsError);
-    const answer = protocol.writeError(sqsError);
+    const translated = protocol.service?.translateError?.(sqsError);
+    meter?.failed(request, translated?.queryCode ?? sqsError.errorName);
+    const answer = protocol.writeError(translated ?? sqsError);
     return sqsError.errorName === 'RequestThrottled'
       ? { ...answer, headers: { ...answer.headers, 'retry-after': '1' } }
       : answer;
   }
 
   async function respond(request: FastifyRequest, reply: FastifyReply): Promise<void> {
-    const protocol = protocolOf(request);
+    const protocol = protocolOf(request, services);
     let wireAnswer: WireResponse;
     try {
       wireAnswer = await answer(request, reply, protocol);
@@ -109,10 +124,11 @@ export function addQueueApi(
   async function answer(
     request: FastifyRequest,
     reply: FastifyReply,
-    protocol: Protocol,
+    protocol: RequestProtocol,
   ): Promise<WireResponse> {
     const access =
-      accessControl.withoutSignature ?? (await accessControl.accessOf(unknownRequest(request)));
+      accessControl.withoutSignature ??
+      (await accessControl.accessOf(unknownRequest(request), protocol.service?.name));
     return limiter === undefined || access.accessKeyId === undefined
       ? await run(request, reply, protocol, access)
       : await limiter.forAccessKey(request, access.accessKeyId, () =>
@@ -123,7 +139,7 @@ export function addQueueApi(
   async function run(
     request: FastifyRequest,
     reply: FastifyReply,
-    protocol: Protocol,
+    protocol: RequestProtocol,
     access: Access,
   ): Promise<WireResponse> {
     const context = contextOf(request, reply, access);
@@ -137,8 +153,8 @@ export function addQueueApi(
       }
       const decoded = protocol.decode();
       if (decoded !== undefined) {
-        meter?.named(request, decoded.action);
-        return await execute(context, decoded);
+        meter?.named(request, decoded.action, protocol.service);
+        return await execute(context, decoded, protocol.service);
       }
     } catch (error) {
       throw access.conceal(error);

@@ -40,11 +40,13 @@ export class RequestContexts {
       baseUrl,
       pathQueue,
       queue: undefined,
+      requestId: request.id,
+      log: request.log,
       traceHeader: header(request, 'x-amzn-trace-id') || traceHeader,
       startedAtMs: performance.now(),
       hangUpSignal,
-      noteDone: (action, input, output) => {
-        this.#auditLog.done(request, access, action, input);
+      noteDone: (operation, input, output) => {
+        this.#auditLog.done(request, access, operation, input);
         onDone?.(output);
       },
       undoIfResponseLost: (undo) =>

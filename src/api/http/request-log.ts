@@ -21,6 +21,7 @@ export class RequestLog implements RequestObserver {
           accessKeyId: context?.access.accessKeyId,
           action,
           queue: context?.queue?.name,
+          topic: context?.topicName,
           code,
           durationMs: Math.round(durationMs * 10) / 10,
         },

@@ -1,14 +1,15 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify';
-import type { ErrorName } from '../../sqs/error-catalogue.ts';
-import type { SqsError } from '../../sqs/errors.ts';
 import type { RequestContext } from '../operations/operation.ts';
 import { operations } from '../operations/registry.ts';
+import type { Service } from '../operations/service.ts';
 
 /** What is known of a request, as far as it was read before it was refused. */
 export class MeasuredRequest {
   readonly request: FastifyRequest;
   action = 'unknown';
-  errorName: ErrorName = 'InvalidAction';
+  /** Undefined for SQS. */
+  service: Service | undefined;
+  errorName = 'InvalidAction';
   /** Undefined when it was refused before it was known who sent it. */
   context: RequestContext | undefined;
   /** Of an action that succeeded. */
@@ -59,14 +60,16 @@ export class RequestMeter {
   }
 
   /** Called when it is known what a request wants. Clients may make names up, which would be metrics without end. */
-  named(request: FastifyRequest, name: string): void {
-    if (operations.has(name)) {
-      this.#of(request).action = name;
+  named(request: FastifyRequest, name: string, service: Service | undefined): void {
+    const known = this.#of(request);
+    known.service = service;
+    if ((service?.operations ?? operations).has(name)) {
+      known.action = name;
     }
   }
 
-  failed(request: FastifyRequest, error: SqsError): void {
-    this.#of(request).errorName = error.errorName;
+  failed(request: FastifyRequest, errorName: string): void {
+    this.#of(request).errorName = errorName;
   }
 
   /** Called after an action. */
@@ -87,9 +90,11 @@ export class RequestMeter {
 
 function countMessages(action: string, output: unknown): number | undefined {
   switch (action) {
+    case 'Publish':
     case 'SendMessage':
     case 'DeleteMessage':
       return 1;
+    case 'PublishBatch':
     case 'SendMessageBatch':
     case 'DeleteMessageBatch':
       return lengthOf(output, 'Successful');

@@ -15,12 +15,16 @@ import type { MeasuredRequest, RequestObserver } from './request-meter.ts';
 
 /** The operation types of the semantic conventions for messaging. */
 const operationTypes: Readonly<Record<string, string>> = {
+  Publish: 'send',
+  PublishBatch: 'send',
   SendMessage: 'send',
   SendMessageBatch: 'send',
   ReceiveMessage: 'receive',
   DeleteMessage: 'settle',
   DeleteMessageBatch: 'settle',
 };
+
+const messagingSystems: Readonly<Record<string, string>> = { sqs: 'aws_sqs', sns: 'aws.sns' };
 
 const isAboutSeveral = /Batch$|^ReceiveMessage$/;
 
@@ -53,18 +57,18 @@ export class RequestTraces implements RequestObserver {
   observe(answered: MeasuredRequest): void {
     const { request, action, code, context, output, messageCount, durationMs } = answered;
     const { MessageId, Messages = [] } = (output ?? {}) as AboutMessages;
-    const queueName = context?.queue?.name;
+    const destination = context?.queue?.name ?? context?.topicName;
     const endTime = performance.now();
     const span = this.#tracer.startSpan(
-      queueName === undefined ? action : `${action} ${queueName}`,
+      destination === undefined ? action : `${action} ${destination}`,
       {
         kind: SpanKind.SERVER,
         startTime: endTime - durationMs,
         attributes: {
-          'messaging.system': 'aws_sqs',
+          'messaging.system': messagingSystems[answered.service?.name ?? 'sqs'],
           'messaging.operation.name': action,
           'messaging.operation.type': operationTypes[action],
-          'messaging.destination.name': queueName,
+          'messaging.destination.name': destination,
           'messaging.message.id': MessageId,
           'messaging.batch.message_count': isAboutSeveral.test(action) ? messageCount : undefined,
           'aws.request_id': request.id,

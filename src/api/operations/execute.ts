@@ -3,6 +3,7 @@ import { SqsError } from '../../sqs/errors.ts';
 import type { DecodedRequest, WireResponse } from '../protocol/codec.ts';
 import type { RequestContext } from './operation.ts';
 import { operations } from './registry.ts';
+import type { Service } from './service.ts';
 
 /**
  * Runs the operation of a request, and returns the answer. Every request of both protocols comes through here.
@@ -12,8 +13,9 @@ import { operations } from './registry.ts';
 export async function execute(
   context: RequestContext,
   request: DecodedRequest,
+  service?: Service,
 ): Promise<WireResponse> {
-  const operation = operations.get(request.action);
+  const operation = (service?.operations ?? operations).get(request.action);
   const isOnQueuePath = context.pathQueue !== undefined;
   if (
     operation === undefined ||
@@ -21,14 +23,14 @@ export async function execute(
   ) {
     throw new SqsError(
       'InvalidAction',
-      `The action ${request.action} is not valid for this endpoint.`,
+      `The action ${request.action} is not valid for this endpoint.${service ? ` ${service.scope}` : ''}`,
     );
   }
   context.activeRequests.begin();
   try {
     const input = request.readInput(operation.shapes.input);
     const output = await operation.run(context, input);
-    context.noteDone(operation.action, input, output);
+    context.noteDone(operation, input, output);
     return request.writeOutput(operation.action, operation.shapes.output, output);
   } catch (error) {
     throw toClientError(error);

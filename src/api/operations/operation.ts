@@ -1,3 +1,4 @@
+import type { FastifyBaseLogger } from 'fastify';
 import type { Access } from '../../access/access.ts';
 import type { TagChange } from '../../access/policy/model.ts';
 import type { Engine } from '../../engine/engine.ts';
@@ -17,6 +18,10 @@ export interface RequestContext extends Engine {
   pathQueue: QueueAddress | undefined;
   /** The queue that the request is about, once it was found. */
   queue: QueueAddress | undefined;
+  /** The name of the topic that the request is about, once it was found. */
+  topicName?: string;
+  requestId: string;
+  log: FastifyBaseLogger;
   /** The request's X-Amzn-Trace-Id header. */
   traceHeader: string | undefined;
   /** By performance.now(). */
@@ -24,7 +29,7 @@ export interface RequestContext extends Engine {
   /** Returns a signal that aborts when the client hangs up. It is made on demand, as only waiting requests need it. */
   hangUpSignal(): AbortSignal;
   /** Called after an action, for the audit log and the metrics. */
-  noteDone(action: string, input: unknown, output: unknown): void;
+  noteDone(operation: Operation, input: unknown, output: unknown): void;
   /** Calls `undo` if the answer does not go out whole, for whatever reason. */
   undoIfResponseLost(undo: () => Promise<void>): void;
 }
@@ -34,12 +39,14 @@ interface ActionShapes<Input extends TSchema, Output extends TSchema> {
   shapes: { input: Input; output: Output };
 }
 
-/** One SQS action. */
+/** One action of an API. */
 export interface Operation {
   action: string;
   shapes: { input: TSchema; output: TSchema };
   /** False for the actions that AWS does not accept on the path of a queue URL. */
   isAllowedOnQueuePath: boolean;
+  /** For the audit log, if the action changes something other than a queue. */
+  auditMessage?: string | undefined;
   run(context: RequestContext, input: unknown): Promise<unknown>;
 }
 

@@ -28,8 +28,10 @@ function json(status: number, body: unknown): WireResponse {
   };
 }
 
-function hasMembers(shape: TSchema): boolean {
-  return Type.IsObject(shape) && Object.keys(shape.properties).length > 0;
+function hasResult(shape: TSchema): boolean {
+  return (
+    (Type.IsObject(shape) && Object.keys(shape.properties).length > 0) || 'hasEmptyResult' in shape
+  );
 }
 
 /**
@@ -53,6 +55,7 @@ export function decodeQueryRequest(
   parameters: ReadonlyMap<string, string>,
   format: QueryFormat,
   requestId: string,
+  namespace?: string,
 ): DecodedRequest | undefined {
   const action = parameters.get('Action');
   if (!action) {
@@ -64,13 +67,12 @@ export function decodeQueryRequest(
     readInput: (shape) => readQueryShape(shape, parameterTree(parameters)),
     writeOutput(name, shape, output) {
       const metadata = { ResponseMetadata: { RequestId: requestId } };
-      // An action without output members has no result element.
       if (format === 'json') {
-        const result = hasMembers(shape) ? { [`${name}Result`]: toQueryJson(shape, output) } : {};
+        const result = hasResult(shape) ? { [`${name}Result`]: toQueryJson(shape, output) } : {};
         return json(200, { [`${name}Response`]: { ...result, ...metadata } });
       }
-      const result = hasMembers(shape) ? { [`${name}Result`]: toXmlNode(shape, output) } : {};
-      return xml(200, xmlDocument(`${name}Response`, { ...result, ...metadata }));
+      const result = hasResult(shape) ? { [`${name}Result`]: toXmlNode(shape, output) } : {};
+      return xml(200, xmlDocument(`${name}Response`, { ...result, ...metadata }, namespace));
     },
   };
 }
@@ -79,6 +81,7 @@ export function writeQueryError(
   error: SqsError,
   format: QueryFormat,
   requestId: string,
+  namespace?: string,
 ): WireResponse {
   const details = {
     Type: error.isSenderFault ? 'Sender' : 'Receiver',
@@ -89,7 +92,11 @@ export function writeQueryError(
     ? json(error.queryStatus, { Error: { ...details, Detail: null }, RequestId: requestId })
     : xml(
         error.queryStatus,
-        xmlDocument('ErrorResponse', { Error: { ...details, Detail: '' }, RequestId: requestId }),
+        xmlDocument(
+          'ErrorResponse', // Only SQS has the Detail element.
+          { Error: namespace ? details : { ...details, Detail: '' }, RequestId: requestId },
+          namespace,
+        ),
       );
 }
 

@@ -61,7 +61,12 @@ function childOf(node: ParameterTree, name: string, member: TSchema): ParameterT
   if (!Type.IsArray(member) && !Type.IsRecord(member)) {
     return node.children.get(name);
   }
-  const { element, otherElement = element } = queryNames(member);
+  const { element, otherElement = element, isWrapped } = queryNames(member);
+  if (isWrapped) {
+    // Also accept items without the wrapper, or with `member` for `entry`, rather than silently drop them.
+    const wrapper = node.children.get(name);
+    return wrapper?.children.get(element) ?? wrapper?.children.get('member') ?? wrapper;
+  }
   return node.children.get(element) ?? node.children.get(otherElement);
 }
 

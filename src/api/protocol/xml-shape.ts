@@ -2,7 +2,7 @@ import { XMLBuilder } from 'fast-xml-parser';
 import { queryNames, type TSchema, Type } from '../../sqs/shapes/schema.ts';
 import { withoutForbiddenCharacters } from '../../sqs/text.ts';
 
-const namespace = 'http://queue.amazonaws.com/doc/2012-11-05/';
+const sqsNamespace = 'http://queue.amazonaws.com/doc/2012-11-05/';
 
 /** A parser reads a bare CR as LF, so AWS writes it as a reference. */
 const references: Record<string, string> = {
@@ -54,13 +54,22 @@ export function toXmlNode(schema: TSchema, value: unknown): XmlNode {
     if (given === undefined) {
       continue;
     }
-    const [element, nodes] = member(memberSchema, given) ?? [name, toXmlNode(memberSchema, given)];
-    node[element] = nodes;
+    const repeated = member(memberSchema, given);
+    const [element, nodes] = repeated ?? [name, toXmlNode(memberSchema, given)];
+    if (repeated && queryNames(memberSchema).isWrapped) {
+      node[name] = { [element]: nodes };
+    } else {
+      node[element] = nodes;
+    }
   }
   return node;
 }
 
 /** Returns a document of the Query protocol with this root element. */
-export function xmlDocument(root: string, content: { [element: string]: XmlNode }): string {
+export function xmlDocument(
+  root: string,
+  content: { [element: string]: XmlNode },
+  namespace = sqsNamespace,
+): string {
   return `<?xml version="1.0"?>${builder.build({ [root]: { '@xmlns': namespace, ...content } })}`;
 }

@@ -2,7 +2,7 @@ import Type, { type Static, type TSchema } from 'typebox';
 
 /**
  * Builders for the shapes of actions. Both protocols use the same shape: JSON has its member names, and Query the
- * element names given here. All lists and maps are flattened, as they are in the service model of SQS.
+ * element names given here. Lists and maps are flattened, as in SQS, unless they are `wrapped`, as in SNS.
  */
 
 /** Element names of the Query protocol: the repeated element, and for a map its key and value in it. */
@@ -10,6 +10,8 @@ export interface QueryNames {
   element: string;
   /** What some clients write in place of `element`. */
   otherElement?: string;
+  /** Whether the repeated elements are nested in one that has the member's name. */
+  isWrapped?: boolean;
   key: string;
   value: string;
 }
@@ -48,6 +50,22 @@ export function map<Value extends TSchema>(
 ) {
   return Type.Record(Type.String(), value, { queryNames: { element, ...names } });
 }
+
+export function wrappedList<Item extends TSchema>(item: Item) {
+  return Type.Array(item, {
+    queryNames: { element: 'member', key: '', value: '', isWrapped: true },
+  });
+}
+
+export function wrappedMap<Value extends TSchema>(
+  value: Value,
+  names = { key: 'key', value: 'value' },
+) {
+  return map('entry', value, { ...names, isWrapped: true });
+}
+
+/** An output with no members that still has a result element, which clients then require. */
+export const emptyResult = () => Type.Object({}, { hasEmptyResult: true });
 
 /** A structure whose members may all be absent. The operation checks which must be there, in AWS's words. */
 export function structure<Members extends Record<string, TSchema>>(members: Members) {
