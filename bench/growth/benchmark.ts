@@ -1,6 +1,6 @@
 import type { Client } from 'pg';
 import type { Benchmark, Run } from '../harness/benchmark.ts';
-import { messageBody } from '../harness/load.ts';
+import { messageBody, nextAttributes } from '../harness/messages.ts';
 import { openClient } from '../harness/postgres.ts';
 import { percentile } from '../harness/statistics.ts';
 import { foldAll } from './fill.ts';
@@ -39,7 +39,12 @@ export const growth: Benchmark = {
         situation.name,
         percentile(sendMs, 0.5),
         percentile(sendMs, 0.99),
-        await buffersOf(client, sendOf(queueName), [queueName, messageBody, 'explained']),
+        await buffersOf(client, sendOf(queueName), [
+          queueName,
+          messageBody,
+          'explained',
+          nextAttributes(),
+        ]),
         percentile(receiveMs, 0.5),
         percentile(receiveMs, 0.99),
         await buffersOf(client, 'select * from trunkline.receive_message($1)', [queueName]),
@@ -81,8 +86,8 @@ async function prepare(run: Run, situation: Situation, purpose: string): Promise
 
 function sendOf(queueName: string): string {
   return queueName.endsWith('.fifo')
-    ? `select * from trunkline.send_message($1, $2, message_group_id => $3, message_deduplication_id => gen_random_uuid()::text)`
-    : `select * from trunkline.send_message($1, $2, trace_header => $3)`;
+    ? `select * from trunkline.send_message($1, $2, message_attributes => $4::jsonb, message_group_id => $3, message_deduplication_id => gen_random_uuid()::text)`
+    : `select * from trunkline.send_message($1, $2, message_attributes => $4::jsonb, trace_header => $3)`;
 }
 
 /** Sends, receives and deletes one message after the other, so that as many stay as there were. */
@@ -115,7 +120,7 @@ async function cycle(
     client.query({
       name: 'send',
       text: sendOf(queueName),
-      values: [queueName, messageBody, String(Math.floor(Math.random() * 100))],
+      values: [queueName, messageBody, String(Math.floor(Math.random() * 100)), nextAttributes()],
     }),
   );
   const { rows } = await timed(receiveMs, () =>

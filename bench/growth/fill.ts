@@ -1,5 +1,8 @@
 import type { Client } from 'pg';
-import { messageBody } from '../harness/load.ts';
+import { jsonEvent, nextAttributes } from '../harness/messages.ts';
+
+/** Smaller than the measured messages, so that ten million fit on an ordinary disk. */
+const messageBody = jsonEvent(256);
 
 /** Messages in one statement. */
 const fillBatch = 10_000;
@@ -38,6 +41,7 @@ export async function fillStandard(
           array_agg($3::text) as bodies,
           array_agg(gen_random_uuid()) as message_ids,
           array_agg(256) as sizes,
+          array_agg($6::text) as attributes,
           array_agg($4::integer) as delays,
           array_agg($5::text) as groups,
           array_agg('000000000000'::text) as senders
@@ -45,9 +49,10 @@ export async function fillStandard(
       ) as given
       cross join trunkline.queues as queue
       cross join lateral trunkline._send_standard_messages(
-        queue, given.message_ids, given.bodies, given.sizes, given.delays, null, null, given.groups, given.senders
+        queue, given.message_ids, given.bodies, given.sizes, given.delays, given.attributes, null,
+        given.groups, given.senders
       )`,
-      [from, to, messageBody, delaySeconds, groupId],
+      [from, to, messageBody, delaySeconds, groupId, nextAttributes()],
     ),
   );
 }
@@ -67,6 +72,7 @@ export async function fillFifo(
           array_agg($3::text) as bodies,
           array_agg(gen_random_uuid()) as message_ids,
           array_agg(256) as sizes,
+          array_agg($6::text) as attributes,
           array_agg($5::text || number % $4::integer order by number) as groups,
           array_agg($5::text || number order by number) as deduplication_ids,
           array_agg('000000000000'::text) as senders
@@ -74,9 +80,10 @@ export async function fillFifo(
       ) as given
       cross join trunkline.queues as queue
       cross join lateral trunkline._send_fifo_messages(
-        queue, given.message_ids, given.bodies, given.sizes, null, null, given.groups, given.deduplication_ids, given.senders
+        queue, given.message_ids, given.bodies, given.sizes, given.attributes, null,
+        given.groups, given.deduplication_ids, given.senders
       )`,
-      [from, to, messageBody, groups, prefix],
+      [from, to, messageBody, groups, prefix, nextAttributes()],
     ),
   );
 }

@@ -4,10 +4,11 @@ import { Pool } from 'pg';
 
 /**
  * The ceiling for a server on Fastify that stores: bare Fastify, and one insert for all messages that came while the
- * last one ran. It checks nothing, and a message is an id, a body and a time.
+ * last one ran. It checks nothing, and a message is an id, a body, attributes and a time.
  */
 interface Message {
   MessageBody: string;
+  MessageAttributes: unknown;
 }
 
 interface Waiting extends Message {
@@ -21,6 +22,7 @@ await pool.query(`
     id bigint primary key generated always as identity,
     visible_at timestamptz not null default clock_timestamp(),
     message_id uuid not null,
+    attributes jsonb,
     body text not null
   )`);
 await pool.query(
@@ -41,8 +43,12 @@ async function storeWaiting(): Promise<void> {
     const load = waiting.splice(0, 300);
     await pool.query({
       name: 'insert',
-      text: 'insert into batched_inserts (message_id, body) select * from unnest($1::uuid[], $2::text[])',
-      values: [load.map(({ id }) => id), load.map(({ MessageBody }) => MessageBody)],
+      text: 'insert into batched_inserts (message_id, body, attributes) select * from unnest($1::uuid[], $2::text[], $3::jsonb[])',
+      values: [
+        load.map(({ id }) => id),
+        load.map(({ MessageBody }) => MessageBody),
+        load.map(({ MessageAttributes }) => MessageAttributes),
+      ],
     });
     for (const { stored } of load) {
       stored();
@@ -51,10 +57,10 @@ async function storeWaiting(): Promise<void> {
   isStoring = false;
 }
 
-async function answer({ MessageBody }: Message) {
+async function answer({ MessageBody, MessageAttributes }: Message) {
   const id = randomUUID();
   await new Promise<void>((stored) => {
-    waiting.push({ id, MessageBody, stored });
+    waiting.push({ id, MessageBody, MessageAttributes, stored });
     void storeWaiting();
   });
   return { MD5OfMessageBody: createHash('md5').update(MessageBody).digest('hex'), MessageId: id };

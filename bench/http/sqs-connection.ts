@@ -1,5 +1,5 @@
 import aws4 from 'aws4';
-import { messageBody } from '../harness/load.ts';
+import { messageBody, nextAttributes } from '../harness/messages.ts';
 import { HttpConnection } from './http-connection.ts';
 
 export interface AccessKey {
@@ -16,6 +16,15 @@ const anyAuthorization =
   'Authorization: AWS4-HMAC-SHA256 Credential=bench/20260101/us-east-1/sqs/aws4_request, SignedHeaders=host, Signature=0';
 
 const batch = Array.from({ length: 10 }, (_, index) => String(index));
+
+const quotedBody = JSON.stringify(messageBody);
+
+function nextMessage(): string {
+  return `"MessageBody":${quotedBody},"MessageAttributes":${nextAttributes()}`;
+}
+
+/** Signed sends repeat one message, so that the load generator can reuse its signature. */
+const signedMessage = nextMessage();
 
 /** SQS over one connection, in the JSON protocol. */
 export class SqsConnection {
@@ -55,12 +64,13 @@ export class SqsConnection {
   }
 
   async sendMessage(queueUrl: string): Promise<number> {
-    await this.#call('SendMessage', `{"QueueUrl":"${queueUrl}","MessageBody":"${messageBody}"}`);
+    const message = this.#accessKey ? signedMessage : nextMessage();
+    await this.#call('SendMessage', `{"QueueUrl":"${queueUrl}",${message}}`);
     return 1;
   }
 
   async sendBatch(queueUrl: string): Promise<number> {
-    const entries = batch.map((id) => `{"Id":"${id}","MessageBody":"${messageBody}"}`);
+    const entries = batch.map((id) => `{"Id":"${id}",${nextMessage()}}`);
     await this.#callBatch('SendMessageBatch', queueUrl, entries);
     return batch.length;
   }
@@ -69,7 +79,7 @@ export class SqsConnection {
   async sendFifoBatch(queueUrl: string, groups: number, nextId: () => number): Promise<number> {
     const entries = batch.map(
       (id) =>
-        `{"Id":"${id}","MessageBody":"${messageBody}","MessageGroupId":"${Math.floor(Math.random() * groups)}","MessageDeduplicationId":"${nextId()}"}`,
+        `{"Id":"${id}",${nextMessage()},"MessageGroupId":"${Math.floor(Math.random() * groups)}","MessageDeduplicationId":"${nextId()}"}`,
     );
     await this.#callBatch('SendMessageBatch', queueUrl, entries);
     return batch.length;
@@ -78,7 +88,7 @@ export class SqsConnection {
   async receive(queueUrl: string, limit: number, waitSeconds = 0): Promise<string[]> {
     const body = await this.#call(
       'ReceiveMessage',
-      `{"QueueUrl":"${queueUrl}","MaxNumberOfMessages":${limit},"WaitTimeSeconds":${waitSeconds}}`,
+      `{"QueueUrl":"${queueUrl}","MaxNumberOfMessages":${limit},"WaitTimeSeconds":${waitSeconds},"MessageAttributeNames":["All"]}`,
     );
     const { Messages = [] }: Received = JSON.parse(body);
     return Messages.map(({ ReceiptHandle }) => ReceiptHandle);

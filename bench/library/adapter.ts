@@ -8,8 +8,11 @@ export interface Adapter {
   stopConsuming(): Promise<void>;
 }
 
+/** Every library starts from the same object, and serializes it itself. */
+export type NextJob = () => { event: object; headers: Record<string, string> };
+
 export interface AdapterModule {
-  open(connectionString: string): Promise<Adapter>;
+  open(connectionString: string, nextJob: NextJob): Promise<Adapter>;
 }
 
 export const enqueueBatch = 1_000;

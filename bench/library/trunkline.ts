@@ -1,11 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Pool } from 'pg';
-import { Consumer, DatabaseSource, Trunkline } from '../../src/client/index.ts';
-import { messageBody } from '../harness/load.ts';
-import { type Adapter, enqueueBatch } from './adapter.ts';
+import { Consumer, DatabaseSource, type MessageToSend, Trunkline } from '../../src/client/index.ts';
+import { type Adapter, enqueueBatch, type NextJob } from './adapter.ts';
 
 /** A Consumer on the database, with more at once than by default. Each message is deleted by its handler's end. */
-export async function open(connectionString: string): Promise<Adapter> {
+export async function open(connectionString: string, nextJob: NextJob): Promise<Adapter> {
   const pool = new Pool({ connectionString });
   const trunkline = new Trunkline(pool);
   const queueName = 'bench';
@@ -14,9 +13,9 @@ export async function open(connectionString: string): Promise<Adapter> {
   return {
     async enqueue(count) {
       for (let sent = 0; sent < count; sent += enqueueBatch) {
-        const entries = Array.from({ length: Math.min(enqueueBatch, count - sent) }, () => ({
-          messageBody,
-        }));
+        const entries = Array.from({ length: Math.min(enqueueBatch, count - sent) }, () =>
+          toMessage(nextJob()),
+        );
         await trunkline.sendMessageBatch({ queueName, entries });
       }
     },
@@ -26,7 +25,9 @@ export async function open(connectionString: string): Promise<Adapter> {
         source: new DatabaseSource(trunkline, queueName),
         concurrency: 1_000,
         batchSize: 500,
-        async handler() {
+        async handler({ body }) {
+          // The other libraries parse the payload for their handlers.
+          JSON.parse(body);
           handled += 1;
         },
       });
@@ -39,6 +40,14 @@ export async function open(connectionString: string): Promise<Adapter> {
       await consumer?.stop();
     },
   };
+}
+
+function toMessage({ event, headers }: ReturnType<NextJob>): MessageToSend {
+  const attributes = Object.entries(headers).map(([name, stringValue]) => [
+    name,
+    { dataType: 'String', stringValue },
+  ]);
+  return { messageBody: JSON.stringify(event), messageAttributes: Object.fromEntries(attributes) };
 }
 
 /** Messages that are received but not acknowledged are still stored. */

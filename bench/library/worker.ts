@@ -1,4 +1,5 @@
 import { pathToFileURL } from 'node:url';
+import { messageBody, nextValues } from '../harness/messages.ts';
 import type { Adapter, AdapterModule } from './adapter.ts';
 
 /** A process for one library. It does what the benchmark asks and answers how long it took. */
@@ -12,7 +13,8 @@ export type Answer = { seconds: number } | { error: string };
 
 const [modulePath = '', connectionString = ''] = process.argv.slice(2);
 const { open }: AdapterModule = await import(pathToFileURL(modulePath).href);
-const adapter = await open(connectionString);
+const event: object = JSON.parse(messageBody);
+const adapter = await open(connectionString, () => ({ event, headers: nextValues() }));
 
 async function perform({ what, count }: Task, queue: Adapter): Promise<Answer> {
   const startedAtMs = performance.now();

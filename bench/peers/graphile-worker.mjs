@@ -10,11 +10,13 @@ const worker = {
   failJobBatchDelay: 0,
 };
 
-const payload = { body: 'abcdefghijklmnop'.repeat(16) };
 const logger = new Logger(() => () => {});
 
-/** @param {string} connectionString */
-export async function open(connectionString) {
+/**
+ * @param {string} connectionString
+ * @param {() => object} nextJob
+ */
+export async function open(connectionString, nextJob) {
   const utils = await makeWorkerUtils({ connectionString, logger });
   await utils.migrate();
 
@@ -34,7 +36,7 @@ export async function open(connectionString) {
       for (let sent = 0; sent < count; sent += 1_000) {
         const jobs = Array.from({ length: Math.min(1_000, count - sent) }, () => ({
           identifier: 'bench',
-          payload,
+          payload: nextJob(),
         }));
         await utils.addJobs(jobs);
       }

@@ -10,10 +10,12 @@ const options = {
 };
 
 const queue = 'bench';
-const data = { body: 'abcdefghijklmnop'.repeat(16) };
 
-/** @param {string} connectionString */
-export async function open(connectionString) {
+/**
+ * @param {string} connectionString
+ * @param {() => object} nextJob
+ */
+export async function open(connectionString, nextJob) {
   const boss = new PgBoss(connectionString);
   boss.on('error', () => {});
   await boss.start();
@@ -32,7 +34,9 @@ export async function open(connectionString) {
     /** @param {number} count */
     async enqueue(count) {
       for (let sent = 0; sent < count; sent += 1_000) {
-        const jobs = Array.from({ length: Math.min(1_000, count - sent) }, () => ({ data }));
+        const jobs = Array.from({ length: Math.min(1_000, count - sent) }, () => ({
+          data: nextJob(),
+        }));
         await boss.insert(queue, jobs);
       }
     },
