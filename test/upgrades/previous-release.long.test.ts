@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { version } from '../../src/config/package.ts';
 import { migrate } from '../../src/postgres/migrate/migrate.ts';
 import { startServerProcess, useCompiledServer } from '../support/compiled-server.ts';
@@ -8,89 +8,95 @@ import { openSession } from '../support/sessions.ts';
 import { buildCommit, isInHistory } from './released-build.ts';
 import { bySender, Traffic } from './traffic.ts';
 
-const previous = { version: '0.1.0', commit: '837c1f8b3dd8386854e66ff46de040b016f94e7c' };
-
-const database = useDatabase({ isMigrated: false });
-const busy = useDatabase({ isMigrated: false });
+const releases = [
+  { version: '0.1.0', commit: '837c1f8b3dd8386854e66ff46de040b016f94e7c' },
+  { version: '0.2.0', commit: '99756644a8d1af06caa9b854243cb19cbe71f65a' },
+];
 const current = useCompiledServer();
 
-const hasHistory = isInHistory(previous.commit);
-if (!hasHistory) {
-  process.stderr.write(
-    `Skipping the rolling upgrade from ${previous.version}: this copy lacks the git history to build it.\n`,
-  );
-}
+describe.each(releases)('from $version', (previous) => {
+  const database = useDatabase({ isMigrated: false });
+  const busy = useDatabase({ isMigrated: false });
 
-async function readSchemaVersion(): Promise<string> {
-  return (await database.pool.query('select version from trunkline.schema_version')).rows[0]
-    .version;
-}
-
-it.runIf(hasHistory)(
-  `keeps the server and library of ${previous.version} working during the upgrade`,
-  { timeout: 300_000 },
-  async () => {
-    const released = await buildCommit(previous.commit);
-    const environment = { DATABASE_URL: database.url };
-    const old = await startServerProcess(released, environment);
-    expect(await readSchemaVersion()).toBe(previous.version);
-
-    const traffic = new Traffic([old.url], database.pool);
-    onTestFinished(() => traffic.stop());
-    await traffic.start();
-    traffic.addLibrary(released.library);
-    await traffic.progress(100);
-
-    const upgraded = await startServerProcess(current, environment);
-    traffic.addServer(upgraded.url);
-    const restarted = await startServerProcess(released, environment);
-    traffic.addServer(restarted.url);
-    expect(await readSchemaVersion()).toBe(version);
-    const { consumedCount } = traffic;
-    await traffic.progress(100);
-    await expect
-      .poll(() => traffic.consumedCount, { timeout: 60_000 })
-      .toBeGreaterThan(consumedCount);
-    await traffic.finish();
-
-    expect(traffic.failures).toEqual([]);
-    expect(traffic.standard.received.toSorted()).toEqual(traffic.standard.sent.toSorted());
-    expect(bySender(traffic.fifo.received)).toEqual(bySender(traffic.fifo.sent));
-    for (const server of [old, upgraded, restarted]) {
-      expect((await fetch(`${server.url}/health`)).status).toBe(200);
-      // Background work reports its failures only in the log.
-      expect(server.output()).not.toMatch(/"level":[56]0|"code":"(42|0A)\w{3}"/);
-    }
-  },
-);
-
-it.runIf(hasHistory)('completes SQL calls that were waiting for the upgrade', async () => {
-  const { command } = await buildCommit(previous.commit);
-  execFileSync(process.execPath, [command, 'migrate'], { env: { DATABASE_URL: busy.url } });
-  await busy.pool.query(
-    `select trunkline.create_queue('jobs'), trunkline.create_queue('jobs.fifo', '{"FifoQueue": true}')`,
-  );
-  const calls = [
-    `send_message('jobs', 'a')`,
-    `send_message('jobs.fifo', 'a', message_group_id => 'g', message_deduplication_id => 'd')`,
-    `send_message_batch('jobs', array['a'], array[1])`,
-    `receive_message('jobs')`,
-    `get_queue_attributes('jobs')`,
-    `list_queue_tags('jobs')`,
-    `receive_message('jobs.fifo')`,
-    `delete_message_batch('jobs', '{}')`,
-    `change_message_visibility_batch('jobs', '{}', '{}')`,
-    `tag_queue('jobs', '{"a": "b"}')`,
-  ].map((call) => `select from trunkline.${call}`);
-  const callers = [];
-  for (const call of calls) {
-    const session = await openSession(busy);
-    await session.query(call);
-    callers.push(() => session.query(call));
+  const hasHistory = isInHistory(previous.commit);
+  if (!hasHistory) {
+    process.stderr.write(
+      `Skipping the rolling upgrade from ${previous.version}: this copy lacks the git history to build it.\n`,
+    );
   }
 
-  // Pauses the upgrade just before it commits, until every call is inside its old function body.
-  await busy.pool.query(`
+  async function readSchemaVersion(): Promise<string> {
+    return (await database.pool.query('select version from trunkline.schema_version')).rows[0]
+      .version;
+  }
+
+  it.runIf(hasHistory)(
+    `keeps the server and library of ${previous.version} working during the upgrade`,
+    { timeout: 300_000 },
+    async () => {
+      const released = await buildCommit(previous.commit);
+      const environment = { DATABASE_URL: database.url };
+      const old = await startServerProcess(released, environment);
+      expect(await readSchemaVersion()).toBe(previous.version);
+
+      const traffic = new Traffic([old.url], database.pool);
+      onTestFinished(() => traffic.stop());
+      await traffic.start();
+      traffic.addLibrary(released.library);
+      await traffic.progress(100);
+
+      const upgraded = await startServerProcess(current, environment);
+      traffic.addServer(upgraded.url);
+      const restarted = await startServerProcess(released, environment);
+      traffic.addServer(restarted.url);
+      expect(await readSchemaVersion()).toBe(version);
+      const { consumedCount } = traffic;
+      await traffic.progress(100);
+      await expect
+        .poll(() => traffic.consumedCount, { timeout: 60_000 })
+        .toBeGreaterThan(consumedCount);
+      await traffic.finish();
+
+      expect(traffic.failures).toEqual([]);
+      expect(traffic.standard.received.toSorted()).toEqual(traffic.standard.sent.toSorted());
+      expect(bySender(traffic.fifo.received)).toEqual(bySender(traffic.fifo.sent));
+      for (const server of [old, upgraded, restarted]) {
+        expect((await fetch(`${server.url}/health`)).status).toBe(200);
+        // Background work reports its failures only in the log.
+        expect(server.output()).not.toMatch(/"level":[56]0|"code":"(42|0A)\w{3}"/);
+      }
+    },
+  );
+
+  it.runIf(hasHistory)('completes SQL calls that were waiting for the upgrade', async () => {
+    const { command } = await buildCommit(previous.commit);
+    execFileSync(process.execPath, [command, 'migrate'], { env: { DATABASE_URL: busy.url } });
+    await busy.pool.query(
+      `select trunkline.create_queue('jobs'), trunkline.create_queue('jobs.fifo', '{"FifoQueue": true}')`,
+    );
+    const calls = [
+      `send_message('jobs', 'a')`,
+      `send_message('jobs.fifo', 'a', message_group_id => 'g', message_deduplication_id => 'd')`,
+      `send_message_batch('jobs', array['a'], array[1])`,
+      `send_message('jobs', 'a', message_attributes => '{"a": {"DataType": "String", "StringValue": "b"}}')`,
+      `send_message_batch('jobs', array['a'])`,
+      `receive_message('jobs')`,
+      `get_queue_attributes('jobs')`,
+      `list_queue_tags('jobs')`,
+      `receive_message('jobs.fifo')`,
+      `delete_message_batch('jobs', '{}')`,
+      `change_message_visibility_batch('jobs', '{}', '{}')`,
+      `tag_queue('jobs', '{"a": "b"}')`,
+    ].map((call) => `select from trunkline.${call}`);
+    const callers = [];
+    for (const call of calls) {
+      const session = await openSession(busy);
+      await session.query(call);
+      callers.push(() => session.query(call));
+    }
+
+    // Pauses the upgrade just before it commits, until every call is inside its old function body.
+    await busy.pool.query(`
     create function pause() returns trigger language plpgsql as $$
     begin
       lock table trunkline.queues;
@@ -102,10 +108,11 @@ it.runIf(hasHistory)('completes SQL calls that were waiting for the upgrade', as
       return null;
     end $$;
     create trigger pause after delete on trunkline.installed_files execute function pause()`);
-  const paused = `select from pg_stat_activity where datname = current_database() and wait_event = 'PgSleep'`;
-  const upgrade = migrate(busy.url);
-  upgrade.catch(() => {});
-  await expect.poll(async () => (await busy.pool.query(paused)).rowCount).toBe(1);
-  const results = await Promise.allSettled([upgrade, ...callers.map((call) => call())]);
-  expect(results.filter(({ status }) => status === 'rejected')).toEqual([]);
+    const paused = `select from pg_stat_activity where datname = current_database() and wait_event = 'PgSleep'`;
+    const upgrade = migrate(busy.url);
+    upgrade.catch(() => {});
+    await expect.poll(async () => (await busy.pool.query(paused)).rowCount).toBe(1);
+    const results = await Promise.allSettled([upgrade, ...callers.map((call) => call())]);
+    expect(results.filter(({ status }) => status === 'rejected')).toEqual([]);
+  });
 });

@@ -17,6 +17,7 @@ import {
   transactionSettings,
 } from './migration-locks.ts';
 import { planMigration } from './migration-plan.ts';
+import { lockRelations } from './relation-locks.ts';
 import { type Release, thisRelease } from './release.ts';
 import { reportMissingRoles } from './roles.ts';
 
@@ -116,6 +117,7 @@ async function bringUpToDate(
   await inTransactionWithLocks(client, watch, { attempts, log }, async () => {
     if (isMigrationDue) {
       await actAsOwner(client);
+      await lockRelations(client, plan);
     }
     if (format1) {
       await convertFormat1(client, format1);
