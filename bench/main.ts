@@ -9,7 +9,7 @@ import { readOptions, reasonOf, UsageError } from './harness/options.ts';
 import { openPostgres } from './harness/postgres.ts';
 import { createProgress } from './harness/progress.ts';
 import { formatTable } from './harness/table.ts';
-import { horizon } from './horizon.ts';
+import { horizon } from './horizon/benchmark.ts';
 import { http } from './http/benchmark.ts';
 import { latency } from './latency.ts';
 import { library } from './library/benchmark.ts';
@@ -17,6 +17,7 @@ import { manyQueues } from './many-queues.ts';
 import { scale } from './scale.ts';
 import { soak } from './soak.ts';
 import { sql } from './sql/benchmark.ts';
+import { views } from './views.ts';
 
 /** Runs one benchmark or all: database, measurements, tables; and everything closed in reverse at the end. */
 
@@ -27,6 +28,7 @@ const benchmarks: Record<string, Benchmark> = {
   latency,
   growth,
   horizon,
+  views,
   fair,
   'many-queues': manyQueues,
   scale,

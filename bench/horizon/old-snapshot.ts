@@ -1,12 +1,12 @@
 import type { Client } from 'pg';
-import type { Benchmark, Run } from './harness/benchmark.ts';
-import { openClient } from './harness/postgres.ts';
-import { percentile } from './harness/statistics.ts';
-import type { Table } from './harness/table.ts';
-import { startTrunkline } from './harness/trunkline-server.ts';
-import { rawStatements } from './sql/raw-statements.ts';
-import type { SqlQueue } from './sql/sql-queue.ts';
-import { trunklineFifoFunctions, trunklineFunctions } from './sql/trunkline.ts';
+import type { Run } from '../harness/benchmark.ts';
+import { openClient } from '../harness/postgres.ts';
+import { percentile } from '../harness/statistics.ts';
+import type { Table } from '../harness/table.ts';
+import { startTrunkline } from '../harness/trunkline-server.ts';
+import { rawStatements } from '../sql/raw-statements.ts';
+import type { SqlQueue } from '../sql/sql-queue.ts';
+import { trunklineFifoFunctions, trunklineFunctions } from '../sql/trunkline.ts';
 
 const batchSize = 10;
 
@@ -27,38 +27,34 @@ interface Pair {
  * Traffic beside a session that holds an old snapshot, as a report or a dump does: nothing that is deleted can
  * be cleaned up, and what receives from a plain index gets slower and slower.
  */
-export const horizon: Benchmark = {
-  seconds: 600,
-  quickSeconds: 2,
-  async run(run) {
-    const pairs: Pair[] = [];
-    for (const queue of [trunklineFunctions, trunklineFifoFunctions, rawStatements]) {
-      run.progress(`Preparing ${queue.name}`);
-      pairs.push(await openPair(run, queue));
+export async function measureOldSnapshot(run: Run): Promise<Table[]> {
+  const pairs: Pair[] = [];
+  for (const queue of [trunklineFunctions, trunklineFifoFunctions, rawStatements]) {
+    run.progress(`Preparing ${queue.name}`);
+    pairs.push(await openPair(run, queue));
+  }
+  const slices = run.isQuick ? 4 : 20;
+  const secondsOfWorker = run.seconds / slices / (pairs.length * 2);
+  for (let slice = 1; slice <= slices; slice += 1) {
+    for (const { queue, free, pinned, table } of pairs) {
+      run.progress(`Slice ${slice} of ${slices}: ${queue.name}`);
+      const freeMs = await work(queue, free, secondsOfWorker);
+      const pinnedMs = await work(queue, pinned, secondsOfWorker);
+      const [freeP50, pinnedP50] = [percentile(freeMs, 0.5), percentile(pinnedMs, 0.5)];
+      table.rows.push([
+        String(slice),
+        free.messages,
+        freeP50,
+        percentile(freeMs, 0.99),
+        pinned.messages,
+        pinnedP50,
+        percentile(pinnedMs, 0.99),
+        pinnedP50 / freeP50,
+      ]);
     }
-    const slices = run.isQuick ? 4 : 20;
-    const secondsOfWorker = run.seconds / slices / (pairs.length * 2);
-    for (let slice = 1; slice <= slices; slice += 1) {
-      for (const { queue, free, pinned, table } of pairs) {
-        run.progress(`Slice ${slice} of ${slices}: ${queue.name}`);
-        const freeMs = await work(queue, free, secondsOfWorker);
-        const pinnedMs = await work(queue, pinned, secondsOfWorker);
-        const [freeP50, pinnedP50] = [percentile(freeMs, 0.5), percentile(pinnedMs, 0.5)];
-        table.rows.push([
-          String(slice),
-          free.messages,
-          freeP50,
-          percentile(freeMs, 0.99),
-          pinned.messages,
-          pinnedP50,
-          percentile(pinnedMs, 0.99),
-          pinnedP50 / freeP50,
-        ]);
-      }
-    }
-    return { tables: pairs.map(({ table }) => table) };
-  },
-};
+  }
+  return pairs.map(({ table }) => table);
+}
 
 async function openPair(run: Run, queue: SqlQueue): Promise<Pair> {
   // A snapshot holds back the clean-up of its database only, so each has one of its own.
