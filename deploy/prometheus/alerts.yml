@@ -53,7 +53,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "A transaction that has written is open for {{ $value | humanizeDuration }}, and makes receives slower."
+          summary: "A transaction that wrote to Trunkline has been open for {{ $value | humanizeDuration }}, and makes receives slower."
 
       - alert: TrunklineSnapshotIsOld
         expr: max(trunkline_oldest_snapshot_age_seconds) > 3600

@@ -223,11 +223,14 @@ describe('The check of transactions', () => {
       'select pg_backend_pid() as pid from trunkline.queues right join (select) as one on true',
     );
     const writing = await pidOf(writer, 'select pg_backend_pid() as pid, pg_current_xact_id()');
-    const findings = await checkTransactions(database, 0);
+    let findings = await checkTransactions(database, 0);
     const textAbout = (pid: number) =>
       findings.find(({ text }) => text.startsWith(`Process ${pid} (`))?.text;
-    expect(textAbout(reading)).toMatch(/idle in transaction.* Its snapshot keeps dead rows/);
-    expect(textAbout(writing)).toMatch(/It has written, so it keeps the commit horizon back/);
+    expect(textAbout(reading)).toMatch(/idle in transaction.* It keeps dead rows/);
+    expect(textAbout(writing)).toMatch(/It keeps dead rows/);
+    await writer.query(`select trunkline.create_queue('uncommitted')`);
+    findings = await checkTransactions(database, 0);
+    expect(textAbout(writing)).toMatch(/It holds back the commit horizon/);
     expect((await checkTransactions(database)).map(({ level }) => level)).toEqual(['ok']);
   });
 
@@ -238,7 +241,7 @@ describe('The check of transactions', () => {
     );
     context.skip(onlyItem(rows).is_off, 'This PostgreSQL has no prepared transactions.');
     await session.query('begin');
-    await session.query('select pg_current_xact_id()');
+    await session.query(`select trunkline.create_queue('prepared')`);
     await session.query(`prepare transaction 'it''s left'`);
     onTestFinished(async () => {
       await database.pool.query(`rollback prepared 'it''s left'`);
@@ -247,7 +250,7 @@ describe('The check of transactions', () => {
     expect(await checkPreparedTransactions(database, 0)).toContainEqual({
       level: 'problem',
       about: 'prepared transactions',
-      text: expect.stringContaining(`rollback prepared 'it''s left';`),
+      text: expect.stringMatching(/commit horizon.* rollback prepared 'it''s left';/),
     });
   });
 });

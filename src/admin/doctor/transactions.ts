@@ -8,6 +8,31 @@ type Connected = Pick<CheckedDatabase, 'pool'>;
 /** The server warns of a transaction after the same time. */
 const defaultLongSeconds = 120;
 
+/** The rule of `_have_writers_ended`, repeated because the doctor also runs without the schema or access to it. */
+const trunklineWriters = `select own.transactionid
+  from pg_locks as own
+  join pg_locks as held using (virtualtransaction)
+  join pg_class as relation on relation.oid = held.relation
+  where own.locktype = 'transactionid' and own.granted
+    and held.database = (select oid from pg_database where datname = current_database())
+    and held.mode in ('RowShareLock', 'RowExclusiveLock')
+    and relation.relnamespace = to_regnamespace('trunkline')
+    and relation.relkind in ('r', 'p')`;
+
+/** Returns a SQL condition: whether the commit horizon waits for the transaction whose id is in this column. */
+async function holdsHorizon({ pool }: Connected, column: string): Promise<string> {
+  const { rowCount } = await pool.query(
+    `select where has_table_privilege('pg_locks', 'select') and has_function_privilege('pg_lock_status()', 'execute')`,
+  );
+  return rowCount === 0 ? `${column} is not null` : `(${column} in (${trunklineWriters})) is true`;
+}
+
+function effectOf(transaction: { holdsHorizon: boolean }): string {
+  return transaction.holdsHorizon
+    ? 'It holds back the commit horizon, so receives and counts get slower.'
+    : 'It keeps dead rows from being removed.';
+}
+
 interface LongTransaction {
   pid: number;
   application: string;
@@ -15,7 +40,7 @@ interface LongTransaction {
   database: string;
   state: string;
   ageSeconds: number;
-  hasWritten: boolean;
+  holdsHorizon: boolean;
 }
 
 export async function checkTransactions(
@@ -31,7 +56,7 @@ export async function checkTransactions(
       datname as database,
       state,
       extract(epoch from clock_timestamp() - xact_start)::double precision as "ageSeconds",
-      backend_xid is not null as "hasWritten"
+      ${await holdsHorizon({ pool }, 'backend_xid')} as "holdsHorizon"
     from pg_stat_activity
     where backend_type = 'client backend'
       and (backend_xid is not null or backend_xmin is not null)
@@ -42,7 +67,7 @@ export async function checkTransactions(
   const findings: Finding[] = rows.map((open) => ({
     level: 'problem',
     about,
-    text: `${describe(open)} ${open.hasWritten ? 'It has written, so it keeps the commit horizon back, and receives and counts get slower.' : 'Its snapshot keeps dead rows from being removed.'} Let it end, or run: select pg_terminate_backend(${open.pid});`,
+    text: `${describe(open)} ${effectOf(open)} Let it end, or run: select pg_terminate_backend(${open.pid});`,
   }));
   const { rows: rights } = await pool.query<{ may_see_all: boolean; role: string }>(
     `select pg_has_role('pg_read_all_stats', 'usage') as may_see_all, quote_ident(current_user) as role`,
@@ -76,10 +101,16 @@ export async function checkPreparedTransactions(
   longSeconds = defaultLongSeconds,
 ): Promise<Finding[]> {
   const about = 'prepared transactions';
-  const { rows } = await pool.query<{ id: string; database: string; ageSeconds: number }>(
+  const { rows } = await pool.query<{
+    id: string;
+    database: string;
+    ageSeconds: number;
+    holdsHorizon: boolean;
+  }>(
     `select
       quote_literal(gid) as id,
       database,
+      ${await holdsHorizon({ pool }, 'transaction')} as "holdsHorizon",
       extract(epoch from clock_timestamp() - prepared)::double precision as "ageSeconds"
     from pg_prepared_xacts
     where prepared < clock_timestamp() - make_interval(secs => $1)
@@ -88,9 +119,9 @@ export async function checkPreparedTransactions(
   );
   return rows.length === 0
     ? [{ level: 'ok', about, text: 'None is left over.' }]
-    : rows.map(({ id, database, ageSeconds }) => ({
+    : rows.map(({ id, database, ageSeconds, ...prepared }) => ({
         level: 'problem',
         about,
-        text: `${id} has waited for ${duration(ageSeconds)}, and keeps the commit horizon and dead rows back. Run in the database ${database}: commit prepared ${id}; or: rollback prepared ${id};`,
+        text: `${id} has waited for ${duration(ageSeconds)}. ${effectOf(prepared)} Run in the database ${database}: commit prepared ${id}; or: rollback prepared ${id};`,
       }));
 }

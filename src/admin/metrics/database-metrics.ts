@@ -34,7 +34,7 @@ export class DatabaseMetrics {
     });
     new Gauge({
       name: 'trunkline_commit_horizon_lag_seconds',
-      help: 'For how long an open transaction has kept count deltas from being folded.',
+      help: 'How long an open transaction that wrote to Trunkline has held back the commit horizon.',
       registers,
       collect() {
         this.set(commitHorizonLagSeconds());

@@ -19,7 +19,6 @@ import {
   send,
 } from '../../support/standard-calls.ts';
 
-// The commit horizon waits for every transaction of the whole PostgreSQL that is writing.
 vi.setConfig({ testTimeout: 90_000 });
 const until = { timeout: 60_000, interval: 20 };
 

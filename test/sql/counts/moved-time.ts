@@ -4,7 +4,6 @@ import { useDatabase } from '../../support/database.ts';
 import type { Connection, Instant } from '../../support/sessions.ts';
 import { deleteMessages, receive, send } from '../../support/standard-calls.ts';
 
-// The commit horizon waits for every transaction of the whole PostgreSQL that is writing.
 export const advancedWithinMs = 60_000;
 vi.setConfig({ testTimeout: 90_000 });
 
@@ -44,10 +43,7 @@ export function useMovedTime() {
     );
   }
 
-  /**
-   * Advances the commit horizon until the mark has come to a time: when every transaction of the whole PostgreSQL
-   * that is writing now has ended.
-   */
+  /** Advances the commit horizon until the mark reaches a time. */
   async function advanceHorizonUntil(queueId: string, atLeastMs: number): Promise<void> {
     await expect
       .poll(

@@ -23,7 +23,6 @@ import {
 const database = useDatabase();
 const { pool } = database;
 
-// Forgetting a queue waits for every transaction of the whole PostgreSQL that is writing.
 const reapedWithinMs = 60_000;
 vi.setConfig({ testTimeout: 90_000 });
 

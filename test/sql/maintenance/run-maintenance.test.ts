@@ -25,7 +25,6 @@ async function sendExpired(total: number): Promise<void> {
   );
 }
 
-/** Transactions of other tests in the cluster can hold the commit horizon back. */
 async function runUntilNone(
   rows: string,
   run: () => Promise<unknown> = () => trunkline.runMaintenance(),

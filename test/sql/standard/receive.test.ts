@@ -338,7 +338,6 @@ describe('The in-flight limit', () => {
     });
   });
 
-  // The commit horizon waits for every transaction of the whole PostgreSQL that is writing.
   it('is sampled when the commit horizon is advanced', { timeout: 90_000 }, async () => {
     const queueId = await createQueue(pool);
     await send(pool, queueId, numbered(20));

@@ -1,0 +1,53 @@
+import { describe, expect, it } from 'vitest';
+import { foldCountDeltas } from '../../support/background-work.ts';
+import { useDatabase } from '../../support/database.ts';
+import { pagesOf } from '../../support/pages.ts';
+import { openSession } from '../../support/sessions.ts';
+
+const database = useDatabase();
+const otherDatabase = useDatabase({ isMigrated: false });
+
+describe.each([
+  ['this', database],
+  ['another', otherDatabase],
+])('Beside an unrelated writing transaction in %s database', (where, itsDatabase) => {
+  it.each([where, `${where}.fifo`])('receives stay flat in queue %s', async (queue) => {
+    const unrelated = await openSession(itsDatabase);
+    await unrelated.query('begin; create temporary table work as select 1');
+    const session = await openSession(database);
+    const isFifo = queue.endsWith('.fifo');
+    const attributes = isFifo ? { FifoQueue: 'true', ContentBasedDeduplication: 'true' } : {};
+    await session.query('select trunkline.create_queue($1, $2)', [queue, attributes]);
+    const { rows } = await session.query('select id from trunkline.queues where name = $1', [
+      queue,
+    ]);
+
+    async function pagesAfter(batches: number): Promise<number> {
+      for (let batch = 1; batch <= batches; batch += 1) {
+        await session.query(
+          `select trunkline.send_message_batch(
+            $1, array_agg(gen_random_uuid()::text), message_group_ids => array_agg((number % 20)::text)
+          )
+          from generate_series(1, 100) as number`,
+          [queue],
+        );
+        await session.query(
+          'select trunkline.delete_message_batch($1, array_agg(receipt_handle)) from trunkline.receive_message($1, 100, 600)',
+          [queue],
+        );
+      }
+      await foldCountDeltas(session, rows[0].id);
+      // The time is that of the in-flight sample, so that a slow machine does not make the receive count.
+      const call = `trunkline.${isFifo ? '_receive_fifo_messages(queue, array[1]' : '_receive_messages(queue, 1'},
+          600, 120000, p_now => greatest(progress.sampled_at, progress.visible_from))
+        from trunkline.queues as queue
+        join trunkline.queue_progress as progress on progress.queue_id = queue.id
+        where queue.name = $1`;
+      await pagesOf(session, call, [queue]);
+      return await pagesOf(session, call, [queue]);
+    }
+
+    const atFirst = await pagesAfter(1);
+    expect(await pagesAfter(50)).toBeLessThanOrEqual(atFirst * 2);
+  });
+});
