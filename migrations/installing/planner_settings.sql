@@ -17,7 +17,8 @@ declare
       _message_low_water_mark _move_next_messages _next_transfer _oldest_message _open_message_groups _peek_ids
       _preferred_low_water_mark _queues_to_examine _queues_to_forward _reap_deduplications _reap_fifo_history
       _reap_queue_tombstones _reap_statistics _receive_fifo_messages _receive_messages _refresh_message_groups
-      _deduplications_to_copy _places _report_group_head _report_in_flight _search_ids message_peek _maintenance_state _save_maintenance_state'
+      _deduplications_to_copy _places _report_group_head _report_in_flight _search_ids message_peek _maintenance_state _save_maintenance_state
+      _search_messages _describe_messages _count_dead_letters _report_stuck_group'
     ],
     -- Scans in the order of an index and look-ups, of which some sort a few rows.
     [
@@ -30,7 +31,7 @@ declare
     [
       v_indexes,
       '_advance_commit_horizon _dead_letter_message _delete_fifo_messages _noisy_groups _send_fifo_messages
-      _store_transfer'
+      record_message_error _store_transfer'
     ],
     -- One row by a key, or none. To plan such a statement takes longer than to run it.
     [

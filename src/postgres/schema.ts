@@ -43,6 +43,34 @@ export interface TrunklineAccessKeys {
   user_name: string;
 }
 
+export interface TrunklineArchiveEntries {
+  archive_id: string;
+  archived_at: Timestamp;
+  attributes: Json | null;
+  body: string;
+  dead_letter_source_arn: string | null;
+  deduplication_id: string | null;
+  first_received_at: Timestamp | null;
+  group_id: string | null;
+  id: Int8;
+  last_error: string | null;
+  message_id: string;
+  outcome: string;
+  receive_count: number;
+  received_at: Timestamp | null;
+  sender_id: string;
+  sent_at: Timestamp;
+  trace_header: string | null;
+}
+
+export interface TrunklineArchiveTotals {
+  archive_id: string;
+  counted_until: Timestamp;
+  messages: Int8;
+  size_bytes: Int8;
+  trimmed_until: Timestamp;
+}
+
 export interface TrunklineCommitHorizon {
   candidate_at: Generated<Timestamp>;
   candidate_delta_id: Generated<Int8>;
@@ -59,6 +87,17 @@ export interface TrunklineCountDeltas {
   id: Generated<Int8>;
   queue_id: Int8;
   removed: Int8;
+}
+
+export interface TrunklineDeadLetterReasons {
+  account_id: string | null;
+  dead_letter_source: string | null;
+  example_error: string | null;
+  first_at: Timestamp | null;
+  last_at: Timestamp | null;
+  message_count: Int8 | null;
+  queue_name: string | null;
+  reason: string | null;
 }
 
 export interface TrunklineDeduplications {
@@ -185,11 +224,14 @@ export interface TrunklineMessages {
   attributes: Json | null;
   body: string;
   dead_letter_source_arn: string | null;
+  dead_lettered_at: Timestamp | null;
   deduplication_id: string | null;
   first_received_at: Timestamp | null;
   group_id: string | null;
   id: Int8;
   is_preferred: boolean | null;
+  last_error: string | null;
+  last_error_at: Timestamp | null;
   message_id: string;
   queue_id: Int8;
   receipt_nonce: Buffer | null;
@@ -206,6 +248,13 @@ export interface TrunklineNoisyGroups {
   group_id: string;
   noisy_since: Timestamp;
   queue_id: Int8;
+}
+
+export interface TrunklinePeekableQueues {
+  account_id: string | null;
+  id: Int8 | null;
+  message_retention_seconds: number | null;
+  name: string | null;
 }
 
 export interface TrunklinePreferenceScans {
@@ -256,6 +305,31 @@ export interface TrunklineQueueHistory {
   visible: Int8 | null;
 }
 
+export interface TrunklineQueueMessages {
+  account_id: string | null;
+  body: string | null;
+  body_json: Json | null;
+  dead_letter_queue_source_arn: string | null;
+  dead_letter_source: string | null;
+  dead_lettered_at: Timestamp | null;
+  first_received_at: Timestamp | null;
+  last_error: string | null;
+  last_error_at: Timestamp | null;
+  message_attributes: Json | null;
+  message_deduplication_id: string | null;
+  message_group_id: string | null;
+  message_id: string | null;
+  queue_name: string | null;
+  reason: string | null;
+  receive_count: number | null;
+  received_at: Timestamp | null;
+  sender_id: string | null;
+  sent_at: Timestamp | null;
+  sequence_number: string | null;
+  state: string | null;
+  visible_at: Timestamp | null;
+}
+
 export interface TrunklineQueueMoves {
   closed_at: Timestamp | null;
   copied_through: string[] | null;
@@ -296,6 +370,8 @@ export interface TrunklineQueueReservations {
 
 export interface TrunklineQueues {
   account_id: string;
+  archive_id: string | null;
+  archive_retention_seconds: number | null;
   cleared_at: Generated<Timestamp | null>;
   content_based_deduplication: Generated<boolean>;
   created_at: Generated<Timestamp>;
@@ -401,6 +477,26 @@ export interface TrunklineSettings {
   visibility_timeout_limit_seconds: Generated<number>;
 }
 
+export interface TrunklineStoredMessages {
+  attributes: Json | null;
+  body: string | null;
+  dead_letter_source_arn: string | null;
+  dead_lettered_at: Timestamp | null;
+  deduplication_id: string | null;
+  first_received_at: Timestamp | null;
+  group_id: string | null;
+  id: Int8 | null;
+  last_error: string | null;
+  last_error_at: Timestamp | null;
+  message_id: string | null;
+  queue_id: Int8 | null;
+  receive_count: number | null;
+  received_at: Timestamp | null;
+  sender_id: string | null;
+  sent_at: Timestamp | null;
+  visible_at: Timestamp | null;
+}
+
 export interface TrunklineStoredTransfers {
   id: string;
   is_withdrawn: Generated<boolean>;
@@ -458,9 +554,14 @@ export interface TrunklineUnfinishedReceives {
 }
 
 export interface DB {
+  "trunkline._peekable_queues": TrunklinePeekableQueues;
+  "trunkline._stored_messages": TrunklineStoredMessages;
   "trunkline.access_keys": TrunklineAccessKeys;
+  "trunkline.archive_entries": TrunklineArchiveEntries;
+  "trunkline.archive_totals": TrunklineArchiveTotals;
   "trunkline.commit_horizon": TrunklineCommitHorizon;
   "trunkline.count_deltas": TrunklineCountDeltas;
+  "trunkline.dead_letter_reasons": TrunklineDeadLetterReasons;
   "trunkline.deduplications": TrunklineDeduplications;
   "trunkline.delivery_failures": TrunklineDeliveryFailures;
   "trunkline.in_flight_messages": TrunklineInFlightMessages;
@@ -479,6 +580,7 @@ export interface DB {
   "trunkline.queue_backlog": TrunklineQueueBacklog;
   "trunkline.queue_grants": TrunklineQueueGrants;
   "trunkline.queue_history": TrunklineQueueHistory;
+  "trunkline.queue_messages": TrunklineQueueMessages;
   "trunkline.queue_moves": TrunklineQueueMoves;
   "trunkline.queue_progress": TrunklineQueueProgress;
   "trunkline.queue_reservations": TrunklineQueueReservations;

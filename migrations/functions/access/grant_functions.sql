@@ -1,4 +1,5 @@
--- Returns which privilege a role needs to execute each public function. 'any' is one of the others.
+-- Returns which privilege a role needs for each public function, and for the views that show the contents of messages
+-- and the functions that those call. 'any' is one of the others.
 create or replace function trunkline._function_privileges()
 returns table (function_name text, privilege text)
 language sql
@@ -9,6 +10,15 @@ begin atomic
     ('send_message_batch', 'send'),
     ('receive_message', 'receive'),
     ('message_peek', 'peek'),
+    ('search_messages', 'peek'),
+    ('queue_messages', 'peek'),
+    ('dead_letter_reasons', 'peek'),
+    ('_peek_messages', 'peek'),
+    ('_may_peek', 'peek'),
+    ('_body_json', 'peek'),
+    ('_last_error', 'peek'),
+    ('_failure_reason', 'peek'),
+    ('record_message_error', 'receive'),
     ('delete_message', 'receive'),
     ('delete_message_batch', 'receive'),
     ('delete_message_or_ignore', 'receive'),
@@ -56,9 +66,10 @@ as $$
   where routine.pronamespace = 'trunkline'::regnamespace
     and (listed.privilege is not null or starts_with(routine.proname, '_report_'))
   union all
-  select view.oid, view.relname::text, 'report', format('select on %s', view.oid::regclass)
+  select view.oid, view.relname::text, coalesce(listed.privilege, 'report'), format('select on %s', view.oid::regclass)
   from pg_class as view
-  where view.relnamespace = 'trunkline'::regnamespace and view.relkind = 'v'
+  left join trunkline._function_privileges() as listed on listed.function_name = view.relname
+  where view.relnamespace = 'trunkline'::regnamespace and view.relkind = 'v' and not starts_with(view.relname, '_')
   union all
   select 'trunkline'::regnamespace::oid, 'trunkline', 'usage', 'usage on schema trunkline'
 $$;

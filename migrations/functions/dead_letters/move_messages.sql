@@ -7,7 +7,7 @@
 -- message that is sent: also the message id, the receive count and the delay.
 --
 -- p_reason says why a consumer has given the messages up. It becomes a message attribute, which every SDK shows, also
--- when they have ten already. A redrive removes it, so that it does not explain a later move.
+-- when they have ten already. It is also their last error. A redrive clears both, or they would explain a later move.
 create or replace function trunkline._move_messages(
   p_queue trunkline.queues,
   p_destination trunkline.queues,
@@ -27,11 +27,7 @@ declare
     from trunkline.settings
     where not p_is_redrive
   );
-  v_reason constant jsonb := (
-    select jsonb_build_object('DeadLetterReason', jsonb_build_object('DataType', 'String', 'StringValue', kept.text))
-    from left(trunkline._without_forbidden_characters(p_reason), 1024) as kept (text)
-    where kept.text <> ''
-  );
+  v_reason constant text := trunkline._bounded_error(p_reason);
   v_delay constant interval := make_interval(secs => case when p_is_redrive then (p_destination).delay_seconds else 0 end);
   v_noisy_groups constant text[] := case
     when (p_destination).has_noisy_groups then trunkline._noisy_groups((p_destination).id)
@@ -48,7 +44,8 @@ begin
   )
   insert into trunkline.messages (
     queue_id, id, visible_at, sent_at, first_received_at, receive_count, receive_count_on_arrival, message_id,
-    sender_id, group_id, deduplication_id, trace_header, dead_letter_source_arn, attributes, is_preferred, body
+    sender_id, group_id, deduplication_id, trace_header, dead_letter_source_arn, attributes, is_preferred, body,
+    last_error, last_error_at, dead_lettered_at
   )
   select
     (p_destination).id,
@@ -66,11 +63,15 @@ begin
     v_source_arn,
     case
       when p_is_redrive then nullif(taken.attributes - 'DeadLetterReason', '{}')
-      when v_reason is not null then coalesce(taken.attributes, '{}') || v_reason
+      when v_reason is not null then coalesce(taken.attributes, '{}')
+        || jsonb_build_object('DeadLetterReason', jsonb_build_object('DataType', 'String', 'StringValue', v_reason))
       else taken.attributes
     end,
     trunkline._is_preferred(taken.group_id, v_noisy_groups),
-    taken.body
+    taken.body,
+    case when not p_is_redrive then coalesce(v_reason, taken.last_error) end,
+    case when v_reason is not null then p_now when not p_is_redrive then taken.last_error_at end,
+    case when not p_is_redrive then p_now end
   from taken
   join unnest(p_tids, p_ids) as given (tid, id) on given.tid = taken.tid;
 

@@ -119,7 +119,8 @@ begin
   with stored as (
     insert into trunkline.messages (
       queue_id, id, visible_at, sent_at, first_received_at, receive_count, receive_count_on_arrival, message_id,
-      sender_id, group_id, deduplication_id, trace_header, dead_letter_source_arn, attributes, is_preferred, body
+      sender_id, group_id, deduplication_id, trace_header, dead_letter_source_arn, attributes, is_preferred, body,
+      last_error, last_error_at, dead_lettered_at
     )
     select
       (p_queue).id,
@@ -142,13 +143,17 @@ begin
       given.dead_letter_source_arn,
       given.attributes,
       trunkline._is_preferred(given.group_id, v_noisy_groups),
-      given.body
+      given.body,
+      given.last_error,
+      given.last_error_at,
+      given.dead_lettered_at
     from (
       select listed.*, v_ids[row_number() over (order by listed.id)] as new_id
       from json_to_recordset(p_messages) as listed (
         id bigint, sent_at timestamptz, first_received_at timestamptz, receive_count integer,
         receive_count_on_arrival integer, message_id uuid, sender_id text, group_id text, deduplication_id text,
-        trace_header text, dead_letter_source_arn text, attributes jsonb, body text
+        trace_header text, dead_letter_source_arn text, attributes jsonb, body text, last_error text,
+        last_error_at timestamptz, dead_lettered_at timestamptz
       )
     ) as given
     where given.new_id <> all (v_duplicates)

@@ -47,7 +47,14 @@ async function namesOf(query: string): Promise<string[]> {
   return rows.map(({ name }) => name);
 }
 
+const peekViews = ['dead_letter_reasons', 'queue_messages'];
+
 const messageFunctions = [
+  '_body_json',
+  '_failure_reason',
+  '_last_error',
+  '_may_peek',
+  '_peek_messages',
   'change_message_visibility',
   'change_message_visibility_batch',
   'dead_letter_message',
@@ -61,8 +68,10 @@ const messageFunctions = [
   'list_queues',
   'message_peek',
   'receive_message',
+  'record_message_error',
   'run_maintenance',
   'run_maintenance_step',
+  'search_messages',
   'send_message',
   'send_message_batch',
 ];
@@ -115,6 +124,7 @@ describe('trunkline_messages', () => {
     expect(await allowed('trunkline_messages')).toEqual({
       functions: messageFunctions,
       ...nothingElse,
+      relations: peekViews.map((name) => ({ name, rights: 'select' })),
     });
   });
 
@@ -163,18 +173,20 @@ describe('trunkline_messages', () => {
 });
 
 describe('trunkline_report', () => {
-  it('may read the views and nothing else', async () => {
+  it('may read the views without message contents and nothing else', async () => {
     const rights = await allowed('trunkline_report');
     const views = await namesOf(
       `select relname as name from pg_class
-      where relnamespace = 'trunkline'::regnamespace and relkind = 'v' order by name`,
+      where relnamespace = 'trunkline'::regnamespace and relkind = 'v' and relname !~ '^_' order by name`,
     );
     expect(rights).toEqual({
       functions: await namesOf(
         `select distinct proname as name from pg_proc
         where pronamespace = 'trunkline'::regnamespace and proname like '\\_report\\_%' order by name`,
       ),
-      relations: views.map((name) => ({ name, rights: 'select' })),
+      relations: views
+        .filter((name) => !peekViews.includes(name))
+        .map((name) => ({ name, rights: 'select' })),
       has_sequence: false,
       may_create: false,
     });

@@ -1,0 +1,44 @@
+-- Returns an error as it is stored, or null if it is empty.
+create or replace function trunkline._bounded_error(p_error text)
+returns text
+language plpgsql
+immutable
+strict
+set search_path = pg_catalog, pg_temp
+as $$
+begin
+  return nullif(trunkline._without_forbidden_characters(left(p_error, 1024)), '');
+end
+$$;
+
+-- Dead letters from SQS clients and from earlier releases have only the attribute.
+create or replace function trunkline._last_error(p_last_error text, p_attributes jsonb)
+returns text
+language sql
+immutable
+parallel safe
+return coalesce(p_last_error, left(p_attributes -> 'DeadLetterReason' ->> 'StringValue', 1024));
+
+-- Returns what similar errors have in common: the first line, with # in place of each value that varies by message.
+create or replace function trunkline._failure_reason(p_error text)
+returns text
+language sql
+immutable
+parallel safe
+return nullif(
+  rtrim(
+    left(
+      regexp_replace(
+        split_part(ltrim(p_error, e' \t\r\n'), e'\n', 1) collate "C",
+        '\m[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}|[\w.+-]+@[\w.-]*\w'
+          -- 17, 2.5s, a3f9 and cus_N3x, but not S3 or utf8. Status codes stay: 404 and 503 are different problems.
+          || '|\m(?<!(?:http|status|status ?code|sqlstate)[ :=]{1,2})(?:\w*[\d_]\w*)?\d\w*(?:[.,]\d\w*)*',
+        '#',
+        'gi'
+      ),
+      200
+    ),
+    e' \t\r'
+  ),
+  ''
+) collate "default";

@@ -1,0 +1,91 @@
+-- Raises TQ012 for an invalid filter. Null and empty values are errors, so that an unset variable cannot widen a
+-- selection that is about to be discarded.
+create or replace function trunkline._check_message_filter(p_filter jsonb)
+returns void
+language plpgsql
+immutable
+set search_path = pg_catalog, pg_temp
+as $$
+declare
+  v_key text;
+  v_value text;
+  v_problem text;
+begin
+  for v_key, v_value in select * from jsonb_each_text(trunkline._require_json_object(p_filter, 'filter')) loop
+    v_problem := case
+      when v_key not in ('text', 'attribute', 'id', 'group', 'state', 'source', 'reason')
+        then 'The filters are text, attribute, id, group, state, source and reason.'
+      when jsonb_typeof(p_filter -> v_key) <> 'string' or length(v_value) not between 1 and 1024
+        then 'Must be a string of 1 to 1024 characters.'
+      when trunkline._has_forbidden_characters(v_value) then 'Contains a character that no message can contain.'
+      when v_key = 'state' and v_value not in ('visible', 'in_flight', 'delayed')
+        then 'Must be visible, in_flight or delayed.'
+      when v_key = 'attribute' and starts_with(v_value, '=') then 'Must be name or name=value.'
+      when v_key = 'id' and trunkline._parse_message_id(v_value) is null and trunkline._parse_row_id(v_value) is null
+        then 'Must be a message id or a sequence number.'
+    end;
+    if v_problem is not null then
+      raise exception 'Value % for parameter % is invalid. Reason: %',
+        coalesce(nullif(left(v_value, 100), ''), (p_filter -> v_key)::text), left(v_key, 100), v_problem
+        using errcode = 'TQ012';
+    end if;
+  end loop;
+end
+$$;
+
+-- Returns null unless the string is a message ID.
+create or replace function trunkline._parse_message_id(p_text text)
+returns uuid
+language sql
+immutable
+parallel safe
+return substring(lower(p_text) from '^[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$')::uuid;
+
+-- Returns null unless the string is a sequence number or a value of messages.id.
+create or replace function trunkline._parse_row_id(p_text text)
+returns bigint
+language sql
+immutable
+parallel safe
+return substring(p_text from '^(?:10(?=[0-9]{18}$))?([0-9]{1,18})$')::bigint;
+
+-- Tests everything in a filter except the state and a sequence number; null means no match. Under a custom plan it is
+-- inlined, and only the conditions that the filter uses remain.
+create or replace function trunkline._matches_filter(
+  p_filter jsonb,
+  p_message_id uuid,
+  p_body text,
+  p_attributes jsonb,
+  p_group_id text,
+  p_source_arn text,
+  p_last_error text
+)
+returns boolean
+language sql
+immutable
+parallel safe
+return coalesce(p_message_id = trunkline._parse_message_id(p_filter ->> 'id'), true)
+  and (p_filter ->> 'group' is null or p_group_id = p_filter ->> 'group')
+  and (p_filter ->> 'source' is null or split_part(p_source_arn, ':', 6) = p_filter ->> 'source')
+  and (
+    p_filter ->> 'attribute' is null
+    or case
+      when strpos(p_filter ->> 'attribute', '=') = 0 then p_attributes ? (p_filter ->> 'attribute')
+      else substring(p_filter ->> 'attribute' from '=(.*)') = coalesce(
+        p_attributes -> split_part(p_filter ->> 'attribute', '=', 1) ->> 'StringValue',
+        p_attributes -> split_part(p_filter ->> 'attribute', '=', 1) ->> 'BinaryValue'
+      )
+    end
+  )
+  and (
+    p_filter ->> 'text' is null
+    or strpos(p_body, p_filter ->> 'text') > 0
+    or p_message_id = trunkline._parse_message_id(p_filter ->> 'text')
+    or p_group_id = p_filter ->> 'text'
+  )
+  and (
+    p_filter ->> 'reason' is null
+    or coalesce(trunkline._failure_reason(trunkline._last_error(p_last_error, p_attributes)), '(none)')
+      = p_filter ->> 'reason'
+    or trunkline._last_error(p_last_error, p_attributes) = p_filter ->> 'reason'
+  );

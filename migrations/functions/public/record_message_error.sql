@@ -1,0 +1,28 @@
+-- Stores why a received message failed, without changing its visibility. Returns false if the message is gone or has
+-- been received again, so that a slow consumer cannot overwrite a later error.
+create or replace function trunkline.record_message_error(queue_name text, receipt_handle text, error text)
+returns boolean
+language plpgsql
+security definer
+set search_path = pg_catalog, pg_temp
+as $$
+declare
+  v_queue constant trunkline.queues := trunkline._find_queue(queue_name, 'receive');
+  v_handle record;
+begin
+  select * into v_handle from trunkline._read_receipt_handles(array[receipt_handle]);
+  if trunkline._is_receipt_nonce(v_queue.receipt_key, v_handle.id, v_handle.nonce) is not true then
+    perform trunkline._raise_invalid_receipt_handle(receipt_handle);
+  elsif coalesce(error, '') = '' then
+    raise exception 'The request must contain the parameter Error.' using errcode = 'TQ013';
+  end if;
+  -- FIFO operations rely on the group's lock to keep the TIDs of its messages stable.
+  if v_queue.is_fifo then
+    perform trunkline._lock_group_rows(v_queue.id, array[v_handle.id], false);
+  end if;
+  update trunkline.messages as message
+  set last_error = trunkline._bounded_error(error), last_error_at = clock_timestamp()
+  where message.queue_id = v_queue.id and message.id = v_handle.id and message.receipt_nonce = v_handle.nonce;
+  return found;
+end
+$$;

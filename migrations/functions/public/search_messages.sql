@@ -1,0 +1,50 @@
+-- Runs one bounded step of a search. Pass next_cursor to the next call until it is null. Works on a replica.
+create or replace function trunkline.search_messages(
+  queue_name text,
+  filter jsonb default null,
+  max_number_of_messages bigint default 100,
+  newest_first boolean default false,
+  cursor text default null
+)
+returns table (messages json, examined integer, next_cursor text)
+language plpgsql
+stable
+security definer
+set search_path = pg_catalog, pg_temp
+as $$
+declare
+  v_queue constant trunkline.queues := trunkline._find_queue(queue_name, 'peek');
+  v_now constant timestamptz := clock_timestamp();
+begin
+  if max_number_of_messages is null or max_number_of_messages not between 1 and 1000 then
+    perform trunkline._raise_invalid_number_of_messages(max_number_of_messages);
+  end if;
+  return query
+  select trunkline._describe_messages(v_queue, step.ids, 'infinity', v_now), step.examined, step.next_cursor
+  from trunkline._search_messages(
+    v_queue, trunkline._require_json_object(filter, 'filter'), newest_first, max_number_of_messages::integer, cursor, v_now
+  ) as step;
+end
+$$;
+
+-- Returns the messages of message_peek in the format of search_messages, which includes their errors. For the CLI.
+create or replace function trunkline._peek_messages(p_queue_name text, p_limit bigint, p_state text, p_newest_first boolean)
+returns setof json
+language plpgsql
+stable
+security definer
+set search_path = pg_catalog, pg_temp
+as $$
+declare
+  v_queue constant trunkline.queues := trunkline._find_queue(p_queue_name, 'peek');
+  v_now constant timestamptz := clock_timestamp();
+begin
+  if p_limit is null or p_limit not between 1 and 1000 then
+    perform trunkline._raise_invalid_number_of_messages(p_limit);
+  end if;
+  -- One row per message: a thousand large bodies do not fit into one value.
+  return query
+  select trunkline._describe_messages(v_queue, array[peeked.id], 'infinity', v_now) -> 0
+  from unnest(trunkline._peek_ids(v_queue, p_state, p_newest_first, p_limit, v_now)) as peeked (id);
+end
+$$;

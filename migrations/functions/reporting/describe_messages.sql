@@ -1,0 +1,56 @@
+-- Formats a time as JavaScript's toISOString does, whatever the session's time zone.
+create or replace function trunkline._iso_time(p_time timestamptz)
+returns text
+language sql
+stable
+parallel safe
+return to_char(p_time at time zone 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.MS"Z"');
+
+-- Returns the result of _show_messages as the JSON array that the library, the CLI and the console share.
+create or replace function trunkline._describe_messages(
+  p_queue trunkline.queues,
+  p_ids bigint[],
+  p_max_bytes double precision,
+  p_now timestamptz
+)
+returns json
+language plpgsql
+stable
+set search_path = pg_catalog, pg_temp
+as $$
+begin
+  return to_json(array(
+    select json_build_object(
+      'id', shown.id::text,
+      'messageId', shown.message_id,
+      'state', shown.state,
+      'ageSeconds', extract(epoch from p_now - shown.sent_at),
+      'body', shown.body,
+      'messageAttributes', shown.attributes,
+      'sentAt', trunkline._iso_time(shown.sent_at),
+      'visibleAt', trunkline._iso_time(shown.visible_at),
+      'firstReceivedAt', trunkline._iso_time(shown.first_received_at),
+      'receiveCount', shown.receive_count,
+      'receiveCountOnArrival', coalesce(stored.receive_count_on_arrival, 0),
+      'senderId', shown.sender_id,
+      'messageGroupId', shown.group_id,
+      'messageDeduplicationId', shown.deduplication_id,
+      'sequenceNumber', shown.sequence_number,
+      'deadLetterQueueSourceArn', shown.dead_letter_source_arn,
+      'lastError', stored.last_error,
+      'lastErrorAt', trunkline._iso_time(stored.last_error_at),
+      'reason', trunkline._failure_reason(stored.last_error)
+    )
+    from trunkline._show_messages(p_queue, p_ids, p_max_bytes, p_now) as shown
+    cross join lateral (
+      select
+        message.receive_count_on_arrival,
+        trunkline._last_error(message.last_error, message.attributes) as last_error,
+        message.last_error_at
+      from trunkline.messages as message
+      where message.queue_id = (p_queue).id and message.id = shown.id
+      limit 1
+    ) as stored
+  ));
+end
+$$;

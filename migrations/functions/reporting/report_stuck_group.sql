@@ -1,0 +1,49 @@
+-- Returns a FIFO group whose first message is failing in this queue: it has a recorded error or, since SQS clients
+-- record none, three receives. Checks 1,000 blocked groups and the next 10 in line, and picks the most received.
+create or replace function trunkline._report_stuck_group(p_queue_id bigint, p_now timestamptz)
+returns text
+language plpgsql
+stable
+security definer
+set search_path = pg_catalog, pg_temp
+as $$
+declare
+  v_ready_from constant timestamptz := (
+    select visible_from from trunkline.queue_progress where queue_id = p_queue_id order by version desc limit 1
+  );
+begin
+  return (
+    select candidate.group_id
+    from (
+      (
+        select group_id, head_id
+        from trunkline.message_groups
+        where queue_id = p_queue_id and emptied_at is null and visible_at > p_now
+        order by visible_at desc
+        limit 1000
+      )
+      union all
+      (
+        select group_id, head_id
+        from trunkline.message_groups
+        where queue_id = p_queue_id
+          and emptied_at is null
+          and visible_at between coalesce(v_ready_from, '-infinity') and p_now
+        order by visible_at
+        limit 10
+      )
+    ) as candidate
+    cross join lateral (
+      select
+        receive_count - coalesce(receive_count_on_arrival, 0) as receives,
+        last_error_at > coalesce(dead_lettered_at, '-infinity') as has_failed
+      from trunkline.messages
+      where queue_id = p_queue_id and id = candidate.head_id
+      limit 1
+    ) as head
+    where head.has_failed or head.receives >= 3
+    order by head.receives desc, candidate.head_id
+    limit 1
+  );
+end
+$$;

@@ -1,0 +1,133 @@
+-- Returns the range of messages.id that a search has yet to read; a cursor is such a range as text. The first step
+-- fixes the upper bound, so a search ends however fast messages arrive.
+create or replace function trunkline._search_range(p_queue trunkline.queues, p_cursor text)
+returns int8range
+language plpgsql
+stable
+set search_path = pg_catalog, pg_temp
+as $$
+declare
+  v_bounds constant bigint[] := regexp_match(p_cursor, '^\[([0-9]{1,18}),([0-9]{1,18})\)$');
+begin
+  if p_cursor is null then
+    return int8range(0, coalesce(
+      (
+        select message.id + 1
+        from trunkline.messages as message
+        where message.queue_id = (p_queue).id
+        order by message.id desc
+        limit 1
+      ),
+      0
+    ));
+  elsif (v_bounds[1] < v_bounds[2]) is not true then
+    raise exception 'Value % for parameter cursor is invalid. Reason: Must come from the previous step of a search.',
+      left(p_cursor, 100)
+      using errcode = 'TQ012';
+  end if;
+  return p_cursor::int8range;
+end
+$$;
+
+-- Runs one step of a search in the order of ids, which a receive does not change. It stops after p_limit matches,
+-- 20,000 messages, or 16 MiB of candidates. next_cursor is null at the end of the queue.
+--
+-- A scan cannot keep a running total of bytes cheaply. So it only rules out small messages, and leaves large ones and
+-- the costly reason to a loop that can stop at any message. Both are planned per call, for _matches_filter.
+create or replace function trunkline._search_messages(
+  p_queue trunkline.queues,
+  p_filter jsonb,
+  p_newest_first boolean,
+  p_limit integer,
+  p_cursor text,
+  p_now timestamptz default null,
+  out ids bigint[],
+  out examined integer,
+  out next_cursor text
+)
+language plpgsql
+stable
+set search_path = pg_catalog, pg_temp
+as $$
+declare
+  v_max_examined constant integer := 20000;
+  v_now constant timestamptz := coalesce(p_now, clock_timestamp());
+  v_row_id constant bigint := trunkline._parse_row_id(p_filter ->> 'id');
+  v_range int8range := trunkline._search_range(p_queue, p_cursor) * int8range(v_row_id, v_row_id, '[]');
+  v_scanned bigint[];
+  v_candidates bigint[];
+  v_candidate record;
+  v_bytes bigint := 0;
+  v_last_id bigint;
+begin
+  perform trunkline._check_message_filter(p_filter);
+  execute format(
+    $scan$
+      select
+        array_agg(id),
+        array_agg(id) filter (
+          where (
+              $4 ? 'text' and octet_length(body) > 8192
+              or $4 ? 'attribute' and pg_column_size(attributes) > 1024
+              or trunkline._matches_filter($4, message_id, body, attributes, group_id, dead_letter_source_arn, null)
+            )
+            and ($4 ->> 'state' is null or state = $4 ->> 'state')
+            and sent_at > $6
+        )
+      from (
+        select *, trunkline._message_state(message, $5) as state
+        from trunkline.messages as message
+        where queue_id = $1 and %s
+        limit $7
+      ) as scanned
+    $scan$,
+    format(
+      case
+        -- The row comparisons leave the planner no choice but the index of groups.
+        when (p_queue).is_fifo and p_filter ? 'group' then
+          '(group_id, id) >= ($8, $2) and (group_id, id) < ($8, $3) and group_id between $8 and $8
+          and deduplication_id is not null order by group_id %1$s, id %1$s'
+        else 'id >= $2 and id < $3 order by id %s'
+      end,
+      case when p_newest_first then 'desc' end
+    )
+  )
+  into v_scanned, v_candidates
+  using
+    (p_queue).id, lower(v_range), upper(v_range), p_filter - 'reason', v_now,
+    v_now - make_interval(secs => (p_queue).message_retention_seconds), v_max_examined, p_filter ->> 'group';
+
+  ids := '{}';
+  v_last_id := v_scanned[v_max_examined];
+  for v_candidate in execute
+    'select found.*
+    from unnest($2) as candidate (id)
+    cross join lateral (
+      select
+        id,
+        octet_length(body) + coalesce(octet_length(attributes::text), 0) as bytes,
+        trunkline._matches_filter($3, message_id, body, attributes, group_id, dead_letter_source_arn, last_error)
+          as is_match
+      from trunkline.messages as message
+      where queue_id = $1 and message.id = candidate.id
+      limit 1
+    ) as found'
+    using (p_queue).id, v_candidates, p_filter
+  loop
+    if v_candidate.is_match then
+      ids := ids || v_candidate.id;
+    end if;
+    v_bytes := v_bytes + v_candidate.bytes;
+    if cardinality(ids) >= p_limit or v_bytes >= 16 * 1024 * 1024 then
+      v_last_id := v_candidate.id;
+      exit;
+    end if;
+  end loop;
+
+  examined := coalesce(array_position(v_scanned, v_last_id), cardinality(v_scanned), 0);
+  if v_last_id is not null then
+    v_range := v_range * case when p_newest_first then int8range(null, v_last_id) else int8range(v_last_id + 1, null) end;
+    next_cursor := nullif(v_range, 'empty');
+  end if;
+end
+$$;

@@ -1,0 +1,107 @@
+-- The security barriers are in two private views. One around queue_messages itself would block most conditions:
+-- `queue_name like …` would read every queue, and `select * … where body like …` would parse every body.
+
+create or replace view trunkline._peekable_queues with (security_barrier) as
+select queue.id, queue.account_id, queue.name, queue.message_retention_seconds
+from trunkline.queues as queue
+-- Retired forwarding queues belong to queues that were deleted.
+where not starts_with(queue.account_id, '//') and trunkline._may_peek(queue.account_id, queue.name);
+
+-- This barrier keeps the planner from passing column statistics, which sample all queues, to a reader's operator.
+create or replace view trunkline._stored_messages with (security_barrier) as
+select
+  queue_id, id, visible_at, sent_at, received_at, first_received_at, receive_count, message_id, sender_id, group_id,
+  deduplication_id, dead_letter_source_arn, attributes, body, last_error, last_error_at,
+  case
+    when dead_letter_source_arn is not null then coalesce(dead_lettered_at, least(received_at, visible_at))
+  end as dead_lettered_at
+from trunkline.messages;
+
+create or replace view trunkline.queue_messages as
+select
+  queue.account_id,
+  queue.name as queue_name,
+  message.message_id,
+  -- Readers may not execute _message_state or _sequence_number. A message can arrive after the statement has started.
+  case
+    when message.visible_at <= greatest(statement_timestamp(), message.sent_at) then 'visible'
+    when message.receive_count = 0 then 'delayed'
+    when message.received_at is null then 'visible'
+    else 'in_flight'
+  end as state,
+  message.body,
+  trunkline._body_json(message.body) as body_json,
+  message.attributes as message_attributes,
+  message.group_id as message_group_id,
+  message.deduplication_id as message_deduplication_id,
+  case when message.deduplication_id is not null then (10000000000000000000 + message.id)::text end as sequence_number,
+  message.sender_id,
+  message.sent_at,
+  message.visible_at,
+  message.first_received_at,
+  message.received_at,
+  message.receive_count,
+  message.dead_letter_source_arn as dead_letter_queue_source_arn,
+  split_part(message.dead_letter_source_arn, ':', 6) as dead_letter_source,
+  message.dead_lettered_at,
+  trunkline._last_error(message.last_error, message.attributes) as last_error,
+  message.last_error_at,
+  trunkline._failure_reason(trunkline._last_error(message.last_error, message.attributes)) as reason
+from trunkline._peekable_queues as queue
+cross join lateral (
+  select *
+  from trunkline._stored_messages as stored
+  -- The planner assumes that a range is selective. With `=` it scans the whole table if there are few queues.
+  where stored.queue_id between queue.id and queue.id
+    and stored.sent_at > (select statement_timestamp() - make_interval(secs => queue.message_retention_seconds))
+  -- Keeps the reader's conditions out, so that they only ever see messages of a permitted queue.
+  offset 0
+) as message;
+
+create or replace view trunkline.dead_letter_reasons as
+select
+  account_id,
+  queue_name,
+  dead_letter_source,
+  reason,
+  count(*) as message_count,
+  min(dead_lettered_at) as first_at,
+  max(dead_lettered_at) as last_at,
+  min(last_error) as example_error
+from trunkline.queue_messages
+where dead_letter_source is not null
+group by account_id, queue_name, dead_letter_source, reason;
+
+comment on view trunkline.queue_messages is 'The unexpired messages of every queue that the reader may peek.';
+comment on column trunkline.queue_messages.account_id is 'Owning account.';
+comment on column trunkline.queue_messages.queue_name is 'Queue name.';
+comment on column trunkline.queue_messages.message_id is 'Message ID.';
+comment on column trunkline.queue_messages.state is 'visible, in_flight or delayed.';
+comment on column trunkline.queue_messages.body is 'Message body.';
+comment on column trunkline.queue_messages.body_json is 'The parsed body. Null if jsonb does not accept it.';
+comment on column trunkline.queue_messages.message_attributes is 'Attributes in the SQS format, if any.';
+comment on column trunkline.queue_messages.message_group_id is 'Group ID, if set.';
+comment on column trunkline.queue_messages.message_deduplication_id is 'Deduplication ID. Null on standard queues.';
+comment on column trunkline.queue_messages.sequence_number is 'FIFO sequence number. Null on standard queues.';
+comment on column trunkline.queue_messages.sender_id is 'Who sent the message.';
+comment on column trunkline.queue_messages.sent_at is 'Time of the send.';
+comment on column trunkline.queue_messages.visible_at is 'When the message became or becomes visible.';
+comment on column trunkline.queue_messages.first_received_at is 'Time of the first receive.';
+comment on column trunkline.queue_messages.received_at is 'Time of the latest receive from this queue.';
+comment on column trunkline.queue_messages.receive_count is 'Deliveries so far.';
+comment on column trunkline.queue_messages.dead_letter_queue_source_arn is 'ARN of the queue that dead-lettered it.';
+comment on column trunkline.queue_messages.dead_letter_source is 'Name of the queue that dead-lettered it.';
+comment on column trunkline.queue_messages.dead_lettered_at is 'When it was dead-lettered.';
+comment on column trunkline.queue_messages.last_error is 'The last recorded error or dead-letter reason.';
+comment on column trunkline.queue_messages.last_error_at is 'When that error was recorded.';
+comment on column trunkline.queue_messages.reason is 'First line of the error, with # in place of IDs and numbers.';
+
+comment on view trunkline.dead_letter_reasons is 'The dead letters in queue_messages, grouped by source and reason.';
+comment on column trunkline.dead_letter_reasons.account_id is 'Owning account.';
+comment on column trunkline.dead_letter_reasons.queue_name is 'Name of the dead-letter queue.';
+comment on column trunkline.dead_letter_reasons.dead_letter_source is 'Name of the source queue.';
+comment on column trunkline.dead_letter_reasons.reason is 'As in queue_messages. Null if no error was recorded.';
+comment on column trunkline.dead_letter_reasons.message_count is 'Number of dead letters.';
+comment on column trunkline.dead_letter_reasons.first_at is 'When the first one was dead-lettered.';
+comment on column trunkline.dead_letter_reasons.last_at is 'When the last one was dead-lettered.';
+comment on column trunkline.dead_letter_reasons.example_error is 'The full error of one of them.';

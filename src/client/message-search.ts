@@ -1,0 +1,85 @@
+import {
+  fromStoredAttributes,
+  type MessageAttributeValues,
+  type StoredAttributes,
+} from './message-attributes.ts';
+
+/** Selects the messages that meet every given condition. Comparisons are literal and case-sensitive. */
+export interface MessageFilter {
+  /** Part of the body, or a whole message ID or group ID. */
+  text?: string | undefined;
+  /** `name` or `name=value`. */
+  attribute?: string | undefined;
+  /** A message ID or sequence number. */
+  id?: string | undefined;
+  group?: string | undefined;
+  state?: StoredMessage['state'] | undefined;
+  /** The name of the queue that dead-lettered the message. */
+  source?: string | undefined;
+  /** A reason, a whole error, or `(none)`. */
+  reason?: string | undefined;
+}
+
+/** A message that was read without being received. */
+export interface StoredMessage {
+  messageId: string;
+  state: 'visible' | 'in_flight' | 'delayed';
+  body: string;
+  messageAttributes: MessageAttributeValues;
+  receiveCount: number;
+  sentAt: Date;
+  visibleAt: Date;
+  messageGroupId: string | undefined;
+  sequenceNumber: string | undefined;
+  deadLetterQueueSourceArn: string | undefined;
+  lastError: string | undefined;
+  /** The first line of `lastError`, with `#` in place of IDs and numbers. */
+  reason: string | undefined;
+}
+
+/** A message as `trunkline._describe_messages` returns it. */
+export interface DescribedMessage {
+  id: string;
+  messageId: string;
+  state: StoredMessage['state'];
+  ageSeconds: number;
+  body: string;
+  messageAttributes: StoredAttributes | null;
+  sentAt: string;
+  visibleAt: string;
+  firstReceivedAt: string | null;
+  receiveCount: number;
+  receiveCountOnArrival: number;
+  senderId: string;
+  messageGroupId: string | null;
+  messageDeduplicationId: string | null;
+  sequenceNumber: string | null;
+  deadLetterQueueSourceArn: string | null;
+  lastError: string | null;
+  lastErrorAt: string | null;
+  reason: string | null;
+}
+
+export function toStoredMessage(message: DescribedMessage): StoredMessage {
+  return {
+    messageId: message.messageId,
+    state: message.state,
+    body: message.body,
+    messageAttributes: fromStoredAttributes(message.messageAttributes ?? {}),
+    receiveCount: message.receiveCount,
+    sentAt: new Date(message.sentAt),
+    visibleAt: new Date(message.visibleAt),
+    messageGroupId: message.messageGroupId ?? undefined,
+    sequenceNumber: message.sequenceNumber ?? undefined,
+    deadLetterQueueSourceArn: message.deadLetterQueueSourceArn ?? undefined,
+    lastError: message.lastError ?? undefined,
+    reason: message.reason ?? undefined,
+  };
+}
+
+/** `jsonb` rejects NUL and lone surrogates. They become U+FFFF, which no message can contain and SQL reports. */
+export function toFilterJson(filter: MessageFilter): string {
+  return JSON.stringify(filter, (_key, value: unknown) =>
+    typeof value === 'string' ? value.replace(/[\0\p{Cs}]/gu, '\uFFFF') : value,
+  );
+}

@@ -1,0 +1,131 @@
+import { beforeAll, describe, expect, it } from 'vitest';
+import type { DescribedMessage } from '../../../src/client/message-search.ts';
+import { useDatabase } from '../../support/database.ts';
+import { call, createQueue, receive, type SqlSent, send } from '../../support/sql-api-calls.ts';
+import { onlyItem } from '../../support/values.ts';
+
+const { pool } = useDatabase();
+
+interface Step {
+  messages: DescribedMessage[];
+  examined: number;
+  next_cursor: string | null;
+}
+
+async function search(queue: string, filter: unknown, options = {}, between = async () => {}) {
+  const given = { queue_name: queue, filter: JSON.stringify(filter), ...options };
+  const steps: Step[] = [];
+  do {
+    const cursor = steps.at(-1)?.next_cursor;
+    steps.push(onlyItem(await call<Step>(pool, 'search_messages', { cursor, ...given })));
+    await between();
+  } while (steps.at(-1)?.next_cursor);
+  return {
+    bodies: steps.flatMap(({ messages }) => messages.map(({ body }) => body)),
+    examined: steps.map(({ examined }) => examined),
+  };
+}
+
+async function fill(count: number, padding = 0): Promise<string> {
+  const queue = await createQueue(pool);
+  await pool.query(
+    `select count(*) from trunkline.send_message_batch(
+      $1, array(select '<' || n || '>' || repeat(' ', $3) from generate_series(1, $2) as n)
+    )`,
+    [queue, count, padding],
+  );
+  return queue;
+}
+
+describe.each([{}, { FifoQueue: true, ContentBasedDeduplication: true }])('filters %j', (type) => {
+  const odd = `100% _x_ \\ '); -- $1 <b>é😀`;
+  let queue: string;
+  let sent: SqlSent;
+  beforeAll(async () => {
+    queue = await createQueue(pool, type);
+    await send(pool, queue, 'first', { message_group_id: 'g1' });
+    await receive(pool, queue, { visibility_timeout: 3_600 });
+    sent = await send(pool, queue, odd, {
+      message_group_id: 'g2',
+      message_attributes: JSON.stringify({ tenant: { DataType: 'String', StringValue: 'a=b' } }),
+    });
+    await send(pool, queue, 'last', { message_group_id: 'g1' });
+  });
+
+  it.each([
+    [null, ['first', odd, 'last']],
+    [{ text: 'st' }, ['first', 'last']],
+    [{ text: 'ST' }, []],
+    [{ text: '%' }, [odd]],
+    [{ text: '_' }, [odd]],
+    [{ text: odd }, [odd]],
+    [{ text: 'g2' }, [odd]],
+    [{ attribute: 'tenant' }, [odd]],
+    [{ attribute: 'tenant=a=b' }, [odd]],
+    [{ attribute: 'tenant=a' }, []],
+    [{ group: 'g1' }, ['first', 'last']],
+    [{ group: 'g1', state: 'in_flight' }, ['first']],
+    [{ source: 'orders' }, []],
+    [{ id: '10999999999999999999' }, []],
+  ])('%j', async (filter, bodies) => {
+    expect((await search(queue, filter)).bodies).toEqual(bodies);
+    const backwards = { newest_first: true, max_number_of_messages: 1 };
+    expect((await search(queue, filter, backwards)).bodies).toEqual(bodies.toReversed());
+  });
+
+  it('finds a message by its ID or sequence number', async () => {
+    const id = sent.message_id;
+    for (const filter of [{ id }, { text: id }, { id: sent.sequence_number ?? id.toUpperCase() }]) {
+      expect((await search(queue, filter)).bodies).toEqual([odd]);
+    }
+  });
+});
+
+it.each([
+  [{ body: 'a' }, {}, 'The filters are'],
+  [{ text: '' }, {}, '1 to 1024 characters'],
+  [{ text: null }, {}, '1 to 1024 characters'],
+  [{ text: 'a'.repeat(1025) }, {}, '1 to 1024 characters'],
+  [{ id: '9'.repeat(20) }, {}, 'a message id or a sequence number'],
+  [{ state: 'dead' }, {}, 'visible, in_flight or delayed'],
+  [{ attribute: '=a' }, {}, 'name=value'],
+  [['text'], {}, 'JSON object'],
+  [{}, { cursor: '[9,1)' }, 'previous step'],
+  [{}, { cursor: 'next' }, 'previous step'],
+  [{}, { max_number_of_messages: 0 }, 'between 1 and 1000'],
+])('rejects invalid input %#', async (filter, options, message) => {
+  await expect(search(await createQueue(pool), filter, options)).rejects.toMatchObject({
+    code: 'TQ012',
+    message: expect.stringContaining(message),
+  });
+});
+
+it('bounds a step by messages', async () => {
+  expect(await search(await fill(20_002), { text: '<2000' })).toEqual({
+    bodies: ['<2000>', '<20000>', '<20001>', '<20002>'],
+    examined: [20_000, 2],
+  });
+});
+
+it('bounds a step by bytes', async () => {
+  const { bodies, examined } = await search(await fill(20, 1_000_000), { text: '<18>' });
+  expect(bodies.map((body) => body.trim())).toEqual(['<18>']);
+  expect(examined).toEqual([17, 3]);
+});
+
+it('returns each message once and ends, while others receive and send', async () => {
+  const queue = await fill(3);
+  const { bodies } = await search(queue, {}, { max_number_of_messages: 1 }, async () => {
+    await receive(pool, queue);
+    await send(pool, queue, 'later');
+  });
+  expect(bodies).toEqual(['<1>', '<2>', '<3>']);
+});
+
+it('skips expired messages, and handles an empty queue', async () => {
+  const queue = await createQueue(pool);
+  expect(await search(queue, {})).toEqual({ bodies: [], examined: [0] });
+  await send(pool, queue, 'expired');
+  await pool.query(`update trunkline.messages set sent_at = '2000-01-01' where body = 'expired'`);
+  expect(await search(queue, {})).toEqual({ bodies: [], examined: [1] });
+});
