@@ -125,38 +125,50 @@ begin
 end
 $$;
 
--- Recognizes the usual valid attributes, strings and plain numbers under ASCII names, by one match on their JSON text.
--- False only means that _validate_message_attributes must decide, which takes many times as long.
-create or replace function trunkline._are_common_attributes(p_attributes jsonb, p_text text)
+-- Recognizes a batch of the usual valid attributes: strings and plain numbers under ASCII names. False only means that
+-- _validate_message_attributes must decide, which takes many times as long.
+--
+-- PostgreSQL builds the states of a regular expression anew for each match, which costs more than scanning. So the
+-- whole batch is matched at once, and long literals are first replaced by control characters, which JSON never has.
+create or replace function trunkline._are_common_attributes(p_attributes jsonb[])
 returns boolean
 language plpgsql
 immutable
 strict
 set search_path = pg_catalog, pg_temp
 as $$
+declare
+  v_text constant text := replace(
+    replace(array_to_string(p_attributes, ''), '": {"DataType": "String", "StringValue": "', E'\x01'),
+    '": {"DataType": "Number", "StringValue": "', E'\x02'
+  );
+  v_attributes jsonb;
+  v_names jsonb;
 begin
-  if p_text !~ (
-    '^[{](?:"[A-Za-z0-9_-]+(?:[.][A-Za-z0-9_-]+)*": [{]"DataType": "'
-    || $re$(?:String", "StringValue": "(?:[^"\\\ufffe\uffff]|\\["\\nrt])+$re$
-    || '|Number", "StringValue": "-?[0-9]+(?:[.][0-9]+)?)"[}](?:, |[}]$))+$'
-  ) or p_text ~* '"(?:aws|amazon)[.]' then
+  -- A match allocates four bytes per character.
+  if octet_length(v_text) > 64000000 or v_text !~ (
+    '^[{](?:"(?:[A-Za-z0-9_-][.]?)*[A-Za-z0-9_-]'
+    || $re$(?:\u0001(?:[^"\\\u0001\u0002\ufffe\uffff]|\\["\\nrt])+|\u0002-?[0-9]+(?:[.][0-9]+)?)$re$
+    || '"[}](?:, |[}][{]|[}]$))+$'
+  ) or v_text ~* $re$"(?:aws|amazon)[.]|\u0002[^"]{39}$re$ then
     return false;
   end if;
-  -- Lengths are checked apart, because a counted repetition makes a regular expression slow.
-  if p_text like '%"Number"%' and p_text ~ '"-?[0-9.]{39}' then
-    return false;
-  end if;
-  -- This is too short for eleven attributes or a name of 257 bytes.
-  if octet_length(p_text) <= 300 then
-    return true;
-  end if;
-  return (select count(*) <= 10 and max(octet_length(name)) <= 256 from jsonb_object_keys(p_attributes) as name);
+  foreach v_attributes in array p_attributes loop
+    -- Anything smaller has no room for eleven attributes or a name of 257 bytes.
+    if pg_column_size(v_attributes) > 300 then
+      v_names := jsonb_path_query_array(v_attributes, '$.keyvalue().key');
+      if jsonb_array_length(v_names) > 10 or pg_column_size(v_names) > 256 then
+        return false;
+      end if;
+    end if;
+  end loop;
+  return true;
 end
 $$;
 
--- Validates the attributes of each message, and returns them as the JSON text to store, or null for none.
-create or replace function trunkline._accept_message_attributes(p_attributes jsonb[])
-returns text[]
+-- Validates the attributes of each message, and returns them as they are stored: null for none.
+create or replace function trunkline._normalize_message_attributes(p_attributes jsonb[])
+returns jsonb[]
 language plpgsql
 immutable
 strict
@@ -164,19 +176,16 @@ set search_path = pg_catalog, pg_temp
 as $$
 declare
   v_given jsonb;
-  v_text text;
-  v_texts text[] := '{}';
+  v_stored jsonb[] := '{}';
 begin
   foreach v_given in array p_attributes loop
-    v_text := v_given::text;
-    if not trunkline._are_common_attributes(v_given, v_text) then
-      -- A null counts as not given, as over HTTP.
-      v_given := nullif(nullif(jsonb_strip_nulls(v_given), '{}'), 'null');
-      perform trunkline._validate_message_attributes(v_given) where v_given is not null;
-      v_text := v_given::text;
+    -- A null counts as not given, as over HTTP.
+    v_given := nullif(nullif(jsonb_strip_nulls(v_given), '{}'), 'null');
+    if v_given is not null and not trunkline._are_common_attributes(array[v_given]) then
+      perform trunkline._validate_message_attributes(v_given);
     end if;
-    v_texts := array_append(v_texts, v_text);
+    v_stored := array_append(v_stored, v_given);
   end loop;
-  return v_texts;
+  return v_stored;
 end
 $$;

@@ -95,25 +95,8 @@ set search_path = pg_catalog, pg_temp
 as $$
 declare
   v_queue constant trunkline.queues := trunkline._find_queue(p_queue_name, 'send');
-  v_now timestamptz;
   v_sent record;
 begin
-  -- Fast path: most messages are just a body for a standard queue.
-  if num_nonnulls(p_delay_seconds, p_attributes, p_group_id, p_deduplication_id, p_trace_header) = 0 then
-    if trunkline._are_plain_messages(v_queue, array[p_body]) then
-      -- Assigns the transaction id before the clock is read, as the commit horizon requires.
-      insert into trunkline.count_deltas (queue_id, added, removed) values (v_queue.id, 1, 0);
-      v_now := clock_timestamp();
-      message_id := gen_random_uuid();
-      insert into trunkline.messages (queue_id, id, visible_at, sent_at, message_id, sender_id, body)
-      values (
-        v_queue.id, nextval('trunkline.messages_id_seq'), v_now + make_interval(secs => v_queue.delay_seconds), v_now,
-        message_id, v_queue.account_id, p_body
-      );
-      return;
-    end if;
-  end if;
-
   v_sent := trunkline._send_to_queue(
     v_queue,
     array[p_body],

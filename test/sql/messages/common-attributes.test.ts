@@ -17,6 +17,8 @@ const value = joined(
   '"',
   '\\',
   '"}, "',
+  '"}}{"',
+  '": {"DataType": "String", "StringValue": "',
   '\n',
   '\b',
   '\u0001',
@@ -51,11 +53,25 @@ it('skips the detailed validation only for attributes that would pass it unchang
   const { rows } = await pool.query(
     `select trunkline._validate_message_attributes(given), given = jsonb_strip_nulls(given) as is_unchanged
     from jsonb_array_elements($1) as given
-    where trunkline._are_common_attributes(given, given::text)`,
+    where trunkline._are_common_attributes(array[given])`,
     [JSON.stringify(fc.sample(attributes, 10_000))],
   );
   expect(rows.length).toBeGreaterThan(300);
   expect(rows.filter((row) => !row.is_unchanged)).toEqual([]);
+});
+
+it('accepts a batch only if it accepts each message', async () => {
+  const { rows } = await pool.query(
+    `select given
+    from jsonb_array_elements($1) as given, trunkline._are_common_attributes(array[given]) as is_common
+    where is_common <> any (array[
+      trunkline._are_common_attributes(array[given, $2]),
+      trunkline._are_common_attributes(array[$2, given, $2]),
+      trunkline._are_common_attributes(array[$2, null, given])
+    ])`,
+    [JSON.stringify([...fc.sample(attributes, 1_000), {}, [], null, '', 1]), { a: valid }],
+  );
+  expect(rows).toEqual([]);
 });
 
 it('skips it for the attributes that applications usually send', async () => {
@@ -65,7 +81,7 @@ it('skips it for the attributes that applications usually send', async () => {
     'retry-count': { DataType: 'Number', StringValue: '-3.5' },
   };
   const { rows } = await pool.query(
-    'select trunkline._are_common_attributes($1::jsonb, $1::jsonb::text) as is_common',
+    'select trunkline._are_common_attributes(array[$1::jsonb, null, $1::jsonb]) as is_common',
     [given],
   );
   expect(rows).toEqual([{ is_common: true }]);
