@@ -153,7 +153,7 @@ function requireFifoInput(input: MessageInput): void {
 }
 
 /**
- * Validates a message for a queue. `validate_messages.sql` has the same rules for SQL calls.
+ * Validates a message for a queue. `accept_messages.sql` has the same rules for SQL calls.
  *
  * @throws {SqsError} MissingParameter, InvalidMessageContents, InvalidParameterValue, UnsupportedOperation
  */
