@@ -1,7 +1,10 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { TrunklineError } from './error.ts';
+import type { Waiters } from './watcher/waiters.ts';
 
 export interface LongPollOptions {
+  queueName: string;
+  /** Ends pauses early when a commit changes the queue. */
+  waiters: Waiters | undefined;
   waitTimeSeconds: number;
   /** Longest pause between two looks, in milliseconds. */
   maximumPauseMs: number;
@@ -15,36 +18,50 @@ const pauseGrowth = 1.6;
 export const defaultMaximumPauseMs = 500;
 
 /**
- * Looks again and again until something is found or the time is up. It holds no connection between two looks.
- *
- * Pauses grow, so that an idle queue is asked less often. They vary at random by a quarter, so that many programs do
- * not all look at the same moment.
+ * Receives until there is a message or the time is up, with jittered backoff. Polling finds what no commit announces,
+ * such as expiring delays and visibility timeouts, and everything else while the watcher is down.
  */
 export async function pollUntilFound<Item>(
   look: () => Promise<Item[]>,
-  { waitTimeSeconds, maximumPauseMs, signal }: LongPollOptions,
+  { queueName, waiters, waitTimeSeconds, maximumPauseMs, signal }: LongPollOptions,
 ): Promise<Item[]> {
   const deadlineMs = performance.now() + waitTimeSeconds * 1000;
-  for (let pauseMs = firstPauseMs; ; pauseMs = Math.min(pauseMs * pauseGrowth, maximumPauseMs)) {
-    const found = await look().catch(emptyWhenOverLimit);
-    const leftMs = deadlineMs - performance.now();
-    if (found.length > 0 || leftMs <= 0 || signal?.aborted) {
-      return found;
+  let endPause = (): void => {};
+  let isOverLimit = false;
+  // At the in-flight limit, receives are expensive and new messages do not help.
+  const leave = waiters?.join(queueName, () => isOverLimit || endPause());
+  const onAbort = (): void => endPause();
+  signal?.addEventListener('abort', onAbort);
+  try {
+    for (let pauseMs = firstPauseMs; ; pauseMs = Math.min(pauseMs * pauseGrowth, maximumPauseMs)) {
+      // Created first, because a commit during the receive may be too late for its snapshot.
+      const paused = new Promise<void>((resolve) => {
+        endPause = resolve;
+      });
+      const found = await look().catch(ignoreOverLimit);
+      isOverLimit = found === undefined;
+      const leftMs = deadlineMs - performance.now();
+      if (found?.length || leftMs <= 0 || signal?.aborted) {
+        return found ?? [];
+      }
+      waiters?.watch();
+      const timer = setTimeout(endPause, Math.min(pauseMs * (0.75 + Math.random() / 2), leftMs));
+      await paused;
+      clearTimeout(timer);
+      if (signal?.aborted) {
+        return [];
+      }
     }
-    const variedMs = pauseMs * (0.75 + Math.random() / 2);
-    await sleep(Math.min(variedMs, leftMs), undefined, { ...(signal && { signal }) }).catch(
-      () => {},
-    );
-    if (signal?.aborted) {
-      return [];
-    }
+  } finally {
+    signal?.removeEventListener('abort', onAbort);
+    leave?.();
   }
 }
 
 /** A long poll of a queue with too many messages in flight gets no error, as on AWS. */
-function emptyWhenOverLimit(error: unknown): never[] {
+function ignoreOverLimit(error: unknown): undefined {
   if (error instanceof TrunklineError && error.code === 'OverLimit') {
-    return [];
+    return undefined;
   }
   throw error;
 }

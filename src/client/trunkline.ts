@@ -5,6 +5,7 @@ import { call, callForRows, optionalText } from './call.ts';
 import {
   type DatabaseLike,
   databaseKey,
+  databaseOf,
   type TransactionLike,
   type TransactionOf,
   toConnection,
@@ -35,6 +36,7 @@ import type {
 import { statements } from './statements.ts';
 import type { Tracing } from './tracing.ts';
 import { runInTransaction } from './transaction.ts';
+import { waitersOf } from './watcher/waiters.ts';
 
 /** Between two batches of maintenance, to leave time for traffic. */
 const maintenancePauseMs = 10;
@@ -42,6 +44,8 @@ const maintenancePauseMs = 10;
 export interface TrunklineOptions {
   /** Longest pause between two looks at the queue while a receive waits, in milliseconds; 500 by default. */
   maximumPauseMs?: number;
+  /** Whether commits wake waiting receives, which takes one extra connection per `pg` pool; true by default. */
+  watchCommits?: boolean;
   /** `openTelemetry` of `trunkline/opentelemetry`; none by default. */
   tracing?: Tracing | undefined;
 }
@@ -56,6 +60,7 @@ export interface TrunklineOptions {
 export class Trunkline<Database extends DatabaseLike = DatabaseLike> extends QueueAdministration {
   readonly #connection: Executor | Connection<unknown>;
   readonly #maximumPauseMs: number;
+  readonly #watchesCommits: boolean;
   readonly #tracing: Tracing | undefined;
 
   /** @param database a pg Pool, a Kysely instance, or what an adapter made. The caller ends it. */
@@ -64,6 +69,7 @@ export class Trunkline<Database extends DatabaseLike = DatabaseLike> extends Que
     this.#connection = toConnection(database);
     Object.defineProperty(this, databaseKey, { value: database });
     this.#maximumPauseMs = options.maximumPauseMs ?? defaultMaximumPauseMs;
+    this.#watchesCommits = options.watchCommits ?? true;
     this.#tracing = options.tracing;
   }
 
@@ -101,7 +107,7 @@ export class Trunkline<Database extends DatabaseLike = DatabaseLike> extends Que
 
   /**
    * Receives messages and hides them from others for the visibility timeout. With `waitTimeSeconds` it waits until
-   * there is one. It looks at intervals, and holds no connection in between.
+   * there is one. While it waits, it holds none of the pool's connections.
    */
   async receiveMessages(
     request: ReceiveMessagesRequest,
@@ -127,7 +133,13 @@ export class Trunkline<Database extends DatabaseLike = DatabaseLike> extends Que
     const maximumPauseMs = this.#maximumPauseMs;
     const receive = () =>
       waitTimeSeconds > 0
-        ? pollUntilFound(look, { waitTimeSeconds, maximumPauseMs, signal })
+        ? pollUntilFound(look, {
+            queueName: request.queueName,
+            waiters: this.#watchesCommits ? waitersOf(databaseOf(this)) : undefined,
+            waitTimeSeconds,
+            maximumPauseMs,
+            signal,
+          })
         : look();
     return await (this.#tracing?.receive(request.queueName, receive) ?? receive());
   }

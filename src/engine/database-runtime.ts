@@ -1,5 +1,8 @@
+import { DedicatedFeed } from '../client/watcher/commit-feed.ts';
+import { type CommitListener, CommitWatcher } from '../client/watcher/commit-watcher.ts';
+import { watcherOf } from '../client/watcher/watcher-of.ts';
 import type { DatabaseSettings } from '../config/database-settings.ts';
-import type { Pools } from '../postgres/connections/pools.ts';
+import { openWatcherPool, type Pools } from '../postgres/connections/pools.ts';
 import { StatementRunner } from '../postgres/statements/statement.ts';
 import { catchUpSequences } from '../postgres/stores/sequences.ts';
 import { CommitHorizonLag } from './maintenance/commit-horizon-lag.ts';
@@ -20,7 +23,6 @@ import {
 } from './maintenance/services.ts';
 import { statisticsService } from './maintenance/statistics.ts';
 import { WorkProbe } from './maintenance/work-probe.ts';
-import { WakeChannel } from './polling/wake-channel.ts';
 import type { Databases } from './routing/databases.ts';
 import {
   createQueueDatabase,
@@ -29,7 +31,7 @@ import {
 } from './routing/queue-database.ts';
 
 export interface DatabaseRuntimeOptions extends QueueDatabaseOptions {
-  /** For LISTEN. Undefined: due checks find what was sent through other servers. */
+  /** For the commit watcher. If undefined, it connects with the settings of the polling pool. */
   directUrl: string | undefined;
   /** The name of the setting that directUrl comes from, for warnings. */
   directUrlSetting: string;
@@ -38,7 +40,7 @@ export interface DatabaseRuntimeOptions extends QueueDatabaseOptions {
 /** The queues of a migrated database, and what runs for them in the background. */
 export class DatabaseRuntime {
   readonly database: QueueDatabase;
-  readonly #wakeChannel: WakeChannel | undefined;
+  readonly #stopWatching: () => void;
   readonly #commitHorizonLag: CommitHorizonLag;
   readonly #maintenance: Maintenance;
   readonly #maintenanceStatements: StatementRunner;
@@ -53,27 +55,22 @@ export class DatabaseRuntime {
   ) {
     const { warn, directUrl } = options;
     const maintenanceStatements = new StatementRunner(pools.maintenance);
-    const database = createQueueDatabase(settings, pools, options, {
-      onMessages: (queueId) => wakeChannel?.notify(queueId),
-      onWaitingChange: (isWaiting) => wakeChannel?.setWaiting(isWaiting),
-    });
-    const wakeChannel =
+    const database = createQueueDatabase(settings, pools, options, () => watcher?.watch(listener));
+    const watcher =
       directUrl === undefined
-        ? undefined
-        : new WakeChannel({
-            connectionString: directUrl,
-            onWake(queueIds) {
-              for (const queueId of queueIds) {
-                database.polls.wake(queueId);
-              }
-            },
-            onDown: (error) =>
-              warn(
-                { err: error },
-                `The wake channel is down: it cannot use ${options.directUrlSetting}. It tries again by itself.`,
-              ),
-            onUp: () => warn({}, 'The wake channel is up again.'),
-          });
+        ? watcherOf(pools.polling)
+        : new CommitWatcher(new DedicatedFeed(() => openWatcherPool(directUrl)));
+    const listener: CommitListener = {
+      isWaiting: () => !database.polls.isEmpty,
+      isInterestedIn: ({ id }) => database.polls.isPolled(id),
+      onCommit: ({ id }) => database.polls.onCommit(id),
+      onDown: (error) =>
+        warn(
+          { err: error },
+          `The commit watcher is down: it cannot use ${options.directUrlSetting}. Long polls are slower until it reconnects.`,
+        ),
+      onUp: () => warn({}, 'The commit watcher is up again.'),
+    };
     this.database = database;
     this.#commitHorizonLag = new CommitHorizonLag((lagSeconds, isBehind) =>
       warn(
@@ -107,7 +104,7 @@ export class DatabaseRuntime {
     );
     this.#maintenanceStatements = maintenanceStatements;
     this.#probe = probe;
-    this.#wakeChannel = wakeChannel;
+    this.#stopWatching = () => watcher?.unwatch(listener);
     this.#options = options;
   }
 
@@ -140,7 +137,6 @@ export class DatabaseRuntime {
     if (await catchUpSequences(this.database.pools.maintenance)) {
       this.#options.warn({}, 'Sequences were behind the rows of the database and were moved up.');
     }
-    await this.#wakeChannel?.open();
     // Maintenance starts last, so that nothing runs when something before it fails.
     this.#maintenance.start();
   }
@@ -157,7 +153,7 @@ export class DatabaseRuntime {
 
   /** Stops what runs in the background. Called when no request is active any more. */
   async close(): Promise<void> {
+    this.#stopWatching();
     await this.#maintenance.stop();
-    await this.#wakeChannel?.close();
   }
 }

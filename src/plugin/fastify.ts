@@ -42,10 +42,7 @@ export interface TrunklinePluginOptions {
   inFlightLimits?: { standard?: number; fifo?: number };
   /** Higher limits than those of AWS, for all servers of the database. */
   limits?: Partial<OperatorLimits>;
-  /**
-   * A URL of the database that does not lead through PgBouncer. With it, waiting polls learn of sends through other
-   * servers at once; without it, within a third of a second.
-   */
+  /** A connection string that bypasses PgBouncer, so that long polls notice commits sooner. */
   directDatabaseUrl?: string;
 }
 
@@ -72,7 +69,7 @@ async function trunklinePlugin(
   const database = new DatabaseRuntime(onlyDatabase, pools, {
     ...settings,
     directUrl: options.directDatabaseUrl,
-    directUrlSetting: 'directDatabaseUrl',
+    directUrlSetting: options.directDatabaseUrl ? 'directDatabaseUrl' : 'an extra connection',
     warn: (details, message) => app.log.warn(details, message),
   });
   const runtime = new EngineRuntime([database], settings);

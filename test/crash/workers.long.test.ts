@@ -126,7 +126,7 @@ it('shares its connections among as many processes as are set', async () => {
   expect(server.output().match(/listens on/g)).toHaveLength(1);
   const { rows } = await database.pool.query<{ application_name: string }>(
     `select application_name from pg_stat_activity
-    where datname = current_database() and application_name = 'trunkline wake channel'`,
+    where datname = current_database() and application_name = 'trunkline maintenance'`,
   );
   expect(rows).toHaveLength(2);
 

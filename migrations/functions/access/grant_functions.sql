@@ -9,6 +9,9 @@ begin atomic
     ('send_message', 'send'),
     ('send_message_batch', 'send'),
     ('receive_message', 'receive'),
+    -- Private, but the library's long polls call them.
+    ('_find_commits', 'receive'),
+    ('_wait_for_commits', 'receive'),
     ('message_peek', 'peek'),
     ('search_messages', 'peek'),
     ('queue_messages', 'peek'),

@@ -87,6 +87,10 @@ begin
   where message.ctid = latest.tid and message.queue_id + 0 = (p_queue).id;
 
   perform trunkline._refresh_message_groups(p_queue, v_groups, false, v_now);
+  -- An empty count delta wakes long polls.
+  if 0 = any (p_timeouts_seconds) and 'changed' = any (v_outcomes) then
+    insert into trunkline.count_deltas (queue_id, added, removed) values ((p_queue).id, 0, 0);
+  end if;
   return coalesce(v_outcomes, '{}');
 end
 $$;

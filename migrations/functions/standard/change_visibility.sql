@@ -114,6 +114,10 @@ begin
   ) as latest
   where message.ctid = latest.tid and message.queue_id + 0 = (p_queue).id;
 
+  -- An empty count delta wakes long polls.
+  if 0 = any (p_timeouts_seconds) and 'changed' = any (v_outcomes) then
+    insert into trunkline.count_deltas (queue_id, added, removed) values ((p_queue).id, 0, 0);
+  end if;
   return v_outcomes;
 end
 $$;

@@ -19,20 +19,24 @@ const loginTimeoutMs = 30_000;
 const cancelRequestCode = 80_877_102;
 const cancelTimeoutMs = 2_000;
 
-interface Client extends NodeJS.EventEmitter {
+export interface Client extends NodeJS.EventEmitter {
   host: string;
   port: number;
   processID?: unknown;
   secretKey?: unknown;
   query(statement: string | object, values?: unknown[]): ReturnType<Executor['query']>;
   release(destroy?: boolean): void;
+  end(): Promise<void>;
+  unref?(): void;
 }
 
-interface Pool extends NodeJS.EventEmitter {
+export interface Pool extends NodeJS.EventEmitter {
   options: { max: number; password?: unknown; stream?: unknown; connectionTimeoutMillis?: unknown };
   Client?: new (options: object) => object;
   totalCount: number;
+  ending: boolean;
   connect(): Promise<Client>;
+  end(): Promise<void>;
 }
 
 export function isPgPool(database: object): database is Pool {
@@ -154,7 +158,8 @@ function limitLogins(pool: Pool): void {
   };
 }
 
-function overflowFor(pool: Pool): Pool {
+/** Returns a pool of one extra connection with the same settings, which closes when it is idle. */
+export function overflowFor(pool: Pool): Pool {
   // The password is not enumerable.
   const options = { ...pool.options, password: pool.options.password, ...overflowOptions };
   const overflow: Pool = Reflect.construct(pool.constructor, [options]);

@@ -6,10 +6,17 @@ const maxPauseMs = 5_000;
 const maxTimerMs = 2 ** 31 - 1;
 
 /** Returns whether work ends in time. Waits no longer than that, and leaves no timer behind. */
-export async function endsWithin(work: Promise<unknown>, timeoutMs: number): Promise<boolean> {
+export async function endsWithin(
+  work: Promise<unknown>,
+  timeoutMs: number,
+  { ref = true }: { ref?: boolean } = {},
+): Promise<boolean> {
   let timer: NodeJS.Timeout | undefined;
   const timeout = new Promise<boolean>((resolve) => {
     timer = setTimeout(resolve, Math.min(timeoutMs, maxTimerMs), false);
+    if (!ref) {
+      timer.unref();
+    }
   });
   try {
     return await Promise.race([work.then(() => true), timeout]);

@@ -25,7 +25,7 @@ export function fromDrizzle<Query, Transaction extends DrizzleExecutor<Query>>(
     },
   });
   return {
-    ...pooledBy(database),
+    ...pooledBy(database, () => Reflect.get(database, '$client')),
     ...executor(database),
     transaction: (work) =>
       database.transaction((transaction) => work(transaction, executor(transaction))),

@@ -24,7 +24,9 @@ export function fromSequelize<Transaction>(
     async query(text, bind) {
       // Our SELECT statements write, so they must not go to a read replica.
       const options = { bind, transaction: current, type: 'SELECT', useMaster: true };
-      return { rows: rowsOf(await sequelize.query(text, options as never)) };
+      // Sequelize prints every statement by default, and the commit watcher runs many per second.
+      const logging = text.includes('_find_commits') && { logging: false };
+      return { rows: rowsOf(await sequelize.query(text, { ...options, ...logging } as never)) };
     },
   });
   return {

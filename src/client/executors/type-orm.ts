@@ -29,7 +29,7 @@ export function fromTypeOrm<Manager extends TypeOrmExecutor>(
     return executor(given);
   }
   return {
-    ...pooledBy(given),
+    ...pooledBy(given, () => Object(given).driver?.master),
     ...executor(given),
     async transaction<Result>(work: (manager: Manager, on: Executor) => Promise<Result>) {
       const kept: { result?: Promise<Result> } = {};

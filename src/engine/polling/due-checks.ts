@@ -3,8 +3,8 @@ import type { QueueId } from '../../postgres/stores/queue-store.ts';
 
 /**
  * Asks the database for queues that have a message or will soon have one, in one query at a time, while polls wait.
- * While the queues are few, it asks for all of them each time. Otherwise it asks for those that changed lately, and for
- * some of the others in turn.
+ * While the queues are few, it asks for all of them each time. Otherwise it asks for those that are new or changed, and
+ * for some of the others in turn.
  */
 export interface DueChecksOptions {
   checkDueMessages(check: DueCheck): Promise<DueMessages>;
@@ -27,7 +27,6 @@ export class DueChecks {
   readonly #intervalMs: number;
   readonly #order = new RoundRobin();
   readonly #dueTimers = new Map<QueueId, NodeJS.Timeout>();
-  #changedUpTo: string | undefined;
   #timer: NodeJS.Timeout | undefined;
   #lastEndedAtMs = Number.NEGATIVE_INFINITY;
   #hasFailed = false;
@@ -46,6 +45,11 @@ export class DueChecks {
 
   add(queueId: QueueId): void {
     this.#order.add(queueId);
+  }
+
+  /** Includes a queue in the next check. */
+  prefer(queueId: QueueId): void {
+    this.#order.prefer(queueId);
   }
 
   delete(queueId: QueueId): void {
@@ -99,28 +103,19 @@ export class DueChecks {
     if (queueIds.length === 0) {
       return;
     }
-    const withChanged = this.#order.roundLength > 1;
-    const { dueInMs, leftOut, upTo } = await this.#options
+    const dueInMs = await this.#options
       .checkDueMessages({
         queues: queueIds.map((id) => ({ id, version: this.#options.versionOf(id) })),
         withinMs: this.#untilNextCheckMs,
-        withChanged,
-        since: this.#changedUpTo,
       })
       .catch((error: unknown) => {
-        this.#preferAll(queueIds);
+        for (const queueId of queueIds) {
+          this.prefer(queueId);
+        }
         throw error;
       });
-    this.#changedUpTo = withChanged ? upTo : undefined;
-    for (const queueId of new Set([...queueIds, ...dueInMs.keys()])) {
-      this.#schedule(queueId, dueInMs.get(queueId));
-    }
-    this.#preferAll(leftOut);
-  }
-
-  #preferAll(queueIds: readonly QueueId[]): void {
     for (const queueId of queueIds) {
-      this.#order.prefer(queueId);
+      this.#schedule(queueId, dueInMs.get(queueId));
     }
   }
 

@@ -5,16 +5,16 @@ import { DueChecks, type DueChecksOptions } from './due-checks.ts';
  * Long polls that wait for messages. None holds a database connection. Each waits here until it is woken because its
  * queue may have a message, and only then asks the database.
  *
- * Polls are woken by sends on this server, by other servers (wake channel), and by due checks, which find messages that
- * SQL transactions committed and messages that become visible by the passing of time.
+ * Polls are woken by sends on this server, by the commit watcher, and by due checks, which find messages that become
+ * visible over time and any that the watcher missed.
  *
  * When a queue may have a message, one of its polls is woken. A poll that found messages wakes the next one. So five
  * hundred polls of one queue do not all ask for one message.
  */
 export interface WaitingPollsOptions
   extends Pick<DueChecksOptions, 'checkDueMessages' | 'intervalMs' | 'onError'> {
-  /** Called when the first poll begins to wait and when the last one ends. */
-  onWaitingChange?(isWaiting: boolean): void;
+  /** Called whenever a poll starts waiting. */
+  onWait?: (() => void) | undefined;
 }
 
 /** The polls of one queue. */
@@ -49,7 +49,6 @@ export class WaitingPolls {
   /** Those that were left last, the first of them first. */
   readonly #withoutPolls = new Map<QueueId, QueuePolls>();
   readonly #dueChecks: DueChecks;
-  #isWaiting = false;
   #isClosed = false;
 
   constructor(options: WaitingPollsOptions) {
@@ -134,6 +133,17 @@ export class WaitingPolls {
     first?.();
   }
 
+  /** Whether a queue has polls, or had one recently. */
+  isPolled(queueId: QueueId): boolean {
+    return this.#find(queueId) !== undefined;
+  }
+
+  /** Called when a commit changed a queue. Its messages may be delayed, so it also gets a due check. */
+  onCommit(queueId: QueueId): void {
+    this.wake(queueId);
+    this.#dueChecks.prefer(queueId);
+  }
+
   /** Ends all waits now and lets no new one begin, so that every waiting poll is answered empty. */
   close(): void {
     this.#isClosed = true;
@@ -158,7 +168,7 @@ export class WaitingPolls {
     if (this.#isClosed || signal.aborted || forMs <= 0) {
       return false;
     }
-    this.#setWaiting(true);
+    this.#options.onWait?.();
     if (isUnseen) {
       this.#dueChecks.startForUnseen();
     } else {
@@ -191,7 +201,6 @@ export class WaitingPolls {
     }
     if (this.isEmpty) {
       this.#dueChecks.stop();
-      this.#setWaiting(false);
     }
   }
 
@@ -218,13 +227,6 @@ export class WaitingPolls {
   #wakeAll(queueId: QueueId): void {
     for (const wake of this.#queues.get(queueId)?.waiting ?? []) {
       wake();
-    }
-  }
-
-  #setWaiting(isWaiting: boolean): void {
-    if (this.#isWaiting !== isWaiting) {
-      this.#isWaiting = isWaiting;
-      this.#options.onWaitingChange?.(isWaiting);
     }
   }
 }

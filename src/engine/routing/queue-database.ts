@@ -18,7 +18,7 @@ export interface QueueDatabase
   messages: Messages;
   moveTasks: MessageMoveTasks;
   polls: WaitingPolls;
-  /** Called when a queue may have got messages. Wakes polls here and, if somebody listens, at other servers. */
+  /** Called when a queue may have got messages. Wakes this server's polls. */
   wakePolls(queueId: QueueId): void;
 }
 
@@ -37,15 +37,10 @@ export interface QueueDatabaseOptions extends Pick<MessagesOptions, 'inFlightLim
   warn(details: object, message: string): void;
 }
 
-/** For those who tell other servers. */
-interface PollEvents {
-  /** A queue may have got messages. Its waiting polls here are woken already. */
-  onMessages?(queueId: QueueId): void;
-  /** The first poll begins to wait, or the last one ends. */
-  onWaitingChange?(isWaiting: boolean): void;
-}
-
-/** @param pools of a migrated database */
+/**
+ * @param pools of a migrated database
+ * @param onWait called whenever a poll starts waiting
+ */
 export function createQueueDatabase(
   {
     name,
@@ -54,19 +49,16 @@ export function createQueueDatabase(
   }: Pick<DatabaseSettings, 'name' | 'takesNewQueues' | 'queuePatterns'>,
   pools: Pools,
   { region, inFlightLimits, warn }: QueueDatabaseOptions,
-  { onMessages, onWaitingChange }: PollEvents = {},
+  onWait?: () => void,
 ): QueueDatabase {
   const statements = new StatementRunner(pools.requests);
   const pollingStatements = new StatementRunner(pools.polling);
   const polls = new WaitingPolls({
     checkDueMessages: (check) => checkDueMessages(pollingStatements, check),
     onError: (error) => warn({ err: error }, 'The check for due messages failed.'),
-    ...(onWaitingChange && { onWaitingChange }),
+    onWait,
   });
-  const wakePolls = (queueId: QueueId) => {
-    polls.wake(queueId);
-    onMessages?.(queueId);
-  };
+  const wakePolls = (queueId: QueueId) => polls.wake(queueId);
   return {
     name,
     takesNewQueues,

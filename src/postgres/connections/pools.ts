@@ -62,6 +62,17 @@ const answerMarginMs = 2_000;
  */
 const keepAliveDelayMs = 10_000;
 
+/** Opens the commit watcher's pool. The watcher sets up its own session and deadlines. */
+export function openWatcherPool(connectionString: string): Pool {
+  return new PostgresPool({
+    connectionString,
+    max: 1,
+    idleTimeoutMillis: idleTimeoutMs,
+    connectionTimeoutMillis: acquireTimeoutMs,
+    application_name: 'trunkline watcher',
+  });
+}
+
 /** Opens pools, which connect when they are used. */
 export function openPools(options: DatabaseOptions): OpenPools {
   const { connectionString, name = 'trunkline', poolSize, statementTimeoutMs } = options;

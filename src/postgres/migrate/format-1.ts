@@ -38,7 +38,7 @@ export async function planFormat1Upgrade(
 /** @throws {MigrationError} while a format 1 server is connected */
 export async function requireOldServersStopped(client: ClientBase): Promise<void> {
   const check = async () => {
-    // Current servers open their wake channel only after migrating. The old plugin may have none, but it calls _settle.
+    // Only old servers have a wake channel before the migration. The old plugin may have none, but it calls _settle.
     const { rows } = await client.query<{ description: string }>(
       `select concat_ws(' from ', 'PostgreSQL process ' || pid, host(client_addr)) as description
       from pg_stat_activity

@@ -6,6 +6,7 @@ import type { SqsClient } from '../../support/both-protocols.ts';
 import { jsonClient, queryClient } from '../../support/clients.ts';
 import { startServerProcess, useCompiledServer } from '../../support/compiled-server.ts';
 import { useDatabase } from '../../support/database.ts';
+import { createQueue, receive } from '../../support/plain-requests.ts';
 import { setReadOnly } from '../../support/read-only.ts';
 import { requireDefined } from '../../support/values.ts';
 
@@ -76,7 +77,7 @@ it('logs once that the database is read-only', async () => {
   expect(server.output()).toContain('25006');
 });
 
-it('logs once that the wake channel is down, by which setting, and that it is up again', async () => {
+it('logs once that the commit watcher is down, by which setting, and that it is up again', async () => {
   const attemptsAtMs: number[] = [];
   let isOpen = false;
   const { hostname, port } = new URL(database.url);
@@ -100,17 +101,20 @@ it('logs once that the wake channel is down, by which setting, and that it is up
     DATABASE_URL: database.url,
     TRUNKLINE_DIRECT_DATABASE_URL: direct.href,
   });
+  const queueUrl = await createQueue(server.url, 'watched');
+  // The watcher only connects while a poll waits.
+  receive(server.url, queueUrl, { WaitTimeSeconds: 20 }).catch(() => {});
   await vi.waitFor(() => expect(attemptsAtMs.length).toBeGreaterThanOrEqual(3), 60_000);
   const [, second = 0, third = 0] = attemptsAtMs;
   // The pause has doubled from one second.
   expect(third - second).toBeGreaterThan(1_500);
   isOpen = true;
   await vi.waitFor(
-    () => expect(server.output()).toContain('The wake channel is up again.'),
+    () => expect(server.output()).toContain('The commit watcher is up again.'),
     60_000,
   );
   await server.kill('SIGTERM');
-  expect(countOf(server.output(), 'The wake channel is down')).toBe(1);
+  expect(countOf(server.output(), 'The commit watcher is down')).toBe(1);
   expect(countOf(server.output(), 'TRUNKLINE_DIRECT_DATABASE_URL')).toBe(1);
   expect(server.output()).not.toContain(direct.password || direct.href);
 });

@@ -14,7 +14,7 @@ useFakeTimers();
 
 describe('The due check', () => {
   it('runs only while a poll waits', async () => {
-    const { poll, checkDueMessages, onWaitingChange } = setUp();
+    const { poll, checkDueMessages } = setUp();
     await vi.advanceTimersByTimeAsync(10 * intervalMs);
     expect(checkDueMessages).not.toHaveBeenCalled();
 
@@ -23,7 +23,6 @@ describe('The due check', () => {
     const whileWaiting = checkDueMessages.mock.calls.length;
     expect(whileWaiting).toBeGreaterThanOrEqual(7);
     expect(whileWaiting).toBeLessThanOrEqual(14);
-    expect(onWaitingChange.mock.calls).toEqual([[true], [false]]);
 
     await vi.advanceTimersByTimeAsync(10 * intervalMs);
     expect(checkDueMessages).toHaveBeenCalledTimes(whileWaiting);
@@ -151,21 +150,14 @@ describe('The due check', () => {
       expect(new Set(asked.flat())).toEqual(new Set(queueIds));
     });
 
-    it('asks at once about queues with a new poll, and about changed ones that were left out', async () => {
-      const { checkDueMessages, poll } = await setUpMany();
-      checkDueMessages.mockImplementationOnce(async ({ queues }) => ({
-        ...due(queues.map(({ id }) => [id, null])),
-        leftOut: ['queue-1234', 'not here'],
-        upTo: '8',
-      }));
-      while (checkDueMessages.mock.calls.length === 0) {
-        await vi.advanceTimersByTimeAsync(1);
-      }
+    it('asks at once about queues with a new poll, and about changed ones', async () => {
+      const { checkDueMessages, poll, polls } = await setUpMany();
+      polls.onCommit('queue-1234');
+      polls.onCommit('not here');
       track(poll({ queueId: 'new' }));
       await vi.advanceTimersByTimeAsync(maxIntervalMs);
-      const [{ queues, since } = { queues: [] }] = checkDueMessages.mock.calls[1] ?? [];
+      const [{ queues } = { queues: [] }] = checkDueMessages.mock.calls[0] ?? [];
       const ids = queues.map(({ id }) => id);
-      expect(since).toBe('8');
       expect(ids.slice(0, 2).toSorted()).toEqual(['new', 'queue-1234']);
       expect(ids.length).toBeLessThanOrEqual(502);
       expect(ids).not.toContain('not here');
@@ -178,16 +170,6 @@ describe('The due check', () => {
       await vi.advanceTimersByTimeAsync(2 * maxIntervalMs);
       const asked = checkDueMessages.mock.calls.map(([{ queues }]) => queues[0]?.id);
       expect(asked.slice(0, 2)).toEqual(['new', 'new']);
-    });
-
-    it('wakes a poll of a changed queue whose turn has not come', async () => {
-      const { checkDueMessages, queue, answers } = await setUpMany();
-      queue.messages = 1;
-      checkDueMessages.mockImplementationOnce(async ({ queues }) =>
-        due([...queues.map(({ id }): [string, null] => [id, null]), ['queue-1999', 0]]),
-      );
-      await vi.advanceTimersByTimeAsync(maxIntervalMs);
-      expect(answers.get('queue-1999')?.value).toEqual(['message']);
     });
 
     it('wakes a poll when a message becomes due long before the next turn of its queue', async () => {

@@ -9,7 +9,7 @@ import { receive, send } from '../../support/standard-calls.ts';
 const database = useDatabase();
 const { pool } = database;
 
-it('asks about a part of many queues at a time, and finds a commit in any of them', async () => {
+it('asks about a part of many queues at a time, and finds a commit in any of them without a watcher', async () => {
   const { rows } = await pool.query<{ id: string; version: string }>(
     `insert into trunkline.queues (account_id, name)
     select '000000000000', 'queue-' || number from generate_series(1, 2000) as number
@@ -60,8 +60,8 @@ it('asks about a part of many queues at a time, and finds a commit in any of the
     await program.query('commit');
     const checksBefore = asked.length;
     expect(await answers.get(queueId)).toMatchObject([{ body: 'hello' }]);
-    // One may have been under way, and one have begun since.
-    expect(asked.length - checksBefore).toBeLessThanOrEqual(2);
+    // A full rotation, and one check at either end.
+    expect(asked.length - checksBefore).toBeLessThanOrEqual(6);
   }
   expect(errors).toEqual([]);
 });

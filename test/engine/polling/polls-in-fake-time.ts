@@ -27,11 +27,11 @@ export function setUp(options: Partial<WaitingPollsOptions> = {}) {
     due(queues.map(({ id }) => [id, null])),
   );
   const onError = vi.fn();
-  const onWaitingChange = vi.fn();
+  const onWait = vi.fn();
   const polls = new WaitingPolls({
     checkDueMessages,
     onError,
-    onWaitingChange,
+    onWait,
     intervalMs,
     ...options,
   });
@@ -69,12 +69,12 @@ export function setUp(options: Partial<WaitingPollsOptions> = {}) {
     }
   }
 
-  return { polls, queue, poll, checkDueMessages, onError, onWaitingChange };
+  return { polls, queue, poll, checkDueMessages, onError, onWait };
 }
 
 /** What a due check returns. */
 export function due(dueInMs: Iterable<[string, number | null]> = []): DueMessages {
-  return { dueInMs: new Map(dueInMs), leftOut: [], upTo: undefined };
+  return new Map(dueInMs);
 }
 
 /** Lets everything happen that needs no time. */

@@ -13,12 +13,12 @@ const { untilWaiting } = useWaitingPolls();
 const database = useDatabase();
 const server = useServer(database, { poolSize: 10 });
 
-/** Connections of the server, without that of its wake channel and those of this test. */
+/** Connections of the server, without that of its watcher and those of this test. */
 async function serverConnections(): Promise<{ state: string }[]> {
   const { rows } = await database.pool.query<{ state: string }>(
     `select state from pg_stat_activity
     where datname = current_database()
-      and application_name not in ('trunkline test', 'trunkline wake channel')`,
+      and application_name not in ('trunkline test', 'trunkline watcher')`,
   );
   return rows;
 }

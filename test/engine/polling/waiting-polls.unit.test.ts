@@ -17,10 +17,10 @@ interface Circumstances {
 
 describe('A poll', () => {
   it('returns the messages of its first attempt', async () => {
-    const { poll, queue, onWaitingChange } = setUp();
+    const { poll, queue, onWait } = setUp();
     queue.messages = 1;
     expect(await poll()).toEqual(['message']);
-    expect(onWaitingChange).not.toHaveBeenCalled();
+    expect(onWait).not.toHaveBeenCalled();
   });
 
   it('returns empty when its time is up, and not before', async () => {
@@ -179,9 +179,9 @@ describe('A client that hangs up', () => {
   });
 
   it('does not begin to wait when it hung up before', async () => {
-    const { poll, onWaitingChange } = setUp();
+    const { poll, onWait } = setUp();
     expect(await poll({ signal: AbortSignal.abort() })).toEqual([]);
-    expect(onWaitingChange).not.toHaveBeenCalled();
+    expect(onWait).not.toHaveBeenCalled();
   });
 });
 

@@ -31,9 +31,7 @@ it('runs the server and a command on a string that pg alone cannot use', async (
     (await pool.query('select application_name from pg_stat_activity')).rows.map(
       (row) => row.application_name,
     );
-  await expect
-    .poll(names)
-    .toEqual(expect.arrayContaining(['trunkline wake channel', 'trunkline maintenance']));
+  await expect.poll(names).toContain('trunkline maintenance');
 });
 
 it.each([

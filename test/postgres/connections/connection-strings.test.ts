@@ -209,7 +209,6 @@ it.each([
   'target_session_attrs=standby',
 ])('treats a failure with %s as an outage in a running server', async (query) => {
   const client = new PostgresClient({ connectionString: expand(url('either', query)) });
-  // The wake channel reconnects on this event.
   const onEnd = vi.fn();
   const error = await client.on('end', onEnd).connect().catch(toClientError);
   expect(error).toMatchObject({ errorName: 'ServiceUnavailable' });

@@ -50,6 +50,8 @@ async function namesOf(query: string): Promise<string[]> {
 const peekViews = ['dead_letter_reasons', 'queue_messages'];
 
 const messageFunctions = [
+  '_find_commits',
+  '_wait_for_commits',
   '_body_json',
   '_failure_reason',
   '_last_error',

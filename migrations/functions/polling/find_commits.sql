@@ -1,0 +1,132 @@
+-- Returns the queues that may have messages to receive because of commits since the previous call, as a JSON array of
+-- {id, name}, or null. Only queues that the caller may receive from are included; name is null in other accounts.
+--
+-- unseen is the cursor, null at first: the set of count delta ids not read yet. A single position would miss
+-- transactions that commit out of order. The result is a hint, so beyond the limits below it leaves commits to polling.
+create or replace function trunkline._find_commits(
+  inout unseen int8multirange,
+  p_ignored_ids bigint[],
+  out queues json
+)
+language plpgsql
+stable
+security definer
+set search_path = pg_catalog, pg_temp
+as $$
+declare
+  v_max_deltas constant integer := 10000;
+  v_max_gaps constant integer := 100;
+  v_folded_through bigint;
+  v_last_id bigint;
+  v_next_id bigint := coalesce(upper('{(,)}' - unseen), 0);
+  v_seen int8multirange;
+  v_queue_ids bigint[];
+  v_filled_ids bigint[];
+begin
+  select
+    horizon.horizon_delta_id,
+    coalesce(
+      (select max(delta.id) from trunkline.count_deltas as delta where delta.id > horizon.horizon_delta_id),
+      horizon.horizon_delta_id
+    )
+  into v_folded_through, v_last_id
+  from trunkline.commit_horizon as horizon
+  order by horizon.version desc
+  limit 1;
+
+  -- After a restore or a failover, the cursor can be ahead of the database.
+  if unseen is null or v_next_id > v_last_id + 1 then
+    v_next_id := v_folded_through + 1;
+    unseen := multirange(int8range(v_next_id, null));
+  end if;
+  if lower(unseen) > v_last_id then
+    return;
+  end if;
+
+  -- Unseen ids behind the horizon were either rolled back or folded.
+  if lower(unseen) <= v_folded_through then
+    v_queue_ids := array(
+      select progress.queue_id from trunkline.queue_progress as progress where progress.folded_through >= lower(unseen)
+    );
+    v_filled_ids := v_queue_ids;
+    unseen := unseen - multirange(int8range(null, v_folded_through, '(]'));
+  end if;
+  if v_last_id - v_next_id > v_max_deltas then
+    unseen := unseen - multirange(int8range(v_next_id, v_last_id - v_max_deltas));
+  end if;
+
+  select
+    range_agg(int8range(delta.id, delta.id + 1)),
+    v_queue_ids || array_agg(distinct delta.queue_id),
+    v_filled_ids || array_agg(distinct delta.queue_id) filter (where delta.removed = 0)
+  into v_seen, v_queue_ids, v_filled_ids
+  from unnest(unseen) as gap
+  cross join lateral (
+    select *
+    from trunkline.count_deltas as delta
+    where delta.id >= lower(gap) and delta.id < coalesce(upper(gap), v_last_id + 1)
+    order by delta.id
+  ) as delta;
+  unseen := unseen - coalesce(v_seen, '{}');
+
+  -- Each rollback leaves a gap until the horizon passes it.
+  if v_last_id - lower(unseen) > v_max_gaps then
+    select range_agg(newest.gap) into unseen
+    from (select gap from unnest(unseen) as gap order by gap desc limit v_max_gaps + 1) as newest;
+  end if;
+  if v_queue_ids is null or v_queue_ids <@ p_ignored_ids then
+    return;
+  end if;
+
+  select json_agg(json_build_object(
+    'id', queue.id::text,
+    'name', case when queue.account_id = (select trunkline._account_id()) then queue.name end
+  ))
+  into queues
+  from trunkline.queues as queue
+  where queue.id = any (v_queue_ids)
+    and queue.id <> all (p_ignored_ids)
+    -- Removing a FIFO message unblocks its group.
+    and (queue.is_fifo or queue.id = any (v_filled_ids))
+    and (
+      pg_has_role((select trunkline._caller()), current_user, 'usage')
+      or trunkline._is_granted(queue.account_id, queue.name, 'receive')
+    );
+end
+$$;
+
+-- Repeats _find_commits until it finds a queue or the time is up. Needs read committed isolation. It commits so that
+-- it holds no table lock or old snapshot while it sleeps, which rules out a search_path and definer's privileges.
+create or replace procedure trunkline._wait_for_commits(
+  inout unseen int8multirange,
+  p_ignored_ids bigint[],
+  p_timeout interval,
+  out queues json
+)
+language plpgsql
+as $$
+declare
+  v_deadline constant timestamptz := pg_catalog.clock_timestamp() + p_timeout;
+  v_snapshot text := '';
+  v_found record;
+  v_started_at timestamptz;
+  v_busy_seconds double precision := 0;
+begin
+  loop
+    -- The snapshot changes whenever a writing transaction ends, and reading it touches no table.
+    if pg_catalog.pg_current_snapshot()::text <> v_snapshot then
+      v_snapshot := pg_catalog.pg_current_snapshot()::text;
+      v_started_at := pg_catalog.clock_timestamp();
+      v_found := trunkline._find_commits(unseen, p_ignored_ids);
+      unseen := v_found.unseen;
+      queues := v_found.queues;
+      exit when queues is not null;
+      commit;
+      v_busy_seconds := v_busy_seconds + pg_catalog.date_part('epoch', pg_catalog.clock_timestamp() - v_started_at);
+    end if;
+    exit when pg_catalog.clock_timestamp() >= v_deadline;
+    -- Backs off as unrelated commits use up CPU time. pg_sleep rounds up to 4 ms.
+    perform pg_catalog.pg_sleep(least(greatest(0.0035, v_busy_seconds * 2), 0.025));
+  end loop;
+end
+$$;

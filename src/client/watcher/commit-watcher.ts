@@ -1,0 +1,116 @@
+import { AsyncResource } from 'node:async_hooks';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { ChangedQueue, CommitFeed } from './commit-feed.ts';
+
+export interface CommitListener {
+  /** Whether any poll is in progress. */
+  isWaiting(): boolean;
+  /** Whether a queue is being polled, or is likely to be polled again soon. */
+  isInterestedIn(queue: ChangedQueue): boolean;
+  onCommit(queue: ChangedQueue): void;
+  /** Called once per outage. The watcher keeps retrying while polls wait. */
+  onDown?(error: unknown): void;
+  onUp?(): void;
+}
+
+/** The sustained interval between reads that wake a poll, and between others. Bursts are not delayed. */
+const usefulReadMs = 10;
+const otherReadMs = 40;
+const burstMs = 1_000;
+const maxIgnored = 1_000;
+const firstRetryMs = 1_000;
+const maxRetryMs = 32_000;
+
+/** The watcher outlives the call that starts it, so it must not inherit that call's ORM transaction or trace. */
+const rootContext = new AsyncResource('TrunklineCommitWatcher');
+
+/** Reports commits to waiting polls. It only makes them faster: they still poll, so a failure loses nothing. */
+export class CommitWatcher {
+  readonly #feed: CommitFeed;
+  readonly #listeners = new Set<CommitListener>();
+  /** Active queues that nobody polls. Unlike a list of polled queues, this stays valid when a new poll starts. */
+  #ignored: ChangedQueue[] = [];
+  #cursor: string | null = null;
+  #spentUntilMs = Number.NEGATIVE_INFINITY;
+  #failures = 0;
+  #isRunning = false;
+
+  constructor(feed: CommitFeed) {
+    this.#feed = feed;
+  }
+
+  /** Called whenever a poll starts waiting. Watches until no listener is waiting. */
+  watch(listener: CommitListener): void {
+    this.#listeners.add(listener);
+    if (!this.#isRunning) {
+      void rootContext.runInAsyncScope(() => this.#run());
+    }
+  }
+
+  /** Removes a listener, and disconnects if no other is waiting. */
+  unwatch(listener: CommitListener): void {
+    this.#listeners.delete(listener);
+    if (!this.#isNeeded()) {
+      this.#feed.disconnect?.();
+    }
+  }
+
+  #isNeeded(): boolean {
+    return [...this.#listeners].some((listener) => listener.isWaiting());
+  }
+
+  /** Tells interested listeners about each queue. Returns the queues that have none. */
+  #report(queues: readonly ChangedQueue[]): ChangedQueue[] {
+    return queues.filter((queue) => {
+      const interested = [...this.#listeners].filter((listener) => listener.isInterestedIn(queue));
+      for (const listener of interested) {
+        listener.onCommit(queue);
+      }
+      return interested.length === 0;
+    });
+  }
+
+  async #run(): Promise<void> {
+    this.#isRunning = true;
+    while (this.#isNeeded()) {
+      const pauseMs = await this.#read().catch((error: unknown) => this.#fail(error));
+      await sleep(pauseMs, undefined, { ref: false });
+    }
+    this.#isRunning = false;
+  }
+
+  /** Returns the pause before the next read. */
+  async #read(): Promise<number> {
+    // An ignored queue that is now being polled may have changed during the previous read.
+    this.#ignored = this.#report(this.#ignored).slice(-maxIgnored);
+    const ignoredIds = this.#ignored.map(({ id }) => id);
+    const { cursor, queues, pauseMs } = await this.#feed.read(this.#cursor, ignoredIds);
+    this.#cursor = cursor;
+    if (this.#failures > 0) {
+      this.#failures = 0;
+      for (const listener of this.#listeners) {
+        listener.onUp?.();
+      }
+    }
+
+    const unwanted = this.#report(queues);
+    this.#ignored = this.#ignored.concat(unwanted);
+    const costMs = unwanted.length < queues.length ? usefulReadMs : otherReadMs;
+    const nowMs = performance.now();
+    this.#spentUntilMs = Math.max(this.#spentUntilMs, nowMs - burstMs) + costMs;
+    return Math.max(pauseMs, this.#spentUntilMs - nowMs);
+  }
+
+  #fail(error: unknown): number {
+    if (!this.#isNeeded()) {
+      return 0;
+    }
+    if (this.#failures === 0) {
+      for (const listener of this.#listeners) {
+        listener.onDown?.(error);
+      }
+    }
+    this.#failures += 1;
+    return Math.min(firstRetryMs * 2 ** (this.#failures - 1), maxRetryMs);
+  }
+}

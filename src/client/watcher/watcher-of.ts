@@ -1,0 +1,34 @@
+import { isPgPool, overflowFor, type Pool } from '../consumer/pg-connections.ts';
+import { type DatabaseLike, toConnection } from '../database.ts';
+import { driverPoolOf, poolOf } from '../internals.ts';
+import { type CommitFeed, DedicatedFeed, SharedFeed } from './commit-feed.ts';
+import { CommitWatcher } from './commit-watcher.ts';
+
+const watchers = new WeakMap<object, CommitWatcher>();
+
+/** Returns the watcher that all users of an application's pool share. A single client has none. */
+export function watcherOf(database: DatabaseLike): CommitWatcher | undefined {
+  const connection = toConnection(database);
+  if (!('transaction' in connection)) {
+    return undefined;
+  }
+  const driverPool = driverPoolOf(database);
+  const pool = isPgPool(driverPool) ? driverPool : poolOf(database);
+  const watcher =
+    watchers.get(pool) ??
+    new CommitWatcher(isPgPool(pool) ? feedBeside(pool) : new SharedFeed(connection));
+  watchers.set(pool, watcher);
+  return watcher;
+}
+
+function feedBeside(pool: Pool): CommitFeed {
+  const feed = new DedicatedFeed(() => {
+    if (pool.ending) {
+      throw new Error('The pool has ended.');
+    }
+    return overflowFor(pool);
+  });
+  // A pool has no 'end' event, but it removes its clients when it ends.
+  pool.on('remove', () => pool.ending && feed.disconnect());
+  return feed;
+}

@@ -1,0 +1,186 @@
+import { randomUUID } from 'node:crypto';
+import Fastify from 'fastify';
+import { Kysely, PostgresDialect } from 'kysely';
+import { Pool, type PoolConfig } from 'pg';
+import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { Consumer, DatabaseSource, Trunkline } from '../../src/client/index.ts';
+import { CommitWatcher } from '../../src/client/watcher/commit-watcher.ts';
+import { DueChecks } from '../../src/engine/polling/due-checks.ts';
+import plugin from '../../src/plugin/fastify.ts';
+import { useDatabase } from '../support/database.ts';
+import { useDatabaseProxy } from '../support/database-proxy.ts';
+import { program, usePgBouncer } from '../support/pgbouncer-process.ts';
+import { receive } from '../support/plain-requests.ts';
+import { prerequisite } from '../support/prerequisites.ts';
+import { isRunnable } from '../support/programs.ts';
+import { openServer } from '../support/server.ts';
+import { holdTimers, until, useWaitingPolls } from '../support/server-events.ts';
+
+const { untilWaiting } = useWaitingPolls();
+const database = useDatabase();
+const sender = new Trunkline(database.pool);
+const options = { maximumPauseMs: 20 };
+let queueName: string;
+let pauses: (() => void)[];
+
+// Polling is suspended, so only the watcher can end a wait.
+beforeEach(async () => {
+  queueName = randomUUID();
+  await sender.createQueue({ queueName });
+  vi.spyOn(Math, 'random').mockReturnValue(0.5);
+  vi.spyOn(DueChecks.prototype, 'start').mockReturnValue();
+  pauses = holdTimers(options.maximumPauseMs);
+  return () => vi.restoreAllMocks();
+});
+
+function openPool(config: PoolConfig = {}): Pool {
+  const pool = new Pool({
+    connectionString: database.url,
+    max: 1,
+    application_name: queueName,
+    ...config,
+  });
+  onTestFinished(() => pool.end());
+  return pool;
+}
+
+const send = () => sender.sendMessage({ queueName, messageBody: 'hello' });
+const poll = (trunkline: Pick<Trunkline, 'receiveMessages'>) =>
+  trunkline.receiveMessages({ queueName, waitTimeSeconds: 20 });
+
+async function watcherPids(): Promise<number[]> {
+  const { rows } = await database.pool.query(
+    `select pid from pg_stat_activity where application_name = $1 and query like 'call %'`,
+    [queueName],
+  );
+  return rows.map(({ pid }) => pid);
+}
+
+it('wakes all polls of a pool of one through one extra connection', async () => {
+  const pool = openPool();
+  const polls = Promise.all([1, 2, 3].map(() => poll(new Trunkline(pool, options))));
+  await until(() => pauses.length >= 3);
+  await expect.poll(watcherPids).toHaveLength(1);
+  expect(pool.idleCount).toBe(1);
+  await sender.sendMessageBatch({ queueName, entries: Array(3).fill({ messageBody: 'hello' }) });
+  expect((await polls).flat()).toHaveLength(3);
+});
+
+it('wakes a consumer, overriding the isolation level and statement timeout of its role', async () => {
+  const pool = openPool({
+    options:
+      '-c role=trunkline_messages -c default_transaction_isolation=serializable -c statement_timeout=1h',
+  });
+  const clients: Pick<Pool, 'query'>[] = [];
+  pool.on('connect', (client) => clients.push(client));
+  const handler = vi.fn(async () => {});
+  const source = new DatabaseSource(new Trunkline(pool, options), queueName);
+  const consumer = new Consumer({ source, handler, maintenance: false });
+  consumer.start();
+  await expect.poll(watcherPids).toHaveLength(1);
+  const settings = clients
+    .at(-1)
+    ?.query(
+      `select current_setting('transaction_isolation') as isolation, current_setting('statement_timeout') as timeout`,
+    );
+  await send();
+  await until(() => handler.mock.calls.length === 1);
+  await consumer.stop();
+  expect((await settings)?.rows).toEqual([{ isolation: 'read committed', timeout: '5s' }]);
+});
+
+it("never blocks on a query builder's pool", async () => {
+  const statements: string[] = [];
+  const db = new Kysely<object>({
+    dialect: new PostgresDialect({ pool: openPool() }),
+    log: ({ query }) => void statements.push(query.sql),
+  });
+  const polled = poll(new Trunkline(db, options));
+  await until(() => pauses.length > 0);
+  await send();
+  expect(await polled).toHaveLength(1);
+  expect(statements.join()).not.toContain('_wait_for_commits');
+});
+
+it('catches up after losing its connection', async () => {
+  const polled = poll(new Trunkline(openPool(), options));
+  await expect.poll(watcherPids).toHaveLength(1);
+  await database.pool.query('select pg_terminate_backend($1, 60000)', await watcherPids());
+  await send();
+  expect(await polled).toHaveLength(1);
+});
+
+it('falls back to polling on an older schema', async () => {
+  await database.pool.query('alter function trunkline._find_commits rename to _hidden');
+  onTestFinished(async () => {
+    await database.pool.query('alter function trunkline._hidden rename to _find_commits');
+  });
+  const onEnd = vi.fn();
+  const pool = openPool().on('connect', (client) => client.on('end', onEnd));
+  const polled = poll(new Trunkline(pool, options));
+  await until(() => onEnd.mock.calls.length > 0);
+  await send();
+  pauses[0]?.();
+  expect(await polled).toHaveLength(1);
+});
+
+it('can be turned off', async () => {
+  const watch = vi.spyOn(CommitWatcher.prototype, 'watch');
+  const polled = poll(new Trunkline(openPool(), { ...options, watchCommits: false }));
+  await until(() => pauses.length > 0);
+  await send();
+  pauses[0]?.();
+  expect(await polled).toHaveLength(1);
+  expect(watch).not.toHaveBeenCalled();
+});
+
+it("wakes a server's long poll", async () => {
+  const server = await openServer(database.url);
+  onTestFinished(() => server.close());
+  const polled = receive(server.url, `${server.url}/000000000000/${queueName}`, {
+    WaitTimeSeconds: 20,
+  });
+  await untilWaiting(queueName);
+  await send();
+  expect(await polled).toHaveLength(1);
+});
+
+it("is shared by the plugin's API and the library", async () => {
+  const pool = openPool();
+  const app = Fastify();
+  await app.register(plugin, { pool });
+  onTestFinished(() => app.close());
+  const url = `${await app.listen({ host: '127.0.0.1', port: 0 })}/sqs`;
+  const polls = Promise.all([
+    receive(url, `${url}/000000000000/${queueName}`, { WaitTimeSeconds: 20 }),
+    poll(new Trunkline(pool, options)),
+  ]);
+  await untilWaiting(queueName);
+  await expect.poll(watcherPids).toHaveLength(1);
+  await send();
+  await send();
+  expect((await polls).flat()).toHaveLength(2);
+});
+
+describe.runIf(prerequisite('PgBouncer', isRunnable(program, '--version')))(
+  'Behind PgBouncer',
+  () => {
+    const proxy = useDatabaseProxy(usePgBouncer(database));
+
+    it('neither blocks a server connection nor changes its settings', async () => {
+      let sent = '';
+      proxy.onSent = (text) => {
+        sent += text;
+      };
+      const pool = openPool({ connectionString: proxy.url });
+      const polled = poll(new Trunkline(pool, options));
+      await until(() => pauses.length > 0);
+      await send();
+      expect(await polled).toHaveLength(1);
+      expect(sent).not.toContain('_wait_for_commits');
+      expect((await pool.query('show statement_timeout')).rows).toEqual([
+        { statement_timeout: '0' },
+      ]);
+    });
+  },
+);

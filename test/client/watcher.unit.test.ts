@@ -1,0 +1,29 @@
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { type CommitFeed, SharedFeed } from '../../src/client/watcher/commit-feed.ts';
+import { CommitWatcher } from '../../src/client/watcher/commit-watcher.ts';
+
+it('ignores a busy queue until it is polled, and then reports what it may have skipped', async () => {
+  const queue = { id: '7', name: 'busy' };
+  const read = vi
+    .fn<CommitFeed['read']>(async () => ({ cursor: '2', queues: [], pauseMs: 1 }))
+    .mockResolvedValueOnce({ cursor: '1', queues: [queue], pauseMs: 1 });
+  const listener = { isWaiting: () => true, isInterestedIn: vi.fn(() => false), onCommit: vi.fn() };
+  const watcher = new CommitWatcher({ read });
+  onTestFinished(() => watcher.unwatch(listener));
+  watcher.watch(listener);
+  await expect.poll(() => read.mock.lastCall).toEqual(['2', ['7']]);
+  expect(listener.onCommit).not.toHaveBeenCalled();
+  listener.isInterestedIn.mockReturnValue(true);
+  await expect.poll(() => read.mock.lastCall).toEqual(['2', []]);
+  expect(listener.onCommit.mock.calls).toEqual([[queue]]);
+});
+
+it('gives up on a read that gets no response', async () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const feed = new SharedFeed({ query: () => new Promise(() => {}) });
+  await Promise.all([
+    expect(feed.read('{[1,)}', [])).rejects.toThrow('no response'),
+    vi.advanceTimersByTimeAsync(5_000),
+  ]);
+});
