@@ -1,151 +1,180 @@
+import { EventEmitter, once } from 'node:events';
+import { existsSync } from 'node:fs';
+import { resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { pathToFileURL } from 'node:url';
 import type { Client } from 'pg';
 import type { Benchmark, Run } from './harness/benchmark.ts';
-import { messageBody } from './harness/load.ts';
+import { Comparison } from './harness/comparison.ts';
+import { runLoad } from './harness/load.ts';
+import { messageBody, nextAttributes, nextValues } from './harness/messages.ts';
+import { peersDirectory } from './harness/paths.ts';
 import { openClient } from './harness/postgres.ts';
-import { percentile } from './harness/statistics.ts';
+import { median, percentile } from './harness/statistics.ts';
 import type { Table } from './harness/table.ts';
 import { startTrunkline } from './harness/trunkline-server.ts';
 import { SqsConnection } from './http/sqs-connection.ts';
+import { consumer, longPoll, measureIdleCosts, nobody, type Waiter } from './waiting.ts';
 
-const queueName = 'bench';
-const maxWaitSeconds = 20;
-const waitingPolls = 500;
-/** Statistics of a connection reach pg_stat_database up to a second late. */
-const statisticsDelayMs = 1_500;
+const senderCount = 32;
 
-interface Way {
-  name: string;
+interface Path extends Omit<Waiter, 'pid'> {
   /** Resolves when the message is committed. */
   send(): Promise<unknown>;
 }
 
-/** From the commit of a message to the answer of a poll that waits for it; and what waiting costs. */
+/** The time from a commit to a waiting receiver, and what waiting costs. */
 export const latency: Benchmark = {
-  seconds: 10,
-  quickSeconds: 0.5,
+  seconds: 5,
+  quickSeconds: 0.1,
   async run(run) {
-    const databaseUrl = await run.postgres.createDatabase('latency');
-    const [server, otherServer] = [
-      await startTrunkline(databaseUrl, run.closeAtEnd),
-      await startTrunkline(databaseUrl, run.closeAtEnd),
-    ];
-    const client = await openClient(databaseUrl, run.closeAtEnd);
+    const url = await run.postgres.createDatabase('latency');
+    const server = await startTrunkline(url, run.closeAtEnd);
+    const client = await openClient(url, run.closeAtEnd);
+    await client.query(
+      `select trunkline.create_queue(name, jsonb_build_object('VisibilityTimeout', '3600'))
+      from unnest('{notified,polled,local,pg,kysely,busy}'::text[]) as name`,
+    );
+    const [idle, poll] = [nobody(server.pid), longPoll(server, 'polled')];
+    const [onPg, onKysely] = [consumer(url, 'pg'), consumer(url, 'kysely', 'Kysely')];
+    run.progress('Idle costs');
+    const costs = await measureIdleCosts(
+      'An idle database',
+      client,
+      [idle, poll, onPg, onKysely],
+      run.seconds,
+    );
+
+    const http = new SqsConnection(server.url);
+    const hasGraphile = existsSync(resolve(peersDirectory, 'node_modules/graphile-worker'));
+    const latencies = await measureLatencies(run, [
+      notifyAndReceive(client, await openClient(url, run.closeAtEnd)),
+      { ...poll, send: () => send(client, 'polled') },
+      { ...onPg, send: () => send(client, 'pg') },
+      { ...onKysely, send: () => send(client, 'kysely') },
+      ...(hasGraphile ? [graphileWorker(client, url)] : []),
+      {
+        ...longPoll(server, 'local'),
+        name: 'long poll, sent through the same server',
+        send: () => http.sendMessage(`${server.url}/000000000000/local`),
+      },
+    ]).finally(() => http.close());
+    const comparison = await compareSenders(run, url, poll, idle);
     return {
-      tables: [
-        await measureWakeUps(run, server.url, otherServer.url, client),
-        await measureWaiting(run, server.url, client),
-      ],
+      tables: [latencies, comparison.table(), costs],
+      comparisons: [comparison],
+      notes: hasGraphile ? [] : ['Graphile Worker is not installed and is left out.'],
     };
   },
 };
 
-/** Polls wait at the first server. Messages come in each way in turn. */
-async function measureWakeUps(
+function send(client: Client, queueName: string, alsoSelect = ''): Promise<unknown> {
+  return client.query({
+    name: `send ${queueName}`,
+    text: `select trunkline.send_message($1, $2, message_attributes => $3)${alsoSelect}`,
+    values: [queueName, messageBody, nextAttributes()],
+  });
+}
+
+function notifyAndReceive(sender: Client, listener: Client): Path {
+  return {
+    name: 'NOTIFY and a receive',
+    send: () => send(sender, 'notified', `, pg_notify('bench', '')`),
+    async start(onMessage) {
+      listener.on('notification', async () => {
+        await listener.query({
+          name: 'receive',
+          text: `select * from trunkline.receive_message('notified')`,
+        });
+        onMessage();
+      });
+      await listener.query('listen bench');
+      return async () => void (await listener.query('unlisten bench'));
+    },
+  };
+}
+
+function graphileWorker(sender: Client, url: string): Path {
+  return {
+    name: 'Graphile Worker',
+    send: () =>
+      sender.query(`select from graphile_worker.add_job('bench', $1)`, [
+        { body: messageBody, ...nextValues() },
+      ]),
+    async start(onMessage) {
+      const peer = await import(
+        pathToFileURL(resolve(peersDirectory, 'graphile-worker-latency.mjs')).href
+      );
+      const runner = await peer.start(url, onMessage);
+      return () => runner.stop();
+    },
+  };
+}
+
+/** One path runs at a time, so that no waiter competes with another. The first is the baseline. */
+async function measureLatencies(run: Run, paths: readonly Path[]): Promise<Table> {
+  const [warmUps, samples] = run.isQuick ? [1, 2] : [10, 100];
+  const rows = [];
+  let baselineMs: number | undefined;
+  for (const path of paths) {
+    run.progress(`Latency: ${path.name}`);
+    const arrivals = new EventEmitter();
+    const stop = await path.start(() => void arrivals.emit('message', performance.now()));
+    const latenciesMs: number[] = [];
+    while (latenciesMs.length < warmUps + samples) {
+      // Sends at a random phase of the waiter's checks.
+      await sleep(25 + Math.random() * 40);
+      const [[arrivedAtMs], committedAtMs] = await Promise.all([
+        once(arrivals, 'message', { signal: AbortSignal.timeout(30_000) }),
+        path.send().then(() => performance.now()),
+      ]);
+      // The message can overtake the response to its send.
+      latenciesMs.push(Math.max(arrivedAtMs - committedAtMs, 0));
+    }
+    await stop();
+    const measured = latenciesMs.slice(warmUps);
+    baselineMs ??= median(measured);
+    rows.push([
+      path.name,
+      median(measured),
+      percentile(measured, 0.95),
+      median(measured) / baselineMs,
+    ]);
+  }
+  return {
+    caption: `Milliseconds from a commit to a waiting receiver, ${samples} samples`,
+    columns: ['', 'p50', 'p95', 'p50 ratio to NOTIFY'],
+    rows,
+  };
+}
+
+/** The waiter polls another queue, so that the cost of watching is not mixed with that of consuming. */
+async function compareSenders(
   run: Run,
   url: string,
-  otherUrl: string,
-  client: Client,
-): Promise<Table> {
-  const [poller, sender, otherSender] = [
-    new SqsConnection(url),
-    new SqsConnection(url),
-    new SqsConnection(otherUrl),
-  ];
-  const queueUrl = await poller.createQueue(queueName);
-  const ways: Way[] = [
-    { name: 'same server', send: () => sender.sendMessage(queueUrl) },
-    { name: 'other server', send: () => otherSender.sendMessage(queueUrl) },
-    {
-      name: 'SQL statement',
-      send: () => client.query('select trunkline.send_message($1, $2)', [queueName, messageBody]),
-    },
-  ];
-  const millisecondsOf = new Map<Way, number[]>(ways.map((way) => [way, []]));
-  const samples = run.isQuick ? 4 : 60;
-  for (let round = 1; round <= run.rounds; round += 1) {
-    for (const [way, milliseconds] of millisecondsOf) {
-      run.progress(`Round ${round} of ${run.rounds}: wake-up by a send, ${way.name}`);
-      for (let sample = 0; sample < samples; sample += 1) {
-        milliseconds.push(await wakeUpMs(poller, queueUrl, way));
+  waiter: Waiter,
+  idle: Waiter,
+): Promise<Comparison> {
+  const comparison = new Comparison('Messages/s, by who waits', waiter.name, [idle.name]);
+  const connections = await Promise.all(
+    Array.from({ length: senderCount }, () => openClient(url, run.closeAtEnd)),
+  );
+  for (let round = 0; round <= run.rounds; round += 1) {
+    run.progress(`Round ${round} of ${run.rounds}: senders`);
+    for (const { name, start } of round % 2 === 0 ? [waiter, idle] : [idle, waiter]) {
+      const stop = await start(() => {});
+      const { messagesPerSecond } = await runLoad({
+        connections,
+        seconds: run.seconds * 0.3,
+        step: (connection) => send(connection, 'busy').then(() => 1),
+      });
+      await stop();
+      // The watcher's last call outlasts the poll.
+      await sleep(run.isQuick ? 0 : 500);
+      if (round > 0) {
+        comparison.record(`${senderCount} SQL senders`, name, messagesPerSecond);
       }
     }
   }
-  for (const connection of [poller, sender, otherSender]) {
-    connection.close();
-  }
-  return {
-    caption: 'From the commit to the answer of a waiting poll, in milliseconds',
-    columns: ['Sent through', 'p50', 'p99', 'samples'],
-    rows: [...millisecondsOf].map(([way, milliseconds]) => [
-      way.name,
-      percentile(milliseconds, 0.5),
-      percentile(milliseconds, 0.99),
-      milliseconds.length,
-    ]),
-  };
-}
-
-async function wakeUpMs(poller: SqsConnection, queueUrl: string, way: Way): Promise<number> {
-  const polled = poller
-    .receive(queueUrl, 1, maxWaitSeconds)
-    .then((handles) => ({ handles, answeredAtMs: performance.now() }));
-  // Until the poll waits, and on to any moment between two due checks.
-  await sleep(30 + Math.random() * 250);
-  await way.send();
-  const committedAtMs = performance.now();
-  const { handles, answeredAtMs } = await polled;
-  for (const handle of handles) {
-    await poller.deleteMessage(queueUrl, handle);
-  }
-  // Both answers are under way at the same time, and the poll's may come first.
-  return Math.max(answeredAtMs - committedAtMs, 0);
-}
-
-/** Transactions in the database while nothing happens, without and with polls that wait. */
-async function measureWaiting(run: Run, url: string, client: Client): Promise<Table> {
-  const [first, ...others] = Array.from({ length: waitingPolls }, () => new SqsConnection(url));
-  if (first === undefined) {
-    throw new RangeError('Some polls must wait.');
-  }
-  const queueUrl = await first.createQueue(`${queueName}-waiting`);
-  // The maintenance first notices that there is nothing to do any more.
-  await sleep(run.isQuick ? 500 : 15_000);
-  run.progress('Transactions without waiting polls');
-  const idle = await transactionsPerSecond(client, run.seconds);
-  const connections = [first, ...others];
-  const polls = Promise.allSettled(
-    connections.map((connection) => connection.receive(queueUrl, 1, maxWaitSeconds)),
-  );
-  // The polls' first attempts are transactions too, which idle connections report up to ten seconds late.
-  await sleep(run.isQuick ? 500 : 11_000);
-  run.progress(`Transactions with ${waitingPolls} waiting polls`);
-  // The polls end after 20 seconds.
-  const waiting = await transactionsPerSecond(client, Math.min(run.seconds, 6));
-  for (const connection of connections) {
-    connection.close();
-  }
-  await polls;
-  return {
-    caption: 'Transactions per second in an idle database with two servers',
-    columns: ['', 'per second', 'per server'],
-    rows: [
-      ['nobody waits', idle, idle / 2],
-      [`${waitingPolls} polls wait at one server`, waiting, waiting - idle / 2],
-    ],
-  };
-}
-
-async function transactionsPerSecond(client: Client, seconds: number): Promise<number> {
-  const count = async () => {
-    const { rows } = await client.query<{ count: string }>(
-      'select xact_commit + xact_rollback as count from pg_stat_database where datname = current_database()',
-    );
-    return Number(rows[0]?.count);
-  };
-  const before = await count();
-  const startedAtMs = performance.now();
-  await sleep(seconds * 1000 + statisticsDelayMs);
-  const elapsedSeconds = (performance.now() - startedAtMs) / 1000;
-  return Math.max((await count()) - before - 1, 0) / elapsedSeconds;
+  return comparison;
 }
