@@ -5,18 +5,23 @@
 --   done       the message was deleted, or has moved
 --   in_flight  a consumer has it
 --   missing    it is not in the queue any more
---   busy       another transaction has it or its group, or the call has done enough; nothing waits
+--   busy       another transaction has it or its group, or the call has done enough
+--   blocked    moving it would overtake a selected message of its FIFO group that is in flight
 --
+-- Nothing waits, except that without p_is_autocommit a move waits for senders to its FIFO groups, as a send does.
 -- As everywhere, the rows of groups are locked before messages.
 
 -- Locks messages, and what is needed to add them to their groups in another FIFO queue. tids and
 -- group_ids have those with the outcome done, in the order of their ids; groups has the rows of their groups.
+-- Messages after p_last_id are left for another call.
 create or replace function trunkline._lock_selected_messages(
   p_queue trunkline.queues,
   p_destination_id bigint,
   p_ids bigint[],
   p_takes_in_flight boolean,
   p_now timestamptz,
+  p_is_autocommit boolean default true,
+  p_last_id bigint default 9223372036854775807,
   out outcomes text[],
   out tids tid[],
   out group_ids text[],
@@ -26,6 +31,8 @@ language plpgsql
 set search_path = pg_catalog, pg_temp
 as $$
 declare
+  v_keeps_order constant boolean := (p_queue).is_fifo and p_destination_id is not null;
+  v_wanted record;
   v_locked_groups trunkline.locked_group[];
   v_locked_group_ids text[];
   v_now timestamptz;
@@ -34,11 +41,22 @@ begin
   -- The transaction has its id before it reads the clock. The commit horizon rests on that order.
   perform pg_current_xact_id();
   if (p_queue).is_fifo then
-    v_locked_groups := trunkline._lock_group_rows((p_queue).id, p_ids, true);
+    -- Locking the group of a message that is skipped anyway would hold up its consumer.
+    select array_agg(message.id) as ids, array_agg(message.group_id) as group_ids into v_wanted
+    from trunkline._find_messages((p_queue).id, p_ids) as message
+    where message.id <= p_last_id
+      and (p_takes_in_flight or message.received_at is null or message.visible_at <= coalesce(p_now, clock_timestamp()));
+    if v_keeps_order and not p_is_autocommit then
+      perform trunkline._take_send_locks(p_destination_id, v_wanted.group_ids, false);
+    end if;
+    v_locked_groups := trunkline._lock_group_rows((p_queue).id, v_wanted.ids, true);
     v_locked_group_ids := array(
       select locked.group_id
       from unnest(v_locked_groups) as locked (group_id, head_id, tid)
-      where p_destination_id is null or trunkline._try_to_add_to_group(p_destination_id, locked.group_id)
+      where case
+        when v_keeps_order and p_is_autocommit then trunkline._try_to_add_to_group(p_destination_id, locked.group_id)
+        else true
+      end
     );
   end if;
   v_now := coalesce(p_now, clock_timestamp());
@@ -56,10 +74,11 @@ begin
       locked.tid,
       locked.group_id,
       case
-        when locked.tid is not null then 'done'
-        when stored.visible_at is null then 'missing'
-        when not p_takes_in_flight and stored.visible_at > v_now and stored.receive_count > 0 then 'in_flight'
-        else 'busy'
+        when stored.is_in_flight is null then 'missing'
+        when stored.is_in_flight then 'in_flight'
+        when v_keeps_order and bool_or(stored.is_in_flight) over earlier then 'blocked'
+        when locked.tid is null or (v_keeps_order and bool_or(locked.tid is null) over earlier) then 'busy'
+        else 'done'
       end as outcome
     from unnest(p_ids) with ordinality as given (id, ordinality)
     left join lateral (
@@ -67,6 +86,7 @@ begin
       from trunkline.messages as message
       where message.queue_id = (p_queue).id
         and message.id = given.id
+        and given.id <= p_last_id
         and (p_takes_in_flight or message.visible_at <= v_now or message.receive_count = 0)
         and message.sent_at > v_sent_after
         and (not (p_queue).is_fifo or message.group_id = any (v_locked_group_ids))
@@ -74,11 +94,14 @@ begin
       for update skip locked
     ) as locked on true
     left join lateral (
-      select message.visible_at, message.receive_count
+      select
+        message.group_id,
+        not p_takes_in_flight and message.visible_at > v_now and message.receive_count > 0 as is_in_flight
       from trunkline.messages as message
       where message.queue_id = (p_queue).id and message.id = given.id and message.sent_at > v_sent_after
       limit 1
     ) as stored on true
+    window earlier as (partition by stored.group_id order by given.id)
   ) as judged;
   groups := array(
     select row(locked.group_id, locked.head_id, locked.tid)::trunkline.locked_group
@@ -92,7 +115,8 @@ create or replace function trunkline._delete_selected_messages(
   p_queue trunkline.queues,
   p_ids bigint[],
   p_takes_in_flight boolean default false,
-  p_now timestamptz default null
+  p_now timestamptz default null,
+  p_is_autocommit boolean default true
 )
 returns text[]
 language plpgsql
@@ -113,7 +137,7 @@ begin
     values ((p_queue).id, 0, cardinality(v_locked.tids));
     if (p_queue).is_fifo then
       perform trunkline._refresh_message_groups(
-        p_queue, v_locked.groups, true, coalesce(p_now, clock_timestamp())
+        p_queue, v_locked.groups, p_is_autocommit, coalesce(p_now, clock_timestamp())
       );
     end if;
   end if;
@@ -124,13 +148,14 @@ $$;
 -- Moves messages to another queue of the same type. In the dead-letter queue of their queue they are dead letters, from
 -- where a message move task can bring them back. In any other queue they start anew, as after such a task.
 --
--- Moves up to about 16 MiB, and those of a FIFO queue to at most 128 groups.
+-- With p_is_autocommit it moves up to about 16 MiB, and those of a FIFO queue to at most 128 groups.
 create or replace function trunkline._move_selected_messages(
   p_queue trunkline.queues,
   p_destination trunkline.queues,
   p_ids bigint[],
   p_takes_in_flight boolean default false,
-  p_now timestamptz default null
+  p_now timestamptz default null,
+  p_is_autocommit boolean default true
 )
 returns text[]
 language plpgsql
@@ -141,6 +166,7 @@ declare
     split_part((p_queue).dead_letter_target_arn, ':', 5), split_part((p_queue).dead_letter_target_arn, ':', 6)
   ) <> ((p_destination).account_id, (p_destination).name);
   v_count integer;
+  v_last_id bigint;
   v_locked record;
   v_ids bigint[];
   v_now timestamptz;
@@ -160,25 +186,29 @@ begin
     return array_fill('busy'::text, array[cardinality(p_ids)]);
   end if;
 
-  v_count := (
-    select count(*)
+  v_last_id := (
+    select max(listed.id)
     from (
-      select sum(trunkline._stored_bytes(message))
-        over (order by given.ordinality rows between unbounded preceding and 1 preceding) as earlier_bytes
-      from unnest(p_ids) with ordinality as given (id, ordinality)
-      left join trunkline.messages as message on message.queue_id = (p_queue).id and message.id = given.id
+      select
+        given.id,
+        sum(stored.bytes) over (order by given.id rows between unbounded preceding and 1 preceding) as earlier_bytes
+      from unnest(p_ids) as given (id)
+      left join lateral (
+        select trunkline._stored_bytes(message) as bytes
+        from trunkline.messages as message
+        where p_is_autocommit and message.queue_id = (p_queue).id and message.id = given.id
+        limit 1
+      ) as stored on true
     ) as listed
     where coalesce(listed.earlier_bytes, 0) < trunkline._max_moved_bytes()
   );
   v_locked := trunkline._lock_selected_messages(
-    p_queue, (p_destination).id, p_ids[:v_count], p_takes_in_flight, p_now
+    p_queue, (p_destination).id, p_ids, p_takes_in_flight, p_now, p_is_autocommit, v_last_id
   );
   if v_locked.tids <> '{}' then
     if v_is_redrive or (p_queue).is_fifo then
       -- Drawn in order and, in a FIFO queue, under the send locks.
-      v_ids := array(
-        select nextval('trunkline.messages_id_seq') from generate_series(1, cardinality(v_locked.tids))
-      );
+      v_ids := trunkline._draw_sequence_numbers(cardinality(v_locked.tids));
     end if;
     v_now := coalesce(p_now, clock_timestamp());
     perform trunkline._move_messages(p_queue, p_destination, v_locked.tids, v_ids, v_is_redrive, v_now);
@@ -188,12 +218,12 @@ begin
         v_locked.group_ids,
         v_ids,
         v_now + make_interval(secs => case when v_is_redrive then (p_destination).delay_seconds else 0 end),
-        true,
+        p_is_autocommit,
         v_now
       );
-      perform trunkline._refresh_message_groups(p_queue, v_locked.groups, true, v_now);
+      perform trunkline._refresh_message_groups(p_queue, v_locked.groups, p_is_autocommit, v_now);
     end if;
   end if;
-  return v_locked.outcomes || array_fill('busy'::text, array[cardinality(p_ids) - v_count]);
+  return v_locked.outcomes;
 end
 $$;

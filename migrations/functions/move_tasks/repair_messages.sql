@@ -1,0 +1,147 @@
+-- Redriving and discarding any number of selected messages. Both return a row per id, with an outcome of
+-- selected_messages.sql.
+
+-- Splits ids into ascending batches. The functions that take them compare each message with every other, so small
+-- batches keep the total linear.
+create or replace function trunkline._id_batches(p_ids bigint[])
+returns setof bigint[]
+language sql
+immutable
+set search_path = pg_catalog, pg_temp
+as $$
+  select array_agg(numbered.id order by numbered.id)
+  from (select id, (row_number() over (order by id) - 1) / 250 as batch from unnest(p_ids) as id) as numbered
+  group by numbered.batch
+  order by numbered.batch
+$$;
+
+-- Returns the group of each message, and the name of the queue from which it was dead-lettered.
+create or replace function trunkline._message_sources(p_queue_id bigint, p_ids bigint[])
+returns table (id bigint, is_stored boolean, group_id text, source_name text)
+language plpgsql
+stable
+set search_path = pg_catalog, pg_temp
+as $$
+begin
+  return query
+  select given.id, stored.id is not null, stored.group_id, split_part(stored.dead_letter_source_arn, ':', 6)
+  from unnest(p_ids) as given (id)
+  left join lateral (
+    select * from trunkline.messages as message where message.queue_id = p_queue_id and message.id = given.id limit 1
+  ) as stored on true;
+end
+$$;
+
+-- Moves messages to p_destination_name or, if that is null, each to its source. The outcome is no_source if there is no
+-- such queue. The caller checks the privileges on the destinations.
+--
+-- p_blocked_groups are FIFO groups in which an earlier call left a message behind. blocked_group adds to them.
+create or replace function trunkline._redrive_selection(
+  p_queue trunkline.queues,
+  p_ids bigint[],
+  p_destination_name text,
+  p_blocked_groups text[],
+  p_is_autocommit boolean,
+  p_now timestamptz default null
+)
+returns table (id bigint, outcome text, blocked_group text)
+language plpgsql
+set search_path = pg_catalog, pg_temp
+as $$
+declare
+  v_batch bigint[];
+  v_part record;
+  v_destination trunkline.queues;
+  v_outcomes text[];
+begin
+  for v_batch in select * from trunkline._id_batches(p_ids) loop
+    for v_part in
+      select
+        coalesce(p_destination_name, message.source_name) as destination_name,
+        message.is_stored,
+        message.group_id in (select unnest(p_blocked_groups)) as is_blocked,
+        array_agg(message.id order by message.id) as ids,
+        array_agg(message.group_id order by message.id) as group_ids
+      from trunkline._message_sources((p_queue).id, v_batch) as message
+      group by 1, 2, 3
+      order by 1
+    loop
+      select * into v_destination
+      from trunkline.queues as queue
+      where queue.account_id = (p_queue).account_id
+        and queue.name = v_part.destination_name
+        and queue.is_fifo = (p_queue).is_fifo
+        and queue.name <> (p_queue).name;
+      v_outcomes := case
+        when not v_part.is_stored then array_fill('missing'::text, array[cardinality(v_part.ids)])
+        when v_destination.id is null then array_fill('no_source'::text, array[cardinality(v_part.ids)])
+        when v_part.is_blocked then array_fill('blocked'::text, array[cardinality(v_part.ids)])
+        else trunkline._move_selected_messages(p_queue, v_destination, v_part.ids, false, p_now, p_is_autocommit)
+      end;
+      for id, outcome, blocked_group in select * from unnest(v_part.ids, v_outcomes, v_part.group_ids) loop
+        if (p_queue).is_fifo and outcome in ('in_flight', 'busy') then
+          p_blocked_groups := p_blocked_groups || blocked_group;
+        else
+          blocked_group := null;
+        end if;
+        return next;
+      end loop;
+    end loop;
+  end loop;
+end
+$$;
+
+create or replace function trunkline._discard_selection(
+  p_queue trunkline.queues,
+  p_ids bigint[],
+  p_is_autocommit boolean,
+  p_now timestamptz default null
+)
+returns table (id bigint, outcome text)
+language sql
+set search_path = pg_catalog, pg_temp
+as $$
+  select result.*
+  from trunkline._id_batches(p_ids) as batch (ids),
+    unnest(batch.ids, trunkline._delete_selected_messages(p_queue, batch.ids, false, p_now, p_is_autocommit)) as result
+$$;
+
+-- Returns the row id of each of these distinct message ids, in order; null if the queue has no such message.
+--
+-- Message ids have no index, so this scans until it has found them all. Hidden messages are tried first, so that
+-- cancelling a delayed message does not read the backlog. `is true` makes the list a hash table instead of a join.
+create or replace function trunkline._locate_messages(p_queue_id bigint, p_message_ids uuid[])
+returns bigint[]
+language plpgsql
+stable
+set search_path = pg_catalog, pg_temp
+as $$
+declare
+  v_now constant timestamptz := clock_timestamp();
+  v_ids jsonb;
+  v_count bigint;
+begin
+  select jsonb_object_agg(hidden.message_id, hidden.id), count(*) into v_ids, v_count
+  from (
+    select message.message_id, message.id
+    from trunkline.messages as message
+    where message.queue_id = p_queue_id
+      and message.visible_at > '-infinity'
+      and message.visible_at > v_now
+      and (message.message_id in (select unnest(p_message_ids))) is true
+    order by message.visible_at desc
+    limit cardinality(p_message_ids)
+  ) as hidden;
+  if v_count < cardinality(p_message_ids) then
+    select jsonb_object_agg(stored.message_id, stored.id) into v_ids
+    from (
+      select message.message_id, message.id
+      from trunkline.messages as message
+      where message.queue_id = p_queue_id and (message.message_id in (select unnest(p_message_ids))) is true
+      order by message.id
+      limit cardinality(p_message_ids)
+    ) as stored;
+  end if;
+  return array(select (v_ids ->> message_id::text)::bigint from unnest(p_message_ids) as message_id);
+end
+$$;

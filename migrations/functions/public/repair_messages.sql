@@ -1,0 +1,112 @@
+-- message_ids is an array of uuid or text. Both functions return a row for each distinct id, in the order given.
+
+-- Moves messages to the queues that they were dead-lettered from, or to another one, in the caller's transaction.
+create or replace function trunkline.redrive_messages(
+  queue_name text,
+  message_ids anycompatiblearray,
+  destination_queue_name text default null
+)
+returns table (message_id uuid, outcome text)
+language plpgsql
+security definer
+set search_path = pg_catalog, pg_temp
+as $$
+declare
+  v_queue constant trunkline.queues := trunkline._find_queue(queue_name, 'receive');
+  v_message_ids constant uuid[] := trunkline._require_message_ids(message_ids::text[]);
+  v_destination trunkline.queues;
+  v_ids bigint[];
+begin
+  if v_queue.forwards_to is not null then
+    raise exception 'The specified queue does not exist.'
+      using errcode = 'TQ001',
+        hint = format('The queue %s is in the database %s. Redrive it there.', v_queue.name, v_queue.forwards_to);
+  end if;
+  if destination_queue_name is not null then
+    v_destination := trunkline._find_queue(destination_queue_name, 'send_direct');
+    if v_destination.name = v_queue.name or v_destination.is_fifo <> v_queue.is_fifo then
+      raise exception 'Value % for parameter DestinationQueueName is invalid. Reason: It must be another queue of the same type.',
+        destination_queue_name
+        using errcode = 'TQ012';
+    end if;
+  end if;
+  v_ids := trunkline._locate_messages(v_queue.id, v_message_ids);
+  if destination_queue_name is null then
+    perform trunkline._require_privilege(v_queue.account_id, message.source_name, 'send_direct')
+    from trunkline._message_sources(v_queue.id, v_ids) as message
+    where message.source_name is not null
+    group by message.source_name;
+  end if;
+  return query
+  select given.message_id, trunkline._public_outcome(v_queue, result.outcome, 'redriven')
+  from unnest(v_message_ids, v_ids) with ordinality as given (message_id, id, position)
+  -- A full join is never planned as a nested loop.
+  full join trunkline._redrive_selection(v_queue, array_remove(v_ids, null), destination_queue_name, '{}', false)
+    as result using (id)
+  order by given.position;
+end
+$$;
+
+-- Deletes visible and delayed messages without receiving them, in the caller's transaction.
+create or replace function trunkline.discard_messages(queue_name text, message_ids anycompatiblearray)
+returns table (message_id uuid, outcome text)
+language plpgsql
+security definer
+set search_path = pg_catalog, pg_temp
+as $$
+declare
+  v_queue constant trunkline.queues := trunkline._find_queue(queue_name, 'receive');
+  v_message_ids constant uuid[] := trunkline._require_message_ids(message_ids::text[]);
+  v_ids constant bigint[] := trunkline._locate_messages(v_queue.id, v_message_ids);
+begin
+  return query
+  select given.message_id, trunkline._public_outcome(v_queue, result.outcome, 'discarded')
+  from unnest(v_message_ids, v_ids) with ordinality as given (message_id, id, position)
+  full join trunkline._discard_selection(v_queue, array_remove(v_ids, null), false) as result using (id)
+  order by given.position;
+end
+$$;
+
+-- Returns the distinct message ids, in the order given. Raises TQ013 for a null array and TQ012 for a malformed id.
+create or replace function trunkline._require_message_ids(p_message_ids text[])
+returns uuid[]
+language plpgsql
+immutable
+set search_path = pg_catalog, pg_temp
+as $$
+declare
+  v_invalid text;
+begin
+  if p_message_ids is null then
+    raise exception 'The request must contain the parameter MessageIds.'
+      using errcode = 'TQ013', hint = 'array_agg returns null for no rows. Use array(select ...) instead.';
+  end if;
+  select coalesce(left(id, 100), 'null') into v_invalid
+  from unnest(p_message_ids) as id
+  where (id ~* '^[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$') is not true
+  limit 1;
+  if found then
+    raise exception 'Value % for parameter MessageIds is invalid. Reason: A message ID is a UUID.', v_invalid
+      using errcode = 'TQ012';
+  end if;
+  return array(
+    select given.id::uuid
+    from unnest(p_message_ids) with ordinality as given (id, position)
+    group by 1
+    order by min(given.position)
+  );
+end
+$$;
+
+-- Translates an outcome of selected_messages.sql. Null stands for a message that was not located.
+create or replace function trunkline._public_outcome(p_queue trunkline.queues, p_outcome text, p_done text)
+returns text
+language sql
+immutable
+return case
+  when p_outcome = 'done' then p_done
+  when p_outcome = 'busy' then 'locked'
+  when p_outcome <> 'missing' then p_outcome
+  when num_nonnulls((p_queue).forwards_to, (p_queue).moves_from, (p_queue).detour_id) > 0 then 'other_database'
+  else 'not_found'
+end;
