@@ -39,6 +39,20 @@ export abstract class QueueAdministration {
     await call(this.executor(transaction), statements.purgeQueue, [queueName]);
   }
 
+  /** Makes receives return nothing. Retention keeps running. Returns false if the queue was already paused. */
+  async pauseQueue({ queueName }: QueueRequest, transaction?: TransactionLike): Promise<boolean> {
+    const executor = this.executor(transaction);
+    const [isChanged] = await call<boolean>(executor, statements.pauseQueue, [queueName]);
+    return isChanged === true;
+  }
+
+  /** Ends a pause. Returns false if the queue was not paused. */
+  async resumeQueue({ queueName }: QueueRequest, transaction?: TransactionLike): Promise<boolean> {
+    const executor = this.executor(transaction);
+    const [isChanged] = await call<boolean>(executor, statements.resumeQueue, [queueName]);
+    return isChanged === true;
+  }
+
   /** Returns the names of queues that begin with a prefix, in order. */
   async listQueues(
     { queueNamePrefix = '' }: ListQueuesRequest = {},

@@ -112,3 +112,23 @@ export interface RunMaintenanceRequest {
   /** Ends the call after the current batch, without an error. */
   signal?: AbortSignal | undefined;
 }
+
+export interface DiscardMessagesRequest extends QueueRequest {
+  messageIds: readonly string[];
+}
+
+export interface RedriveMessagesRequest extends DiscardMessagesRequest {
+  /** Defaults to the queue from which each message was dead-lettered. */
+  destinationQueueName?: string | undefined;
+}
+
+export interface DiscardResult {
+  messageId: string;
+  outcome: 'discarded' | 'in_flight' | 'locked' | 'not_found' | 'other_database';
+}
+
+export interface RedriveResult {
+  /** The ID that was given. The message has a new one at its destination. */
+  messageId: string;
+  outcome: 'redriven' | 'blocked' | 'no_source' | Exclude<DiscardResult['outcome'], 'discarded'>;
+}

@@ -104,6 +104,24 @@ select trunkline.create_queue(
 
   purgeQueue: `select 'true' as result from trunkline.purge_queue(queue_name => $1::text)`,
 
+  pauseQueue: `select trunkline.pause_queue(queue_name => $1::text)::text as result`,
+
+  resumeQueue: `select trunkline.resume_queue(queue_name => $1::text)::text as result`,
+
+  redriveMessages: `
+select json_build_object('messageId', message_id, 'outcome', outcome)::text as result
+from trunkline.redrive_messages(
+  queue_name => $1::text,
+  message_ids => array(select json_array_elements_text($2::text::json)),
+  destination_queue_name => $3::text
+)`,
+
+  discardMessages: `
+select json_build_object('messageId', message_id, 'outcome', outcome)::text as result
+from trunkline.discard_messages(
+  queue_name => $1::text, message_ids => array(select json_array_elements_text($2::text::json))
+)`,
+
   listQueues: `
 select to_json(name)::text as result
 from trunkline.list_queues(queue_name_prefix => $1::text) as name`,

@@ -94,6 +94,7 @@ begin atomic
 end;
 
 -- Returns whether the caller may use a queue of this name for 'send', 'receive', 'peek', 'manage', or 'any' of these.
+-- 'send_direct' is 'send' without send_indirect, for functions that a role can execute by another privilege.
 create or replace function trunkline._is_granted(p_account_id text, p_queue_name text, p_privilege text)
 returns boolean
 language plpgsql
@@ -110,6 +111,7 @@ begin
       and trunkline._matches_grant(p_queue_name, given.queue_name_pattern)
       and case p_privilege
         when 'send' then given.may_send
+        when 'send_direct' then given.may_send
         when 'receive' then given.may_receive
         when 'peek' then given.may_peek
         when 'manage' then given.may_manage
@@ -150,6 +152,7 @@ begin
     v_role,
     case p_privilege
       when 'send' then 'send to'
+      when 'send_direct' then 'send to'
       when 'receive' then 'receive from'
       when 'peek' then 'look into'
       when 'manage' then 'manage'
@@ -164,6 +167,7 @@ begin
         p_queue_name,
         array[case
           when p_privilege = 'any' then 'receive'
+          when p_privilege = 'send_direct' then 'send'
           when p_privilege = 'send' and not has_schema_privilege(v_role, 'trunkline', 'usage') then 'send_indirect'
           else p_privilege
         end],

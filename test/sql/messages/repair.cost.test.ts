@@ -1,0 +1,46 @@
+import { expect, it } from 'vitest';
+import { useDatabase } from '../../support/database.ts';
+import { pagesOf } from '../../support/pages.ts';
+import { openSession } from '../../support/sessions.ts';
+import { createQueue, send } from '../../support/sql-api-calls.ts';
+
+const database = useDatabase();
+const { pool } = database;
+
+async function fill(queue: string, count: number): Promise<string[]> {
+  const { rows } = await pool.query(
+    `select message_id
+    from (select array_agg(n::text) as numbers from generate_series(1, $2) as n) as given,
+      trunkline.send_message_batch($1, numbers, message_group_ids => numbers)`,
+    [queue, count],
+  );
+  return rows.map((row) => row.message_id);
+}
+
+it('cancels a delayed message without reading the backlog', async () => {
+  const session = await openSession(database);
+  const queue = await createQueue(pool);
+  const cancel = async () => {
+    const { message_id } = await send(pool, queue, 'later', { delay_seconds: 900 });
+    return await pagesOf(session, 'trunkline.discard_messages($1, $2)', [queue, [message_id]]);
+  };
+  await cancel();
+  const alone = await cancel();
+  await fill(queue, 50_000);
+  await cancel();
+  expect(await cancel()).toBeLessThan(alone + 50);
+});
+
+it.each([{}, { FifoQueue: true, ContentBasedDeduplication: true }])(
+  'redrives at a constant cost per message with %o',
+  async (attributes) => {
+    const session = await openSession(database);
+    const pagesPerMessage = async (count: number) => {
+      const [from, to] = [await createQueue(pool, attributes), await createQueue(pool, attributes)];
+      const values = [from, await fill(from, count), to];
+      return (await pagesOf(session, 'trunkline.redrive_messages($1, $2, $3)', values)) / count;
+    };
+    const few = await pagesPerMessage(1_000);
+    expect(await pagesPerMessage(10_000)).toBeLessThan(1.5 * few);
+  },
+);
