@@ -152,6 +152,7 @@ function Row({ queue, isNarrow, rowIndex }: RowProps) {
           {queue.name}
         </a>
         {queue.database !== null && <span class="tag">{queue.database}</span>}
+        {queue.pausedAt !== null && <span class="tag">paused</span>}
         {queue.noisyGroups > 0 && <span class="tag">noisy</span>}
         {queue.leftToMove !== null && <span class="tag">moving</span>}
         {isNarrow && <small>{describeBriefly(queue)}</small>}

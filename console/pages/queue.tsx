@@ -12,6 +12,7 @@ import { DeadLettersTab } from './queue/dead-letters.tsx';
 import { GroupsTab } from './queue/groups.tsx';
 import { MessagesTab } from './queue/messages.tsx';
 import { OverviewTab } from './queue/overview.tsx';
+import { PauseButton, PauseNotice } from './queue/pause.tsx';
 import { SendMessage } from './queue/send-message.tsx';
 import { SettingsTab } from './queue/settings.tsx';
 import type { TabProps } from './queue/tab.ts';
@@ -70,6 +71,7 @@ export function QueuePage() {
           {queue.database !== null && ` in ${queue.database}`}
         </p>
         <h1>{name}</h1>
+        {canChange && <PauseButton key={name} queue={queue} />}
         {canChange && (
           <button type="button" onClick={() => setIsSending(true)}>
             Send a message
@@ -77,6 +79,7 @@ export function QueuePage() {
         )}
       </div>
       {error && <Failure error={error} />}
+      <PauseNotice queue={queue} />
       <Figures queue={queue} />
       <nav class="tabs" aria-label="Parts of the queue">
         {tabs.map((one) => (

@@ -73,6 +73,13 @@ groups:
         annotations:
           summary: "A message in {{ $labels.queue }} has been visible for {{ $value | humanizeDuration }}, and nobody has received it."
 
+      - alert: TrunklineQueueIsPaused
+        expr: time() - max by (account, queue, paused_by) (trunkline_queue_paused_timestamp_seconds) > 3600
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.paused_by }} paused {{ $labels.queue }} {{ $value | humanizeDuration }} ago. Retention keeps running, so its messages can expire."
+
       - alert: TrunklineHasDeadLetters
         expr: |
           max by (account, queue) (trunkline_queue_messages{state="visible"}) > 0

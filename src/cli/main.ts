@@ -13,6 +13,7 @@ import { keysCommands } from './keys.ts';
 import { messageCommands } from './messages.ts';
 import { migrateCommand } from './migrate.ts';
 import { remark } from './output.ts';
+import { pauseCommands } from './pause.ts';
 import { policyCommands } from './policy.ts';
 import { queuesCommand } from './queues.ts';
 import { redriveCommand } from './redrive.ts';
@@ -57,6 +58,7 @@ const parser = yargs(hideBin(process.argv))
   );
 
 queuesCommand(parser);
+pauseCommands(parser);
 messageCommands(parser);
 redriveCommand(parser);
 applyCommand(parser);

@@ -9,6 +9,7 @@ import { withEachDatabase, withSchema } from './command-database.ts';
 import { explain } from './command-error.ts';
 import { moveCommands } from './move-queues.ts';
 import { remark, report, table } from './output.ts';
+import { describePause } from './pause.ts';
 
 const watchPauseMs = 2_000;
 
@@ -24,6 +25,8 @@ interface QueueBacklog {
   inPerMinute: number | null;
   outPerMinute: number | null;
   drainSeconds: number | null;
+  pausedAt: Date | null;
+  pausedBy: string | null;
 }
 
 async function readBacklogs(prefix: string): Promise<QueueBacklog[]> {
@@ -61,6 +64,8 @@ async function readBacklogsOf(pool: Pool, prefix: string): Promise<QueueBacklog[
       cast<number | null>('in_per_minute', 'float8').as('inPerMinute'),
       cast<number | null>('out_per_minute', 'float8').as('outPerMinute'),
       seconds(ref('estimated_drain_time')).as('drainSeconds'),
+      'paused_at as pausedAt',
+      'paused_by as pausedBy',
     ])
     .where(({ fn, val }) => fn('starts_with', ['queue_name', val(prefix)]))
     .where((eb) => eb('forwards_to', 'is', null).or(sql`visible + in_flight + delayed`, '>', 0))
@@ -74,7 +79,10 @@ function tableOfBacklogs(backlogs: readonly QueueBacklog[]): string {
   const hasDatabases = backlogs.some(({ database }) => database !== undefined);
   const hasAccounts = new Set(backlogs.map(({ accountId }) => accountId)).size > 1;
   const rate = (perMinute: number | null) => (perMinute === null ? '-' : perMinute.toFixed(0));
-  return table(
+  const pauses = backlogs.flatMap(({ queueName, pausedAt, pausedBy }) =>
+    pausedAt ? [describePause(queueName, pausedAt, pausedBy)] : [],
+  );
+  const figures = table(
     [
       ...(hasDatabases ? ['database'] : []),
       ...(hasAccounts ? ['account'] : []),
@@ -90,9 +98,10 @@ function tableOfBacklogs(backlogs: readonly QueueBacklog[]): string {
       duration(queue.oldestVisibleSeconds),
       rate(queue.inPerMinute),
       rate(queue.outPerMinute),
-      duration(queue.drainSeconds),
+      queue.pausedAt ? 'paused' : duration(queue.drainSeconds),
     ]),
   );
+  return [figures, ...pauses].join('\n');
 }
 
 function firstLines(text: string, count: number): string {

@@ -25,9 +25,13 @@ import type {
   ChangeMessageVisibilityRequest,
   DeadLetterMessageRequest,
   DeleteMessageBatchRequest,
+  DiscardMessagesRequest,
+  DiscardResult,
   MessageToSend,
   ReceiptRequest,
   ReceiveMessagesRequest,
+  RedriveMessagesRequest,
+  RedriveResult,
   RunMaintenanceRequest,
   SendMessageBatchRequest,
   SendMessageRequest,
@@ -218,6 +222,24 @@ export class Trunkline<Database extends DatabaseLike = DatabaseLike> extends Que
     await call(this.executor(transaction), statements.deadLetterMessage, values);
   }
 
+  /** Moves messages to their source queues, or to another queue. Returns an outcome for each distinct ID. */
+  async redriveMessages(
+    { queueName, messageIds, destinationQueueName }: RedriveMessagesRequest,
+    transaction?: TransactionLike,
+  ): Promise<RedriveResult[]> {
+    const values = [queueName, toMessageIdsJson(messageIds), destinationQueueName ?? null];
+    return await call(this.executor(transaction), statements.redriveMessages, values);
+  }
+
+  /** Deletes visible and delayed messages without receiving them. Returns an outcome for each distinct ID. */
+  async discardMessages(
+    { queueName, messageIds }: DiscardMessagesRequest,
+    transaction?: TransactionLike,
+  ): Promise<DiscardResult[]> {
+    const values = [queueName, toMessageIdsJson(messageIds)];
+    return await call(this.executor(transaction), statements.discardMessages, values);
+  }
+
   async changeMessageVisibility(
     { queueName, ...change }: ChangeMessageVisibilityRequest,
     transaction?: TransactionLike,
@@ -284,4 +306,11 @@ export class Trunkline<Database extends DatabaseLike = DatabaseLike> extends Que
   protected override executor(transaction: TransactionLike | undefined): Executor {
     return transaction === undefined ? this.#connection : toExecutor(transaction);
   }
+}
+
+function toMessageIdsJson(messageIds: readonly string[]): string {
+  if (!Array.isArray(messageIds)) {
+    throw new TrunklineError('InvalidParameterValue', 'messageIds must be an array.');
+  }
+  return JSON.stringify(messageIds);
 }

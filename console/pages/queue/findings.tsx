@@ -20,6 +20,7 @@ export function Findings({ queue }: { queue: QueueDetails }) {
   const stuck = data?.groups.find((group) => (group.firstReceiveCount ?? 0) >= manyReceives);
   // Dead letters wait for somebody to redrive them.
   const isUnread =
+    queue.pausedAt === null &&
     queue.sourceQueues.length === 0 &&
     queue.visible > 0 &&
     queue.inFlight === 0 &&

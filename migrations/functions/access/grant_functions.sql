@@ -27,6 +27,8 @@ begin atomic
     ('delete_message_or_ignore', 'receive'),
     ('delete_message_batch_or_ignore', 'receive'),
     ('dead_letter_message', 'receive'),
+    ('redrive_messages', 'receive'),
+    ('discard_messages', 'receive'),
     ('change_message_visibility', 'receive'),
     ('change_message_visibility_batch', 'receive'),
     ('get_queue_attributes', 'any'),

@@ -15,16 +15,20 @@ as $$
   order by numbered.batch
 $$;
 
--- Returns the group of each message, and the name of the queue from which it was dead-lettered.
-create or replace function trunkline._message_sources(p_queue_id bigint, p_ids bigint[])
-returns table (id bigint, is_stored boolean, group_id text, source_name text)
+-- Returns a row per id, with the queue that the message was dead-lettered from. is_in_flight is null if it is gone.
+create or replace function trunkline._message_sources(p_queue_id bigint, p_ids bigint[], p_now timestamptz default null)
+returns table (id bigint, is_in_flight boolean, group_id text, source_name text)
 language plpgsql
 stable
 set search_path = pg_catalog, pg_temp
 as $$
 begin
   return query
-  select given.id, stored.id is not null, stored.group_id, split_part(stored.dead_letter_source_arn, ':', 6)
+  select
+    given.id,
+    stored.receive_count > 0 and stored.visible_at > coalesce(p_now, clock_timestamp()),
+    stored.group_id,
+    split_part(stored.dead_letter_source_arn, ':', 6)
   from unnest(p_ids) as given (id)
   left join lateral (
     select * from trunkline.messages as message where message.queue_id = p_queue_id and message.id = given.id limit 1
@@ -35,7 +39,7 @@ $$;
 -- Moves messages to p_destination_name or, if that is null, each to its source. The outcome is no_source if there is no
 -- such queue. The caller checks the privileges on the destinations.
 --
--- p_blocked_groups are FIFO groups in which an earlier call left a message behind. blocked_group adds to them.
+-- p_blocked_groups are FIFO groups in which an earlier call left a message behind.
 create or replace function trunkline._redrive_selection(
   p_queue trunkline.queues,
   p_ids bigint[],
@@ -44,7 +48,7 @@ create or replace function trunkline._redrive_selection(
   p_is_autocommit boolean,
   p_now timestamptz default null
 )
-returns table (id bigint, outcome text, blocked_group text)
+returns table (id bigint, outcome text)
 language plpgsql
 set search_path = pg_catalog, pg_temp
 as $$
@@ -58,12 +62,15 @@ begin
     for v_part in
       select
         coalesce(p_destination_name, message.source_name) as destination_name,
-        message.is_stored,
-        message.group_id in (select unnest(p_blocked_groups)) as is_blocked,
+        case
+          when message.is_in_flight is null then 'missing'
+          when message.group_id in (select unnest(p_blocked_groups))
+            then case when message.is_in_flight then 'in_flight' else 'blocked' end
+        end as skipped,
         array_agg(message.id order by message.id) as ids,
         array_agg(message.group_id order by message.id) as group_ids
-      from trunkline._message_sources((p_queue).id, v_batch) as message
-      group by 1, 2, 3
+      from trunkline._message_sources((p_queue).id, v_batch, p_now) as message
+      group by 1, 2
       order by 1
     loop
       select * into v_destination
@@ -72,20 +79,17 @@ begin
         and queue.name = v_part.destination_name
         and queue.is_fifo = (p_queue).is_fifo
         and queue.name <> (p_queue).name;
-      v_outcomes := case
-        when not v_part.is_stored then array_fill('missing'::text, array[cardinality(v_part.ids)])
-        when v_destination.id is null then array_fill('no_source'::text, array[cardinality(v_part.ids)])
-        when v_part.is_blocked then array_fill('blocked'::text, array[cardinality(v_part.ids)])
-        else trunkline._move_selected_messages(p_queue, v_destination, v_part.ids, false, p_now, p_is_autocommit)
-      end;
-      for id, outcome, blocked_group in select * from unnest(v_part.ids, v_outcomes, v_part.group_ids) loop
-        if (p_queue).is_fifo and outcome in ('in_flight', 'busy') then
-          p_blocked_groups := p_blocked_groups || blocked_group;
-        else
-          blocked_group := null;
-        end if;
-        return next;
-      end loop;
+      if v_part.skipped is not null or v_destination.id is null then
+        return query select unnest(v_part.ids), coalesce(v_part.skipped, 'no_source');
+        continue;
+      end if;
+      v_outcomes := trunkline._move_selected_messages(p_queue, v_destination, v_part.ids, false, p_now, p_is_autocommit);
+      p_blocked_groups := p_blocked_groups || array(
+        select distinct result.group_id
+        from unnest(v_part.group_ids, v_outcomes) as result (group_id, outcome)
+        where (p_queue).is_fifo and result.outcome in ('in_flight', 'busy')
+      );
+      return query select * from unnest(v_part.ids, v_outcomes);
     end loop;
   end loop;
 end

@@ -7,6 +7,7 @@ import type {
 } from 'fastify';
 import type { Static, TSchema } from 'typebox';
 import type { Access, Resource } from '../../access/access.ts';
+import { loggedOrigin } from '../../api/http/request-parts.ts';
 import type { GivenConfig } from '../../config/config.ts';
 import type { LocatedQueue } from '../../engine/routing/queue-database.ts';
 import { SqsError } from '../../sqs/errors.ts';
@@ -82,4 +83,17 @@ export async function withQueue<Result>(
     }
     return work(queue, opened);
   });
+}
+
+/** Writes an audit line. */
+export function logChange(
+  request: FastifyRequest,
+  { accessOf }: ConsoleRouteOptions,
+  { name }: LocatedQueue,
+  outcome: object,
+  text: string,
+): void {
+  const { accountId, accessKeyId } = accessOf(request);
+  const details = { ...loggedOrigin(request), accountId, accessKeyId };
+  request.log.info({ ...details, queue: name, ...outcome }, text);
 }

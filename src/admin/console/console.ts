@@ -15,6 +15,7 @@ import { addMessageRoutes } from './message-routes.ts';
 import { openApiOptions, writeDescription } from './openapi.ts';
 import { addOperatorRoutes } from './operator-routes.ts';
 import { addPages } from './pages.ts';
+import { addPauseRoutes } from './pause-routes.ts';
 import { addQueueRoutes } from './queue-routes.ts';
 import { addSessionRoutes } from './session-routes.ts';
 import { failure } from './shapes.ts';
@@ -127,6 +128,7 @@ export class Console {
     const typed: ConsoleApp = app.withTypeProvider();
     addSessionRoutes(typed, calls, this.#signIn);
     addQueueRoutes(typed, calls);
+    addPauseRoutes(typed, calls);
     addMessageRoutes(typed, calls);
     addOperatorRoutes(typed, calls);
     addActionRoutes(typed, calls);

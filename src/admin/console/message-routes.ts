@@ -1,7 +1,5 @@
 import { Readable } from 'node:stream';
-import type { FastifyRequest } from 'fastify';
 import Type from 'typebox';
-import { loggedOrigin } from '../../api/http/request-parts.ts';
 import type { LocatedQueue } from '../../engine/routing/queue-database.ts';
 import { contention } from '../../postgres/contention/contention.ts';
 import { retryWhileBusy } from '../../postgres/contention/retries.ts';
@@ -10,6 +8,7 @@ import { invalidParameter } from '../../sqs/errors.ts';
 import {
   type ConsoleApp,
   type ConsoleRouteOptions,
+  logChange,
   requireChanges,
   withQueue,
 } from './console-app.ts';
@@ -116,15 +115,19 @@ export function addMessageRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): v
       requireChanges(calls.config);
       const { ids, to, takesInFlight = false } = request.body;
       const use = { name: request.params.name, actions: ['ReceiveMessage', 'DeleteMessage'] };
-      return await withQueue(calls, request, use, (queue) =>
+      return await withQueue(calls, request, use, (queue, { engine }) =>
         withQueue(calls, request, { name: to, actions: ['SendMessage'] }, async (destination) => {
           requireFitting(queue, destination);
+          await engine.databases.route(queue.home, destination);
           const outcome = await runOnSelection(ids, (some) =>
             queue.home.statements.run(
               `select trunkline._move_selected_messages(
-                trunkline._require_queue($1), trunkline._require_queue($2), $3, $4
+                trunkline._require_queue($1),
+                trunkline._require_queue((select id from trunkline.queues where account_id = $2 and name = $3)),
+                $4,
+                $5
               ) as outcomes`,
-              [queue.id, destination.id, some, takesInFlight],
+              [queue.id, destination.accountId, destination.name, some, takesInFlight],
             ),
           );
           destination.home.polls.wake(destination.id);
@@ -142,7 +145,7 @@ async function* asText(pages: AsyncIterable<string[]>): AsyncGenerator<string> {
   }
 }
 
-type Outcome = 'done' | 'in_flight' | 'missing' | 'busy';
+type Outcome = 'done' | 'in_flight' | 'missing' | 'busy' | 'blocked';
 
 async function runOnSelection(
   ids: readonly string[],
@@ -156,7 +159,7 @@ async function runOnSelection(
   const count = (wanted: Outcome) => outcomes.filter((outcome) => outcome === wanted).length;
   return {
     done: count('done'),
-    inFlight: count('in_flight'),
+    inFlight: count('in_flight') + count('blocked'),
     missing: count('missing'),
     busy: count('busy'),
   };
@@ -164,25 +167,10 @@ async function runOnSelection(
 
 /** @throws {SqsError} InvalidParameterValue */
 function requireFitting(queue: LocatedQueue, destination: LocatedQueue): void {
-  if (queue.home !== destination.home) {
-    throw invalidParameter(destination.name, 'to', 'It must be a queue in the same database.');
-  }
-  if (queue.id === destination.id) {
+  if (queue.name === destination.name) {
     throw invalidParameter(destination.name, 'to', 'The messages are in this queue.');
   }
   if (queue.isFifo !== destination.isFifo) {
     throw invalidParameter(destination.name, 'to', 'It must be a queue of the same type.');
   }
-}
-
-function logChange(
-  request: FastifyRequest,
-  { accessOf }: ConsoleRouteOptions,
-  { name }: LocatedQueue,
-  outcome: object,
-  text: string,
-): void {
-  const { accountId, accessKeyId } = accessOf(request);
-  const details = { ...loggedOrigin(request), accountId, accessKeyId };
-  request.log.info({ ...details, queue: name, ...outcome }, text);
 }

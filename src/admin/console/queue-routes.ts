@@ -69,7 +69,11 @@ export function addQueueRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): voi
         const attributes = await store.describeQueue(queue.id, { region, names: ['All'] });
         const page = { after: undefined, limit: maxListed };
         return {
-          ...summarize(found, access, baseUrl(request)),
+          ...summarize(
+            { ...found, ...(await store.readPause(queue.id)) },
+            access,
+            baseUrl(request),
+          ),
           // These are exact, and those of the list may be some seconds old.
           visible: Number(attributes['ApproximateNumberOfMessages']),
           inFlight: Number(attributes['ApproximateNumberOfMessagesNotVisible']),
@@ -155,6 +159,8 @@ function summarize(queue: QueueStats, access: Access, baseUrl: string): QueueSum
     deadLettersWaiting: maySeeDeadLetters ? queue.deadLettersWaiting : null,
     noisyGroups: queue.noisyGroups,
     leftToMove: queue.leftToMove,
+    pausedAt: queue.pausedAt?.toISOString() ?? null,
+    pausedBy: queue.pausedBy,
     lastHour: queue.lastHour,
   };
 }

@@ -20,6 +20,8 @@ export interface QueueStats extends Resource {
   deadLettersWaiting: number | null;
   noisyGroups: number;
   leftToMove: number | null;
+  pausedAt: Date | null;
+  pausedBy: string | null;
   lastHour: number[];
 }
 
@@ -155,7 +157,9 @@ export class QueueStatsReader {
       `select
         queue_name as name,
         policy as "queuePolicy",
-        (select tags from trunkline.queues where account_id = $1 and name = queue_name) as tags,
+        own.tags,
+        own.paused_at as "pausedAt",
+        own.paused_by as "pausedBy",
         is_fifo as "isFifo",
         visible::double precision,
         in_flight::double precision as "inFlight",
@@ -169,7 +173,10 @@ export class QueueStatsReader {
         dead_letters_waiting::double precision as "deadLettersWaiting",
         noisy_groups::double precision as "noisyGroups",
         left_to_move::double precision as "leftToMove"
-      from trunkline._list_queue_figures($1, $2, $3, $4)`,
+      from trunkline._list_queue_figures($1, $2, $3, $4)
+      cross join lateral (
+        select tags, paused_at, paused_by from trunkline.queues where account_id = $1 and name = queue_name limit 1
+      ) as own`,
       [accountId, search, name, limit],
     );
     const keyOf = (queueName: string) => `${accountId}/${queueName}`;

@@ -47,7 +47,10 @@ export function addSessionRoutes(
   );
 }
 
-function userNameOf(access: Access | undefined, rootKeyId: string | undefined): string | null {
+export function userNameOf(
+  access: Access | undefined,
+  rootKeyId: string | undefined,
+): string | null {
   if (access?.accessKeyId === undefined) {
     return null;
   }

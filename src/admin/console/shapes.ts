@@ -45,6 +45,9 @@ export const queueSummary = Type.Object({
   noisyGroups: count,
   /** About how many messages a running message move task has still to move. Null when none is running. */
   leftToMove: nullable(count),
+  /** Both are null unless the queue is paused. */
+  pausedAt: nullable(time),
+  pausedBy: nullable(Type.String()),
   /** Visible messages during the last hour, one figure for every two minutes, the latest last. */
   lastHour: Type.Array(count),
 });
@@ -153,7 +156,7 @@ export const moveMessages = Type.Object({
 /** What became of selected messages. Only those that are done have left the queue. */
 export const selectionOutcome = Type.Object({
   done: count,
-  /** A consumer has them. */
+  /** A consumer has them or, in a move, an earlier selected message of their FIFO group. */
   inFlight: count,
   /** They had left the queue before. */
   missing: count,

@@ -1,4 +1,4 @@
-import { sql } from 'kysely';
+import { type NotNull, sql } from 'kysely';
 import { LRUCache } from 'lru-cache';
 import pTimeout from 'p-timeout';
 import { Counter, Gauge, Registry } from 'prom-client';
@@ -74,11 +74,28 @@ function findDeadLetterQueues(
     .execute();
 }
 
+type PausedQueue = QueueName & { paused_at: Date; paused_by: string };
+
+/** Includes queues that have too few messages for the other metrics. */
+function findPausedQueues(statements: StatementRunner, maxQueues: number): Promise<PausedQueue[]> {
+  return statements.typed
+    .selectFrom('trunkline.queues')
+    .select(['account_id', 'name as queue_name', 'paused_at', 'paused_by'])
+    .where('paused_at', 'is not', null)
+    .orderBy('paused_at')
+    .limit(maxQueues)
+    .$narrowType<{ paused_at: NotNull; paused_by: NotNull }>()
+    .execute();
+}
+
 const queueLabels = ['account', 'queue'] as const;
 
 /** The figures of the queues with most messages. They are in the database, so all servers have the same. */
 export class QueueMetrics {
-  readonly #rows: LRUCache<'rows', { rows: Row[]; deadLetterQueues: QueueName[] }>;
+  readonly #rows: LRUCache<
+    'rows',
+    { rows: Row[]; deadLetterQueues: QueueName[]; pausedQueues: PausedQueue[] }
+  >;
   readonly #registry = new Registry();
   readonly #databaseUp = this.#gauge(
     'trunkline_database_up',
@@ -105,6 +122,11 @@ export class QueueMetrics {
     'trunkline_queue_dead_letter_info',
     'Has the value 1 for a queue that is the target of a redrive policy.',
     queueLabels,
+  );
+  readonly #pausedAt = this.#gauge(
+    'trunkline_queue_paused_timestamp_seconds',
+    'When a queue was paused, in Unix time. Retention keeps running while it is.',
+    [...queueLabels, 'paused_by'],
   );
   readonly #sent = this.#counter('sent', 'Messages sent to a queue.', queueLabels);
   readonly #deleted = this.#counter('deleted', 'Messages deleted from a queue.', queueLabels);
@@ -144,7 +166,11 @@ export class QueueMetrics {
           left join trunkline._queue_metrics($1) on true`,
           [maxQueues],
         );
-        return { rows, deadLetterQueues: await findDeadLetterQueues(statements, rows, maxQueues) };
+        return {
+          rows,
+          deadLetterQueues: await findDeadLetterQueues(statements, rows, maxQueues),
+          pausedQueues: await findPausedQueues(statements, maxQueues),
+        };
       },
     });
   }
@@ -167,6 +193,10 @@ export class QueueMetrics {
     }
     for (const { account_id: account, queue_name: queue } of found?.deadLetterQueues ?? []) {
       this.#deadLetterInfo.set({ account, queue }, 1);
+    }
+    for (const paused of found?.pausedQueues ?? []) {
+      const { account_id: account, queue_name: queue, paused_at, paused_by } = paused;
+      this.#pausedAt.set({ account, queue, paused_by }, paused_at.getTime() / 1_000);
     }
     return await this.#registry.getMetricsAsJSON();
   }

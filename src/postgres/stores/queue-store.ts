@@ -81,6 +81,25 @@ export class QueueStore {
       .execute();
   }
 
+  /** Returns false if the queue was already paused. */
+  async pauseQueue(queueId: QueueId, pausedBy: string): Promise<boolean> {
+    return (await this.#changes.run(queueId, '_pause_queue($1, $2)', [queueId, pausedBy])) === true;
+  }
+
+  /** Returns false if the queue was not paused. */
+  async resumeQueue(queueId: QueueId): Promise<boolean> {
+    return (await this.#changes.run(queueId, '_resume_queue($1)', [queueId])) === true;
+  }
+
+  async readPause(queueId: QueueId): Promise<{ pausedAt: Date | null; pausedBy: string | null }> {
+    const pause = await this.#database
+      .selectFrom('trunkline.queues')
+      .select(['paused_at as pausedAt', 'paused_by as pausedBy'])
+      .where('id', '=', queueId)
+      .executeTakeFirst();
+    return pause ?? { pausedAt: null, pausedBy: null };
+  }
+
   async countQueues(): Promise<number> {
     const { count } = await this.#database
       .selectFrom('trunkline.queues')

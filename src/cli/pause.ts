@@ -1,0 +1,44 @@
+import { hostname } from 'node:os';
+import type { Argv } from 'yargs';
+import { withLocatedQueue } from './command-database.ts';
+import { queueName } from './options.ts';
+import { report } from './output.ts';
+
+export function describePause(queue: string, pausedAt: Date, pausedBy: string | null): string {
+  return `${queue} was paused by ${pausedBy} at ${pausedAt.toISOString()}. Retention keeps running, so its messages still expire.`;
+}
+
+export function pauseCommands(parser: Argv<{ json: boolean }>) {
+  return parser
+    .command(
+      'pause <queue>',
+      'Stop delivering messages from a queue',
+      (options) => options.positional('queue', queueName),
+      ({ queue, json }) =>
+        withLocatedQueue(queue, async ({ id, home: { store } }) => {
+          // Operators share the server's database role, so it would not identify anyone.
+          const user = process.env['USER'] ?? process.env['USERNAME'] ?? 'cli';
+          const isChanged = await store.pauseQueue(id, `${user}@${hostname()}`);
+          const { pausedAt, pausedBy } = await store.readPause(id);
+          report(
+            json,
+            { queueName: queue, isChanged, pausedAt, pausedBy },
+            pausedAt ? describePause(queue, pausedAt, pausedBy) : `${queue} was resumed meanwhile.`,
+          );
+        }),
+    )
+    .command(
+      'resume <queue>',
+      'Deliver messages from a paused queue again',
+      (options) => options.positional('queue', queueName),
+      ({ queue, json }) =>
+        withLocatedQueue(queue, async ({ id, home: { store } }) => {
+          const isChanged = await store.resumeQueue(id);
+          report(
+            json,
+            { queueName: queue, isChanged },
+            isChanged ? `Resumed ${queue}.` : `${queue} is not paused.`,
+          );
+        }),
+    );
+}
