@@ -13,7 +13,8 @@ export interface MessageFilter {
   /** A message ID or sequence number. */
   id?: string | undefined;
   group?: string | undefined;
-  state?: StoredMessage['state'] | undefined;
+  /** `archived`, `deleted`, `discarded` and `expired` search the archive instead of the backlog. */
+  state?: StoredMessage['state'] | 'archived' | undefined;
   /** The name of the queue that dead-lettered the message. */
   source?: string | undefined;
   /** A reason, a whole error, or `(none)`. */
@@ -23,12 +24,14 @@ export interface MessageFilter {
 /** A message that was read without being received. */
 export interface StoredMessage {
   messageId: string;
-  state: 'visible' | 'in_flight' | 'delayed';
+  state: 'visible' | 'in_flight' | 'delayed' | 'deleted' | 'discarded' | 'expired';
   body: string;
   messageAttributes: MessageAttributeValues;
   receiveCount: number;
   sentAt: Date;
+  /** The archive does not keep it, and reports `sentAt`. */
   visibleAt: Date;
+  archivedAt: Date | undefined;
   messageGroupId: string | undefined;
   sequenceNumber: string | undefined;
   deadLetterQueueSourceArn: string | undefined;
@@ -47,6 +50,7 @@ export interface DescribedMessage {
   messageAttributes: StoredAttributes | null;
   sentAt: string;
   visibleAt: string;
+  archivedAt: string | null;
   firstReceivedAt: string | null;
   receiveCount: number;
   receiveCountOnArrival: number;
@@ -69,6 +73,7 @@ export function toStoredMessage(message: DescribedMessage): StoredMessage {
     receiveCount: message.receiveCount,
     sentAt: new Date(message.sentAt),
     visibleAt: new Date(message.visibleAt),
+    archivedAt: message.archivedAt === null ? undefined : new Date(message.archivedAt),
     messageGroupId: message.messageGroupId ?? undefined,
     sequenceNumber: message.sequenceNumber ?? undefined,
     deadLetterQueueSourceArn: message.deadLetterQueueSourceArn ?? undefined,
