@@ -25,6 +25,7 @@ import {
   requireEmbeddedPostgres,
   startEmbeddedPostgres,
 } from './server/embedded/index.ts';
+import { limitHeapGrowth } from './server/heap.ts';
 import { checkListenAddress, ListenError } from './server/listen-address.ts';
 import { localConsolePort, openLocalConsole } from './server/local-console.ts';
 import { startServer } from './server/server.ts';
@@ -249,6 +250,8 @@ function explain(error: unknown): string {
     `Trunkline stops because of an unexpected error: ${error instanceof Error ? error.stack : error}`
   );
 }
+
+limitHeapGrowth();
 
 const stopping = new AbortController();
 const started = isWorker ? startWorker(stopping.signal) : start(stopping.signal);
