@@ -1,4 +1,5 @@
 import type { PerDatabase } from '../../config/database-settings.ts';
+import { nameDatabase } from '../../postgres/statements/database-fault.ts';
 import { toClientError } from '../../postgres/statements/sqlstate.ts';
 import { SqsError } from '../../sqs/errors.ts';
 import type { QueueDatabase } from './queue-database.ts';
@@ -16,6 +17,11 @@ export class DatabaseSet {
     this.all = all;
     this.main = all[0];
     this.reservations = new Reservations(this.main.statements);
+    if (all.length > 1) {
+      for (const { name, pools } of all) {
+        nameDatabase(pools.requests, name);
+      }
+    }
   }
 
   get(name: string): QueueDatabase | undefined {

@@ -11,8 +11,9 @@ export class DatabaseFault extends SqsError {
   override readonly cause: PlacedError;
 
   constructor({ clientMessage, fault }: FaultTexts, cause: PlacedError) {
-    super('ServiceUnavailable', clientMessage);
-    this.logMessage = `The database${cause.place ? ` at ${cause.place}` : ''} ${fault}`;
+    const database = describeDatabaseOf(cause);
+    super('ServiceUnavailable', clientMessage.replace('The database', database));
+    this.logMessage = `${database}${cause.place ? ` at ${cause.place}` : ''} ${fault}`;
     this.cause = cause;
   }
 }
@@ -110,8 +111,25 @@ interface PlacedError extends DatabaseError {
   place?: string;
 }
 
+const databaseNames = new WeakMap<Pool | Error, string | undefined>();
+
+/** Makes the pool's errors name their entry in TRUNKLINE_DATABASES. Clients may see that name, but not the address. */
+export function nameDatabase(pool: Pool, name: string): void {
+  databaseNames.set(pool, name);
+}
+
+/** The subject of a sentence about the database that raised this error. */
+export function describeDatabaseOf(error: Error): string {
+  const name = databaseNames.get(error);
+  return name === undefined ? 'The database' : `The database ${name} in TRUNKLINE_DATABASES`;
+}
+
 /** Adds the place of its database to an error of a statement. */
-export function withPlace(error: unknown, { options: { connectionString } }: Pool): unknown {
+export function withPlace(error: unknown, pool: Pool): unknown {
+  const { connectionString } = pool.options;
+  if (error instanceof Error) {
+    databaseNames.set(error, databaseNames.get(pool));
+  }
   return error instanceof DatabaseError && connectionString !== undefined
     ? Object.assign(error, { place: describePlace(connectionString) })
     : error;

@@ -3,7 +3,7 @@ import { ConnectionError } from '../../config/connection-string.ts';
 import { errorCodes } from '../../sqs/error-codes.ts';
 import { queueDoesNotExist, SqsError } from '../../sqs/errors.ts';
 import { contentionError } from '../contention/contention.ts';
-import { toDatabaseFault } from './database-fault.ts';
+import { describeDatabaseOf, toDatabaseFault } from './database-fault.ts';
 
 /** What a failure of the database means for the client of an action. */
 
@@ -67,7 +67,7 @@ export function toClientError(error: unknown): unknown {
   if (isUnavailable) {
     return new SqsError(
       'ServiceUnavailable',
-      'The database cannot be reached at the moment. Try again.',
+      `${describeDatabaseOf(error)} cannot be reached at the moment. Try again.`,
     );
   }
   return error;

@@ -173,9 +173,15 @@ it('does without a database that is down, and uses it as soon as it is back', as
   const health = async (server = url) => await (await fetch(`${server}/health`)).json();
   const there = await create('there', inDatabase('third'));
   const here = await create('here', inDatabase('second'));
-  wayToThird.refuse(true);
   const message = { MessageBody: 'x' };
-  expect(await statusOf('SendMessage', { QueueUrl: there, ...message })).toBe(503);
+  expect(await statusOf('SendMessage', { QueueUrl: there, ...message })).toBe(200);
+  wayToThird.refuse(true);
+  for (const server of [url, otherUrl]) {
+    expect(await call(server, 'SendMessage', { QueueUrl: there, ...message })).toMatchObject({
+      status: 503,
+      output: { message: expect.stringMatching(/third.* TRUNKLINE_DATABASES/) },
+    });
+  }
   expect(await statusOf('SendMessage', { QueueUrl: here, ...message })).toBe(200);
   expect(await statusOf('CreateQueue', { QueueName: 'there' })).toBe(503);
   await create('new-meanwhile');
