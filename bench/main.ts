@@ -1,5 +1,6 @@
 import { open, readFile } from 'node:fs/promises';
 import { constants } from 'node:os';
+import { archive } from './archive.ts';
 import { fair } from './fair.ts';
 import { growth } from './growth/benchmark.ts';
 import type { Benchmark, Report, Run } from './harness/benchmark.ts';
@@ -30,6 +31,7 @@ const benchmarks: Record<string, Benchmark> = {
   horizon,
   views,
   fair,
+  archive,
   'many-queues': manyQueues,
   scale,
   soak,

@@ -7,6 +7,8 @@ create table trunkline.archive_entries (
   sent_at timestamptz not null,
   received_at timestamptz,
   first_received_at timestamptz,
+  waiting_time interval,
+  processing_time interval,
   receive_count integer not null,
   message_id uuid not null,
   outcome text not null,

@@ -19,7 +19,7 @@ declare
       _preferred_low_water_mark _queues_to_examine _queues_to_forward _reap_deduplications _reap_fifo_history
       _reap_queue_tombstones _reap_statistics _receive_fifo_messages _receive_messages _refresh_message_groups
       _deduplications_to_copy _places _report_group_head _report_in_flight _search_ids message_peek _maintenance_state _save_maintenance_state
-      _search_messages _describe_messages _count_dead_letters _report_stuck_group'
+      _search_messages _describe_messages _report_archive _trim_archives replay_messages _replay_entries _count_dead_letters _report_stuck_group'
     ],
     -- Scans in the order of an index and look-ups, of which some sort a few rows.
     [

@@ -1,6 +1,7 @@
 import { call } from './call.ts';
 import type { TransactionLike } from './database.ts';
 import type { Executor } from './executor.ts';
+import { requireBetween } from './number-range.ts';
 import { type QueueAttributes, toAttributesJson } from './queue-attributes.ts';
 import type {
   AddPermissionRequest,
@@ -8,6 +9,9 @@ import type {
   ListQueuesRequest,
   QueueRequest,
   RemovePermissionRequest,
+  ReplayMessagesRequest,
+  ReplayResult,
+  SetArchiveRetentionRequest,
   SetQueueAttributesRequest,
   TagQueueRequest,
   UntagQueueRequest,
@@ -83,6 +87,37 @@ export abstract class QueueAdministration {
       queueName,
       toAttributesJson(attributes),
     ]);
+  }
+
+  /** Sets how long the queue keeps deleted, discarded and expired messages. */
+  async setArchiveRetention(
+    { queueName, retentionSeconds }: SetArchiveRetentionRequest,
+    transaction?: TransactionLike,
+  ): Promise<void> {
+    await call(this.executor(transaction), statements.setArchiveRetention, [
+      queueName,
+      String(requireBetween('retentionSeconds', retentionSeconds, 0, Number.MAX_SAFE_INTEGER)),
+    ]);
+  }
+
+  /** Sends copies of archived messages, in their original order. Returns a result for each distinct ID. */
+  async replayMessages(
+    { queueName, messageIds }: ReplayMessagesRequest,
+    transaction?: TransactionLike,
+  ): Promise<ReplayResult[]> {
+    const rows = await call<{
+      message_id: string;
+      outcome: ReplayResult['outcome'];
+      new_message_id: string | null;
+    }>(this.executor(transaction), statements.replayMessages, [
+      queueName,
+      JSON.stringify(messageIds),
+    ]);
+    return rows.map((row) => ({
+      messageId: row.message_id,
+      outcome: row.outcome,
+      newMessageId: row.new_message_id ?? undefined,
+    }));
   }
 
   /** Returns the names of the queues whose redrive policy names the queue, in order. */

@@ -86,6 +86,22 @@ export interface ListQueuesRequest {
   queueNamePrefix?: string | undefined;
 }
 
+export interface SetArchiveRetentionRequest extends QueueRequest {
+  /** Up to 365 days. Zero turns the archive off and deletes its contents. */
+  retentionSeconds: number;
+}
+
+export interface ReplayMessagesRequest extends QueueRequest {
+  messageIds: readonly string[];
+}
+
+export interface ReplayResult {
+  messageId: string;
+  outcome: 'replayed' | 'not_found';
+  /** The ID of the copy. */
+  newMessageId: string | undefined;
+}
+
 export interface TagQueueRequest extends QueueRequest {
   tags: Readonly<Record<string, string>>;
 }

@@ -122,6 +122,18 @@ from trunkline.discard_messages(
   queue_name => $1::text, message_ids => array(select json_array_elements_text($2::text::json))
 )`,
 
+  setArchiveRetention: `
+select 'true' as result
+from trunkline.set_archive_retention(
+  queue_name => $1::text, retention_seconds => ceil($2::text::double precision)::bigint
+)`,
+
+  replayMessages: `
+select to_json(replayed)::text as result
+from trunkline.replay_messages(
+  queue_name => $1::text, message_ids => array(select json_array_elements_text($2::text::json))
+) as replayed`,
+
   listQueues: `
 select to_json(name)::text as result
 from trunkline.list_queues(queue_name_prefix => $1::text) as name`,

@@ -20,6 +20,7 @@ import {
   reapTransfersService,
   recordRunsServices,
   rescanService,
+  trimArchivesService,
 } from './maintenance/services.ts';
 import { statisticsService } from './maintenance/statistics.ts';
 import { WorkProbe } from './maintenance/work-probe.ts';
@@ -93,6 +94,7 @@ export class DatabaseRuntime {
         reapFifoHistoryService(maintenanceStatements),
         reapTombstonesService(maintenanceStatements),
         reapTransfersService(maintenanceStatements),
+        trimArchivesService(maintenanceStatements),
         statisticsService(maintenanceStatements),
         probe.gate(noisyGroupsService(maintenanceStatements), 'is_in_use', 'has_preference_scans'),
         ...recordRunsServices(maintenanceStatements, probe),

@@ -128,6 +128,9 @@ begin
         where known.queue_id = (p_queue).id and known.group_id = removable.group_id
       )
   );
+  if (p_queue).archive_id is not null then
+    perform trunkline._archive_messages(p_queue, v_tids, 'expired', p_now);
+  end if;
   delete from trunkline.messages as message
   where message.ctid = any (v_tids) and message.queue_id + 0 = (p_queue).id;
   get diagnostics v_removed = row_count;

@@ -42,6 +42,8 @@ begin
       from trunkline._reap_fifo_history(v_rows, p_state.fifo_history_from) as run;
     when 'reap queue tombstones' then
       v_has_more := trunkline._reap_queue_tombstones(v_rows) > 0;
+    when 'trim archives' then
+      v_has_more := trunkline._trim_archives(10000) >= 10000;
     when 'reap deduplication ids' then
       select run.next_page is not null, run.next_page into v_has_more, p_state.deduplications_page
       from trunkline._reap_deduplications(40, coalesce(p_state.deduplications_page, 0)) as run;

@@ -19,7 +19,8 @@ begin
         then 'Must be a string of 1 to 1024 characters.'
       when trunkline._has_forbidden_characters(v_value) then 'Contains a character that no message can contain.'
       when v_key = 'state' and v_value not in ('visible', 'in_flight', 'delayed')
-        then 'Must be visible, in_flight or delayed.'
+          and not trunkline._is_archive_state(v_value)
+        then 'Must be visible, in_flight or delayed; or, for the archive, archived, deleted, discarded or expired.'
       when v_key = 'attribute' and starts_with(v_value, '=') then 'Must be name or name=value.'
       when v_key = 'id' and trunkline._parse_message_id(v_value) is null and trunkline._parse_row_id(v_value) is null
         then 'Must be a message id or a sequence number.'
@@ -89,3 +90,11 @@ return coalesce(p_message_id = trunkline._parse_message_id(p_filter ->> 'id'), t
       = p_filter ->> 'reason'
     or trunkline._last_error(p_last_error, p_attributes) = p_filter ->> 'reason'
   );
+
+-- Returns whether the state in a filter selects the archive instead of the backlog.
+create or replace function trunkline._is_archive_state(p_state text)
+returns boolean
+language sql
+immutable
+parallel safe
+return coalesce(p_state in ('archived', 'deleted', 'discarded', 'expired'), false);

@@ -13,7 +13,7 @@ set search_path = pg_catalog, pg_temp
 as $$
 declare
   v_queue constant trunkline.queues := trunkline._find_queue(queue_name, 'receive');
-  v_message_ids constant uuid[] := trunkline._require_message_ids(message_ids::text[]);
+  v_message_ids constant uuid[] := trunkline._require_message_ids(message_ids);
   v_destination trunkline.queues;
   v_ids bigint[];
 begin
@@ -56,7 +56,7 @@ set search_path = pg_catalog, pg_temp
 as $$
 declare
   v_queue constant trunkline.queues := trunkline._find_queue(queue_name, 'receive');
-  v_message_ids constant uuid[] := trunkline._require_message_ids(message_ids::text[]);
+  v_message_ids constant uuid[] := trunkline._require_message_ids(message_ids);
   v_ids constant bigint[] := trunkline._locate_messages(v_queue.id, v_message_ids);
 begin
   return query
@@ -68,7 +68,7 @@ end
 $$;
 
 -- Returns the distinct message ids, in the order given. Raises TQ013 for a null array and TQ012 for a malformed id.
-create or replace function trunkline._require_message_ids(p_message_ids text[])
+create or replace function trunkline._require_message_ids(p_message_ids anyarray)
 returns uuid[]
 language plpgsql
 immutable
@@ -80,9 +80,13 @@ begin
   if p_message_ids is null then
     raise exception 'The request must contain the parameter MessageIds.'
       using errcode = 'TQ013', hint = 'array_agg returns null for no rows. Use array(select ...) instead.';
+  elsif pg_typeof(p_message_ids) <> all ('{uuid[],text[],varchar[]}'::regtype[]) then
+    -- A cast from the caller's own type would run the caller's code with the owner's privileges.
+    raise exception 'Value for parameter MessageIds is invalid. Reason: Must be an array of uuid or text.'
+      using errcode = 'TQ012';
   end if;
   select coalesce(left(id, 100), 'null') into v_invalid
-  from unnest(p_message_ids) as id
+  from unnest(p_message_ids::text[]) as id
   where (id ~* '^[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$') is not true
   limit 1;
   if found then

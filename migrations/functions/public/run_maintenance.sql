@@ -12,7 +12,7 @@ declare
   -- The first fold proposes a commit horizon, and the second reaches it.
   v_tasks text[] := array[
     'expire messages', 'finish receives', 'move messages', 'fold counts', 'fold counts', 'find noisy groups',
-    'reap FIFO history', 'reap queue tombstones'
+    'reap FIFO history', 'reap queue tombstones', 'trim archives'
   ];
   v_task text;
 begin

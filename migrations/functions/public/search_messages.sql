@@ -20,7 +20,8 @@ begin
     perform trunkline._raise_invalid_number_of_messages(max_number_of_messages);
   end if;
   return query
-  select trunkline._describe_messages(v_queue, step.ids, 'infinity', v_now), step.examined, step.next_cursor
+  select
+    trunkline._describe_messages(v_queue, step.ids, 'infinity', v_now, filter ->> 'state'), step.examined, step.next_cursor
   from trunkline._search_messages(
     v_queue, trunkline._require_json_object(filter, 'filter'), newest_first, max_number_of_messages::integer, cursor, v_now
   ) as step;

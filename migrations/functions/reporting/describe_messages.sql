@@ -7,11 +7,13 @@ parallel safe
 return to_char(p_time at time zone 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.MS"Z"');
 
 -- Returns the result of _show_messages as the JSON array that the library, the CLI and the console share.
+-- p_state is that of the search, and says whether the ids are in the archive. A search step already limits their bytes.
 create or replace function trunkline._describe_messages(
   p_queue trunkline.queues,
   p_ids bigint[],
   p_max_bytes double precision,
-  p_now timestamptz
+  p_now timestamptz,
+  p_state text default null
 )
 returns json
 language plpgsql
@@ -31,26 +33,38 @@ begin
       'visibleAt', trunkline._iso_time(shown.visible_at),
       'firstReceivedAt', trunkline._iso_time(shown.first_received_at),
       'receiveCount', shown.receive_count,
-      'receiveCountOnArrival', coalesce(stored.receive_count_on_arrival, 0),
+      'receiveCountOnArrival', coalesce(shown.receive_count_on_arrival, 0),
       'senderId', shown.sender_id,
       'messageGroupId', shown.group_id,
       'messageDeduplicationId', shown.deduplication_id,
       'sequenceNumber', shown.sequence_number,
       'deadLetterQueueSourceArn', shown.dead_letter_source_arn,
-      'lastError', stored.last_error,
-      'lastErrorAt', trunkline._iso_time(stored.last_error_at),
-      'reason', trunkline._failure_reason(stored.last_error)
+      'lastError', shown.last_error,
+      'lastErrorAt', trunkline._iso_time(shown.last_error_at),
+      'reason', trunkline._failure_reason(shown.last_error),
+      'archivedAt', trunkline._iso_time(shown.archived_at)
     )
-    from trunkline._show_messages(p_queue, p_ids, p_max_bytes, p_now) as shown
-    cross join lateral (
+    from (
+      select shown.*, stored.*, null::timestamptz as archived_at
+      from trunkline._show_messages(p_queue, p_ids, p_max_bytes, p_now) as shown
+      cross join lateral (
+        select
+          message.receive_count_on_arrival,
+          trunkline._last_error(message.last_error, message.attributes) as last_error,
+          message.last_error_at
+        from trunkline.messages as message
+        where message.queue_id = (p_queue).id and message.id = shown.id
+        limit 1
+      ) as stored
+      where not trunkline._is_archive_state(p_state)
+      union all
       select
-        message.receive_count_on_arrival,
-        trunkline._last_error(message.last_error, message.attributes) as last_error,
-        message.last_error_at
-      from trunkline.messages as message
-      where message.queue_id = (p_queue).id and message.id = shown.id
-      limit 1
-    ) as stored
+        id, message_id, outcome, body, attributes, sent_at, sent_at, first_received_at, receive_count, sender_id,
+        group_id, deduplication_id, case when (p_queue).is_fifo then trunkline._sequence_number(id) end,
+        dead_letter_source_arn, null, trunkline._last_error(last_error, attributes), null, archived_at
+      from trunkline._find_archive_entries((p_queue).archive_id, p_ids)
+      where trunkline._is_archive_state(p_state)
+    ) as shown
   ));
 end
 $$;

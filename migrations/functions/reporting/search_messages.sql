@@ -1,6 +1,31 @@
+-- Returns the subquery that a search reads: the backlog of a queue or, if the state asks for it, its archive.
+create or replace function trunkline._search_source(p_queue trunkline.queues, p_state text, p_now timestamptz)
+returns text
+language plpgsql
+stable
+set search_path = pg_catalog, pg_temp
+as $$
+begin
+  if trunkline._is_archive_state(p_state) then
+    return format(
+      '(select *, outcome as state, archived_at > %L as is_retained from trunkline.archive_entries where archive_id = %L)',
+      to_json(trunkline._require_archive(p_queue, p_now)) #>> '{}', (p_queue).archive_id
+    );
+  end if;
+  -- Unlike a cast to text, to_json does not depend on DateStyle.
+  return format(
+    '(select *, trunkline._message_state(message, %L) as state, sent_at > %L as is_retained
+    from trunkline.messages as message where queue_id = %s)',
+    to_json(p_now) #>> '{}',
+    to_json(p_now - make_interval(secs => (p_queue).message_retention_seconds)) #>> '{}',
+    (p_queue).id
+  );
+end
+$$;
+
 -- Returns the range of messages.id that a search has yet to read; a cursor is such a range as text. The first step
 -- fixes the upper bound, so a search ends however fast messages arrive.
-create or replace function trunkline._search_range(p_queue trunkline.queues, p_cursor text)
+create or replace function trunkline._search_range(p_source text, p_cursor text)
 returns int8range
 language plpgsql
 stable
@@ -8,18 +33,11 @@ set search_path = pg_catalog, pg_temp
 as $$
 declare
   v_bounds constant bigint[] := regexp_match(p_cursor, '^\[([0-9]{1,18}),([0-9]{1,18})\)$');
+  v_end bigint;
 begin
   if p_cursor is null then
-    return int8range(0, coalesce(
-      (
-        select message.id + 1
-        from trunkline.messages as message
-        where message.queue_id = (p_queue).id
-        order by message.id desc
-        limit 1
-      ),
-      0
-    ));
+    execute format('select id + 1 from %s as message order by id desc limit 1', p_source) into v_end;
+    return int8range(0, coalesce(v_end, 0));
   elsif (v_bounds[1] < v_bounds[2]) is not true then
     raise exception 'Value % for parameter cursor is invalid. Reason: Must come from the previous step of a search.',
       left(p_cursor, 100)
@@ -52,8 +70,9 @@ as $$
 declare
   v_max_examined constant integer := 20000;
   v_now constant timestamptz := coalesce(p_now, clock_timestamp());
+  v_source constant text := trunkline._search_source(p_queue, p_filter ->> 'state', v_now);
   v_row_id constant bigint := trunkline._parse_row_id(p_filter ->> 'id');
-  v_range int8range := trunkline._search_range(p_queue, p_cursor) * int8range(v_row_id, v_row_id, '[]');
+  v_range int8range := trunkline._search_range(v_source, p_cursor) * int8range(v_row_id, v_row_id, '[]');
   v_scanned bigint[];
   v_candidates bigint[];
   v_candidate record;
@@ -71,21 +90,17 @@ begin
               or $4 ? 'attribute' and pg_column_size(attributes) > 1024
               or trunkline._matches_filter($4, message_id, body, attributes, group_id, dead_letter_source_arn, null)
             )
-            and ($4 ->> 'state' is null or state = $4 ->> 'state')
-            and sent_at > $6
+            and (coalesce($4 ->> 'state', 'archived') = 'archived' or state = $4 ->> 'state')
+            and is_retained
         )
-      from (
-        select *, trunkline._message_state(message, $5) as state
-        from trunkline.messages as message
-        where queue_id = $1 and %s
-        limit $7
-      ) as scanned
+      from (select * from %s as message where %s limit $1) as scanned
     $scan$,
+    v_source,
     format(
       case
         -- The row comparisons leave the planner no choice but the index of groups.
-        when (p_queue).is_fifo and p_filter ? 'group' then
-          '(group_id, id) >= ($8, $2) and (group_id, id) < ($8, $3) and group_id between $8 and $8
+        when (p_queue).is_fifo and p_filter ? 'group' and not trunkline._is_archive_state(p_filter ->> 'state') then
+          '(group_id, id) >= ($5, $2) and (group_id, id) < ($5, $3) and group_id between $5 and $5
           and deduplication_id is not null order by group_id %1$s, id %1$s'
         else 'id >= $2 and id < $3 order by id %s'
       end,
@@ -93,26 +108,24 @@ begin
     )
   )
   into v_scanned, v_candidates
-  using
-    (p_queue).id, lower(v_range), upper(v_range), p_filter - 'reason', v_now,
-    v_now - make_interval(secs => (p_queue).message_retention_seconds), v_max_examined, p_filter ->> 'group';
+  using v_max_examined, lower(v_range), upper(v_range), p_filter - 'reason', p_filter ->> 'group';
 
   ids := '{}';
   v_last_id := v_scanned[v_max_examined];
   for v_candidate in execute
     'select found.*
-    from unnest($2) as candidate (id)
+    from unnest($1) as candidate (id)
     cross join lateral (
       select
         id,
         octet_length(body) + coalesce(octet_length(attributes::text), 0) as bytes,
-        trunkline._matches_filter($3, message_id, body, attributes, group_id, dead_letter_source_arn, last_error)
+        trunkline._matches_filter($2, message_id, body, attributes, group_id, dead_letter_source_arn, last_error)
           as is_match
-      from trunkline.messages as message
-      where queue_id = $1 and message.id = candidate.id
+      from ' || v_source || ' as message
+      where message.id = candidate.id
       limit 1
     ) as found'
-    using (p_queue).id, v_candidates, p_filter
+    using v_candidates, p_filter
   loop
     if v_candidate.is_match then
       ids := ids || v_candidate.id;

@@ -176,6 +176,26 @@ export function reapTombstonesService(statements: StatementRunner): BackgroundSe
   };
 }
 
+/** Removes archived messages past their retention, and counts new ones. */
+export function trimArchivesService(statements: StatementRunner): BackgroundService {
+  // More than other services take, because trimming has to outpace all consumers together.
+  const limit = 10_000;
+  return {
+    name: 'trim archives',
+    async runOnce(): Promise<number> {
+      const [run] = await statements.run<{ handled: string }>(
+        'select trunkline._trim_archives($1) as handled',
+        [limit],
+      );
+      const handled = Number(run?.handled);
+      if (handled >= limit) {
+        return pauseWithMoreMs;
+      }
+      return handled > 0 ? reapPauseMs : maxExpiryPauseMs;
+    },
+  };
+}
+
 /** Removes the ids of transfers from other databases that nobody will store again. */
 export function reapTransfersService(statements: StatementRunner): BackgroundService {
   return {

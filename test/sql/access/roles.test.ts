@@ -47,7 +47,7 @@ async function namesOf(query: string): Promise<string[]> {
   return rows.map(({ name }) => name);
 }
 
-const peekViews = ['dead_letter_reasons', 'queue_messages'];
+const peekViews = ['archived_messages', 'dead_letter_reasons', 'queue_messages'];
 
 const messageFunctions = [
   '_find_commits',
@@ -71,6 +71,7 @@ const messageFunctions = [
   'message_peek',
   'receive_message',
   'record_message_error',
+  'replay_messages',
   'run_maintenance',
   'run_maintenance_step',
   'search_messages',
