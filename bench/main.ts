@@ -18,6 +18,7 @@ import { manyQueues } from './many-queues.ts';
 import { scale } from './scale.ts';
 import { soak } from './soak.ts';
 import { sql } from './sql/benchmark.ts';
+import { fifo } from './sql/fifo.ts';
 import { views } from './views.ts';
 
 /** Runs one benchmark or all: database, measurements, tables; and everything closed in reverse at the end. */
@@ -25,6 +26,7 @@ import { views } from './views.ts';
 const benchmarks: Record<string, Benchmark> = {
   http,
   sql,
+  fifo,
   library,
   latency,
   growth,

@@ -1,5 +1,5 @@
-import { messageBody } from '../harness/load.ts';
 import type { SqlQueue } from './sql-queue.ts';
+import { typicalEvents } from './workloads.ts';
 
 /** What a queue cannot do without, on a plain table: no attributes, counts, receipts or retention. */
 export const rawStatements: SqlQueue = {
@@ -16,11 +16,11 @@ export const rawStatements: SqlQueue = {
     );
     await client.query('truncate raw_messages');
   },
-  async send(client, count) {
+  async send(client, count, { body } = typicalEvents) {
     await client.query({
       name: 'raw_send',
       text: 'insert into raw_messages (body) select unnest($1::text[]) returning id',
-      values: [Array.from({ length: count }, () => messageBody)],
+      values: [Array.from({ length: count }, () => body)],
     });
     return count;
   },

@@ -1,49 +1,28 @@
 import { randomUUID } from 'node:crypto';
-import { messageBody } from '../harness/load.ts';
+import { nextAttributes } from '../harness/messages.ts';
 import { truncateMessages } from '../harness/truncate-messages.ts';
 import type { SqlQueue } from './sql-queue.ts';
-import { bodyOnly, type Workload } from './workloads.ts';
+import { nextGroupId, typicalEvents } from './workloads.ts';
 
 /** The public functions, as a program of any language calls them. */
-export const trunklineFunctions = queueOf(
-  'Trunkline',
-  'bench',
-  {},
-  (count, { body, attributes }) => [
-    Array.from({ length: count }, () => body),
-    null,
-    attributes && Array.from({ length: count }, () => messageAttributes(attributes())),
-  ],
-);
+export const trunklineFunctions: SqlQueue = queueOf('Trunkline', 'bench', {}, () => []);
 
-function messageAttributes(values: Record<string, string>): string {
-  const entries = Object.entries(values).map(([name, StringValue]) => [
-    name,
-    { DataType: 'String', StringValue },
+/** The same with a FIFO queue. */
+export function trunklineFifo(groupCount: number): SqlQueue {
+  return queueOf('Trunkline FIFO', 'bench.fifo', { FifoQueue: 'true' }, (length) => [
+    Array.from({ length }, () => nextGroupId(groupCount)),
+    Array.from({ length }, () => randomUUID()),
   ]);
-  return JSON.stringify(Object.fromEntries(entries));
 }
 
-/** The same with a FIFO queue of a hundred groups. */
-export const trunklineFifoFunctions = queueOf(
-  'Trunkline FIFO',
-  'bench.fifo',
-  { FifoQueue: 'true' },
-  (count) => [
-    Array.from({ length: count }, () => messageBody),
-    null,
-    null,
-    Array.from({ length: count }, () => String(Math.floor(Math.random() * 100))),
-    Array.from({ length: count }, () => randomUUID()),
-  ],
-);
+export const trunklineFifoFunctions: SqlQueue = trunklineFifo(100);
 
-/** @param toArguments what send_message_batch takes after the queue's name */
+/** @param toArguments what send_message_batch takes after the attributes */
 function queueOf(
   name: string,
   queueName: string,
   attributes: Record<string, string>,
-  toArguments: (count: number, workload: Workload) => unknown[],
+  toArguments: (count: number) => unknown[],
 ): SqlQueue {
   return {
     name,
@@ -54,8 +33,14 @@ function queueOf(
         JSON.stringify(attributes),
       ]);
     },
-    async send(client, count, workload = bodyOnly) {
-      const values = [queueName, ...toArguments(count, workload)];
+    async send(client, count, { body, hasAttributes } = typicalEvents) {
+      const values = [
+        queueName,
+        Array.from({ length: count }, () => body),
+        null,
+        hasAttributes ? Array.from({ length: count }, nextAttributes) : null,
+        ...toArguments(count),
+      ];
       await client.query({
         name: `send to ${queueName}`,
         text: `select * from trunkline.send_message_batch(${values.map((_, index) => `$${index + 1}`)})`,

@@ -1,5 +1,4 @@
-import { randomBytes, randomUUID } from 'node:crypto';
-import { messageBody } from '../harness/load.ts';
+import { jsonEvent, messageBody } from '../harness/messages.ts';
 
 /** What the messages of a measurement contain. */
 export interface Workload {
@@ -7,33 +6,30 @@ export interface Workload {
   body: string;
   /** The body for a queue that only stores JSON. */
   json: string;
-  /** Returns the attributes of the next message. */
-  attributes?(): Record<string, string>;
+  hasAttributes: boolean;
 }
+
+const letters = 'abcdefghijklmnop'.repeat(16);
 
 export const bodyOnly: Workload = {
   name: '256 B',
-  body: messageBody,
-  json: JSON.stringify(messageBody),
+  body: letters,
+  json: JSON.stringify(letters),
+  hasAttributes: false,
 };
 
-/** A JSON event of about this size, with a type, a tenant and a trace id. */
-export function jsonEvents(name: string, sizeBytes: number): Workload {
-  const item = () => ({ sku: randomBytes(8).toString('hex'), quantity: 2, price: '19.90' });
-  const length = Math.round(sizeBytes / (JSON.stringify(item()).length + 1));
-  const body = JSON.stringify({ items: Array.from({ length }, item) });
-  let count = 0;
-  return {
-    name: `${name}, 3 attributes`,
-    body,
-    json: body,
-    attributes() {
-      count += 1;
-      return {
-        type: `order.v${count % 7}`,
-        tenant: `tenant-${count % 1_000}`,
-        traceId: randomUUID(),
-      };
-    },
-  };
+function events(size: string, body: string): Workload {
+  return { name: `${size}, 3 attributes`, body, json: body, hasAttributes: true };
+}
+
+export const smallEvents: Workload = events('0.3 kB', jsonEvent(256));
+export const typicalEvents: Workload = events('1.4 kB', messageBody);
+export const largeEvents: Workload = events('32 kB', jsonEvent(32_000));
+
+let count = 0;
+
+/** Cycles through the ids of so many message groups. */
+export function nextGroupId(groupCount: number): string {
+  count += 1;
+  return String(count % groupCount);
 }
