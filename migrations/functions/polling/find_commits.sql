@@ -126,7 +126,7 @@ begin
     end if;
     exit when pg_catalog.clock_timestamp() >= v_deadline;
     -- Backs off as unrelated commits use up CPU time. pg_sleep rounds up to 4 ms.
-    perform pg_catalog.pg_sleep(least(greatest(0.0035, v_busy_seconds * 2), 0.025));
+    perform pg_catalog.pg_sleep(least(greatest(0.0035, v_busy_seconds * 3), 0.025));
   end loop;
 end
 $$;

@@ -38,7 +38,7 @@ const polling = {
   text: `
 select unseen::text, queues::text
 from trunkline._find_commits($1::text::int8multirange, $2::text::bigint[])`,
-  pauseMs: 40,
+  pauseMs: 60,
 };
 
 /** Asking first keeps errors out of the application's transactions and PostgreSQL's log. */

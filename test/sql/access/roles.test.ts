@@ -50,13 +50,13 @@ async function namesOf(query: string): Promise<string[]> {
 const peekViews = ['archived_messages', 'dead_letter_reasons', 'queue_messages'];
 
 const messageFunctions = [
-  '_find_commits',
-  '_wait_for_commits',
   '_body_json',
   '_failure_reason',
+  '_find_commits',
   '_last_error',
   '_may_peek',
   '_peek_messages',
+  '_wait_for_commits',
   'change_message_visibility',
   'change_message_visibility_batch',
   'dead_letter_message',
