@@ -57,6 +57,8 @@ const calls = {
   manage: [
     `select trunkline.create_queue('NAME')`,
     `select trunkline.set_queue_attributes('NAME', '{"DelaySeconds": 1}')`,
+    `select trunkline.pause_queue('NAME')`,
+    `select trunkline.resume_queue('NAME')`,
     `select trunkline.purge_queue('NAME')`,
   ],
 };

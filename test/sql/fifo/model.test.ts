@@ -25,6 +25,7 @@ import {
   setDelay,
 } from '../../support/fifo-calls.ts';
 import { runTask, startTask } from '../../support/move-tasks.ts';
+import { pick, repair, setPaused } from '../../support/repair-calls.ts';
 import { runLength } from '../../support/run-length.ts';
 import { countMessages, deleteQueue, purgeQueue } from '../../support/standard-calls.ts';
 import { type Entry, FifoQueueModel, type ModelSettings } from './model.ts';
@@ -177,7 +178,9 @@ const receives = fc
       text: `receive ${limit} for ${visibilityTimeoutSeconds ?? "the queue's timeout"}, in-flight limit ${inFlightLimit}, attempt ${attemptId}`,
       async run(model, real, now) {
         const options = { limit, visibilityTimeoutSeconds, inFlightLimit, attemptId, now };
-        if (model.isRefused(attemptId)) {
+        if (model.isPaused) {
+          expect(await receive(others, real.queueId, options)).toEqual([]);
+        } else if (model.isRefused(attemptId)) {
           const received = receive(others, real.queueId, options);
           await expect(received).rejects.toMatchObject({ code: 'TQ005' });
         } else {
@@ -247,19 +250,57 @@ const startsOfTasks = fc.constant(
   command({ text: 'start a message move task', run: startAndJudge }),
 );
 
-async function runAndJudge(model: FifoQueueModel, real: Real, limit: number): Promise<void> {
+async function arrivalsDuring(real: Real, work: () => Promise<unknown>) {
   const before = await storedMessages(real);
-  await runTask(others, { limit, now: new Date(model.nowMs) });
-  const arrived = (await storedIn(others, real.queueId))
+  await work();
+  return (await storedIn(others, real.queueId))
     .filter(({ message_id }) => !before.has(message_id))
     .map(({ message_id, id, body }) => ({ messageId: message_id, sequence: BigInt(id), body }));
-  model.runMoveTask(limit, arrived);
+}
+
+async function runAndJudge(model: FifoQueueModel, real: Real, limit: number): Promise<void> {
+  const run = () => runTask(others, { limit, now: new Date(model.nowMs) });
+  model.runMoveTask(limit, await arrivalsDuring(real, run));
 }
 
 const runsOfTasks = fc.constantFrom(1, 2, 500).map((limit) =>
   command({
     text: `move ${limit}`,
     run: (model, real) => runAndJudge(model, real, limit),
+  }),
+);
+
+const pauses = fc.constantFrom(true, false, false).map((isPaused) =>
+  command({
+    text: isPaused ? 'pause' : 'resume',
+    async run(model, real) {
+      await setPaused(others, real.queueId, isPaused);
+      model.isPaused = isPaused;
+    },
+  }),
+);
+
+const discards = fc.tuple(fc.nat(255), fc.boolean()).map(([mask, isAutocommit]) =>
+  command({
+    text: `discard by mask ${mask}${isAutocommit ? '' : ', as an application'}`,
+    async run(model, real, now) {
+      const ids = pick([...(await storedMessages(real))], mask);
+      const outcomes = await repair(others, 'discard', real.queueId, ids, { now, isAutocommit });
+      expect(outcomes).toEqual(ids.map((id) => model.discard(id)));
+    },
+  }),
+);
+
+const redrives = fc.nat(255).map((mask) =>
+  command({
+    text: `redrive by mask ${mask}`,
+    async run(model, real, now) {
+      const ids = pick(model.dead, mask);
+      // An application would wait for Ann's groups.
+      const options = { now, isAutocommit: model.isAnnInTransaction };
+      const redrive = () => repair(others, 'redrive', real.deadLetterQueueId, ids, options);
+      model.redrive(ids, await arrivalsDuring(real, redrive));
+    },
   }),
 );
 
@@ -464,15 +505,18 @@ const commands = [
   reapings,
   clearings,
   purges,
+  pauses,
+  discards,
   reconfigurations,
   delayChanges,
   countings,
 ];
-const tasks = [startsOfTasks, startsOfTasks, runsOfTasks, runsOfTasks];
+const tasks = [startsOfTasks, startsOfTasks, runsOfTasks, runsOfTasks, redrives];
 const size = { maxCommands: 100, size: 'max' } as const;
 
 /** After everything: whoever waits long enough gets all that is left, and no trace of it remains. */
 async function receiveTheRest(model: FifoQueueModel, real: Real): Promise<void> {
+  await setPaused(others, real.queueId, false);
   if (model.isAnnInTransaction) {
     await ann.query('commit');
     model.commit();

@@ -101,12 +101,16 @@ interface Offer {
   isCertain: boolean;
 }
 
+/** A dead letter that may be redriven. */
+type Candidate = DeadLetter & { isExpired: boolean; isLocked: boolean };
+
 const windowMs = 300_000;
 const maxInFlightMs = 12 * 3_600_000;
 const purgeIntervalMs = 60_000;
 
 export class FifoQueueModel {
   nowMs: number;
+  isPaused = false;
   settings: ModelSettings;
   readonly attemptIds = ['a', 'b'];
   /** Stored messages in the order of their sequence numbers. */
@@ -415,12 +419,35 @@ export class FifoQueueModel {
 
   /** A run of the message move task. @param arrived what has come back to the queue, in order */
   runMoveTask(limit: number, arrived: readonly Arrived[]): void {
+    this.#return(arrived, (letters) => this.#moveTask?.run(letters, limit, this.nowMs) ?? []);
+  }
+
+  redrive(ids: readonly string[], arrived: readonly Arrived[]): void {
+    this.#return(arrived, (letters) =>
+      letters.filter(({ id, isExpired, isLocked }) => ids.includes(id) && !isExpired && !isLocked),
+    );
+  }
+
+  discard(id: string): string {
+    const message = this.#messages.find((known) => known.id === id);
+    if (message === undefined || this.#isExpired(message)) {
+      return 'missing';
+    }
+    if (message.receiveCount > 0 && message.visibleAtMs > this.nowMs) {
+      return 'in_flight';
+    }
+    this.#messages = this.#messages.filter((known) => known !== message);
+    this.#touch([message.group]);
+    return 'done';
+  }
+
+  #return(arrived: readonly Arrived[], choose: (letters: Candidate[]) => Candidate[]): void {
     const letters = this.#deadLetters.map((letter) => ({
       ...letter,
       isExpired: this.#isDeadLetterExpired(letter),
       isLocked: this.#transaction?.groups.has(letter.group) === true,
     }));
-    const moving = this.#moveTask?.run(letters, limit, this.nowMs) ?? [];
+    const moving = choose(letters);
     check(arrived.length === moving.length, `${arrived.length} moved, not ${moving.length}.`);
     moving.forEach((letter, index) => {
       const message = arrived[index];

@@ -231,6 +231,17 @@ const wrongCalls: Record<string, WrongCall[]> = {
     ['TQ013', { ...standard, label: null }],
     ['TQ012', { ...standard, label: 'a' }],
   ],
+  pause_queue: wrongQueues(),
+  resume_queue: wrongQueues(),
+  discard_messages: [
+    ...wrongQueues({ message_ids: [] }),
+    ['TQ013', { ...standard, message_ids: null }],
+    ['TQ012', { ...standard, message_ids: ['x'] }],
+  ],
+  redrive_messages: [
+    ...wrongQueues({ message_ids: [] }),
+    ['TQ012', { ...standard, message_ids: [], destination_queue_name: 'standard' }],
+  ],
   purge_queue: [...wrongQueues(), ['TQ003', { queue_name: 'purged' }]],
   delete_queue: wrongQueues(),
   start_message_move_task: [

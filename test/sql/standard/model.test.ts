@@ -13,6 +13,7 @@ import { useDatabase } from '../../support/database.ts';
 import { deadLetter, setPolicy, storedIn } from '../../support/dead-letters.ts';
 import { DeadLettersElsewhere, longestRetention } from '../../support/dead-letters-elsewhere.ts';
 import { runTask, startTask } from '../../support/move-tasks.ts';
+import { pick, repair, setPaused } from '../../support/repair-calls.ts';
 import { runLength } from '../../support/run-length.ts';
 import type { Connection } from '../../support/sessions.ts';
 import {
@@ -186,6 +187,10 @@ const receives = fc
       isPossible: (model) => !model.isInTransaction(client) || inFlightLimit === inFlightQuota,
       async run(model, real, now) {
         const options = { limit, visibilityTimeoutSeconds, inFlightLimit, now };
+        if (model.isPaused) {
+          expect(await receive(session(client), real.queueId, options)).toEqual([]);
+          return;
+        }
         const headroom = model.headroom(client, inFlightLimit);
         if (headroom <= 0) {
           await expect(receive(session(client), real.queueId, options)).rejects.toMatchObject({
@@ -247,19 +252,60 @@ const startsOfTasks = fc.constant(
   command({ text: 'start a message move task', run: startAndJudge }),
 );
 
-async function runAndJudge(model: StandardQueueModel, real: Real, limit: number): Promise<void> {
+async function arrivalsDuring(real: Real, work: () => Promise<unknown>) {
   const before = new Set((await storedIn(database.pool, real.queueId)).map(({ id }) => id));
-  await runTask(database.pool, { limit, now: new Date(model.nowMs) });
-  const arrived = (await storedIn(database.pool, real.queueId))
+  await work();
+  return (await storedIn(database.pool, real.queueId))
     .filter(({ id }) => !before.has(id))
     .map(({ message_id, body }) => ({ messageId: message_id, body }));
-  model.runMoveTask(limit, arrived);
+}
+
+async function runAndJudge(model: StandardQueueModel, real: Real, limit: number): Promise<void> {
+  const run = () => runTask(database.pool, { limit, now: new Date(model.nowMs) });
+  model.runMoveTask(limit, await arrivalsDuring(real, run));
 }
 
 const runsOfTasks = fc.constantFrom(1, 2, 500).map((limit) =>
   command({
     text: `move ${limit}`,
     run: (model, real) => runAndJudge(model, real, limit),
+  }),
+);
+
+const pauses = fc.constantFrom(true, false, false).map((isPaused) =>
+  command({
+    text: isPaused ? 'pause' : 'resume',
+    async run(model, real) {
+      await setPaused(database.pool, real.queueId, isPaused);
+      model.isPaused = isPaused;
+    },
+  }),
+);
+
+const discards = fc.tuple(anyClient, fc.nat(255)).map(([client, mask]) =>
+  command({
+    text: `${client} discards by mask ${mask}`,
+    async run(model, real, now) {
+      const stored = await storedIn(session(client), real.queueId);
+      const ids = pick(stored, mask).map(({ message_id }) => message_id);
+      const options = { now, isAutocommit: false };
+      const outcomes = await repair(session(client), 'discard', real.queueId, ids, options);
+      expect(outcomes).toEqual(ids.map((id) => model.discard(client, id)));
+    },
+  }),
+);
+
+const redrives = fc.nat(255).map((mask) =>
+  command({
+    text: `redrive by mask ${mask}`,
+    async run(model, real, now) {
+      // The model sorts them by their random IDs, which a seed would not reproduce.
+      const stored = await storedIn(database.pool, real.deadLetterQueueId);
+      const ids = pick(stored, mask).map(({ message_id }) => message_id);
+      const options = { now, isAutocommit: false };
+      const redrive = () => repair(database.pool, 'redrive', real.deadLetterQueueId, ids, options);
+      model.redrive(ids, await arrivalsDuring(real, redrive));
+    },
   }),
 );
 
@@ -428,14 +474,17 @@ const commands = [
   expiries,
   clearings,
   purges,
+  pauses,
+  discards,
   reconfigurations,
   countings,
 ];
-const tasks = [startsOfTasks, startsOfTasks, runsOfTasks, runsOfTasks];
+const tasks = [startsOfTasks, startsOfTasks, runsOfTasks, runsOfTasks, redrives];
 const size = { maxCommands: 80, size: 'max' } as const;
 
 /** After everything: whoever waits long enough gets all that is left. */
 async function receiveTheRest(model: StandardQueueModel, real: Real): Promise<void> {
+  await setPaused(database.pool, real.queueId, false);
   for (const client of clients) {
     if (model.isInTransaction(client)) {
       await session(client).query('commit');

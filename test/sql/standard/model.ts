@@ -51,11 +51,18 @@ interface Message {
   pending: { client: string; state: State | undefined } | undefined;
 }
 
+/** A dead letter that may be redriven. */
+type Candidate = Pick<Message, 'id' | 'body' | 'number'> & {
+  isExpired: boolean;
+  isLocked: boolean;
+};
+
 const maxInFlightMs = 12 * 3600 * 1000;
 const purgeIntervalMs = 60_000;
 
 export class StandardQueueModel {
   nowMs: number;
+  isPaused = false;
   settings: Settings;
   /** In the order they were sent. */
   readonly #messages = new Map<string, Message>();
@@ -254,12 +261,38 @@ export class StandardQueueModel {
 
   /** A run of the message move task. @param arrived what has come back to the queue, in order */
   runMoveTask(limit: number, arrived: readonly Stored[]): void {
+    this.#return(arrived, (letters) => this.#moveTask?.run(letters, limit, this.nowMs) ?? []);
+  }
+
+  redrive(ids: readonly string[], arrived: readonly Stored[]): void {
+    this.#return(arrived, (letters) =>
+      letters.filter(({ id, isExpired, isLocked }) => ids.includes(id) && !isExpired && !isLocked),
+    );
+  }
+
+  discard(client: string, id: string): string {
+    const message = this.#messages.get(id);
+    const state = message && this.#state(client, message);
+    if (!message || !state || this.#isExpired(state)) {
+      return 'missing';
+    }
+    if (state.receiveCount > 0 && state.visibleAtMs > this.nowMs) {
+      return 'in_flight';
+    }
+    if (message.pending !== undefined && message.pending.client !== client) {
+      return 'busy';
+    }
+    this.#write(client, message, undefined);
+    return 'done';
+  }
+
+  #return(arrived: readonly Stored[], choose: (letters: Candidate[]) => Candidate[]): void {
     const letters = [...this.#messages.values()].flatMap(({ id, body, number, committed }) =>
       committed?.isDead
         ? [{ id, body, number, isExpired: this.#isExpired(committed), isLocked: false }]
         : [],
     );
-    const moving = this.#moveTask?.run(letters, limit, this.nowMs) ?? [];
+    const moving = choose(letters);
     const bodies = [moving, arrived].map((messages) => messages.map(({ body }) => body).join());
     if (bodies[0] !== bodies[1]) {
       throw new Error(`The task has moved ${bodies[1]} instead of ${bodies[0]}.`);
