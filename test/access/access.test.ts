@@ -5,6 +5,7 @@ import { describe, expect, it } from 'vitest';
 import { refusal } from '../support/both-protocols.ts';
 import { jsonError, sendForm, sendJson, xmlError } from '../support/protocol-requests.ts';
 import { openServer } from '../support/server.ts';
+import { fillForSlowTask } from '../support/slow-move-task.ts';
 import { onlyItem, requireDefined } from '../support/values.ts';
 import { otherAccount, ownAccount, policyOf, rootKey, useGuardedServer } from './access-keys.ts';
 import { credentials, signers } from './signature/signers.ts';
@@ -237,10 +238,7 @@ describe.each(['JSON', 'Query'] as const)('Over %s', (protocol) => {
     const source = await createQueue();
     const RedrivePolicy = JSON.stringify({ deadLetterTargetArn: source.arn, maxReceiveCount: 1 });
     const destination = await createQueue({ RedrivePolicy });
-    await root().sendMessageBatch({
-      QueueUrl: source.QueueUrl,
-      Entries: ['1', '2', '3'].map((Id) => ({ Id, MessageBody: 'x' })),
-    });
+    await fillForSlowTask(root(), source.QueueUrl);
     const { TaskHandle } = await root().startMessageMoveTask({
       SourceArn: source.arn,
       // Where messages without a source can go, so that the task still runs when it is cancelled.

@@ -3,6 +3,7 @@ import { expect, it, vi } from 'vitest';
 import { describeOverBothProtocols, refusal } from '../../support/both-protocols.ts';
 import { inMainDatabase } from '../../support/other-databases.ts';
 import { useWaitingPolls } from '../../support/server-events.ts';
+import { fillForSlowTask } from '../../support/slow-move-task.ts';
 import { call } from '../../support/sql-api-calls.ts';
 import { onlyItem, requireDefined } from '../../support/values.ts';
 
@@ -137,8 +138,8 @@ describeOverBothProtocols('Message move tasks', (sqs) => {
   });
 
   it('are cancelled, and say how many messages have moved', async () => {
-    const { origin, dead, deadArn, destination, destinationArn } = await createQueues();
-    await exhaust(origin, ['1', '2', '3']);
+    const { dead, deadArn, destination, destinationArn } = await createQueues();
+    await fillForSlowTask(sqs.client, dead);
     const { TaskHandle } = await sqs.client.startMessageMoveTask({
       SourceArn: deadArn,
       DestinationArn: destinationArn,
@@ -163,7 +164,7 @@ describeOverBothProtocols('Message move tasks', (sqs) => {
     const task = await untilEnded(deadArn);
     expect(task).toMatchObject({ Status: 'CANCELLED', ApproximateNumberOfMessagesMoved });
     expect(task).not.toHaveProperty('TaskHandle');
-    expect((await sqs.counts(dead)).visible).toBe(3 - Number(ApproximateNumberOfMessagesMoved));
+    expect((await sqs.counts(dead)).visible).toBe(100 - Number(ApproximateNumberOfMessagesMoved));
     expect(await refusal(sqs.client.cancelMessageMoveTask({ TaskHandle }))).toEqual({
       code: 'ResourceNotFoundException',
       status: 404,
@@ -172,8 +173,8 @@ describeOverBothProtocols('Message move tasks', (sqs) => {
   });
 
   it('fail when the destination is deleted', async () => {
-    const { origin, deadArn, destination, destinationArn } = await createQueues();
-    await exhaust(origin, ['1', '2', '3']);
+    const { dead, deadArn, destination, destinationArn } = await createQueues();
+    await fillForSlowTask(sqs.client, dead);
     await sqs.client.startMessageMoveTask({
       SourceArn: deadArn,
       DestinationArn: destinationArn,
@@ -187,13 +188,13 @@ describeOverBothProtocols('Message move tasks', (sqs) => {
   });
 
   it('are the same in SQL', async () => {
-    const { origin, dead, deadArn, deadName, destination, destinationArn } = await createQueues(
+    const { dead, deadArn, deadName, destination, destinationArn } = await createQueues(
       {},
       '',
       inMainDatabase,
     );
     const { pool } = sqs.database;
-    await exhaust(origin, ['1', '2']);
+    await fillForSlowTask(sqs.client, dead);
     const source = { source_queue_name: deadName };
     const [started] = await call<{ start_message_move_task: string }>(
       pool,
@@ -221,13 +222,13 @@ describeOverBothProtocols('Message move tasks', (sqs) => {
         destination_queue_name: destinationArn.split(':').at(-1),
         max_number_of_messages_per_second: 1,
         approximate_number_of_messages_moved: requireDefined(cancelled).cancel_message_move_task,
-        approximate_number_of_messages_to_move: '2',
+        approximate_number_of_messages_to_move: '100',
         failure_reason: null,
         started_at: expect.any(Date),
       },
     ]);
     const { visible } = await sqs.counts(dead);
-    expect(visible + Number(cancelled?.cancel_message_move_task)).toBe(2);
+    expect(visible + Number(cancelled?.cancel_message_move_task)).toBe(100);
   });
 
   it('are refused for what is missing, unknown or not possible', async () => {

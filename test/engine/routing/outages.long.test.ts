@@ -184,8 +184,11 @@ async function playRound(round: number): Promise<void> {
       }
       await moved;
       if (minutes > 0) {
+        // A cut-over that an outage has interrupted takes 20 seconds to start again.
+        const unfinished = `select name, to_json(move) from trunkline.queue_moves as move
+          join trunkline.queues on id = queue_id`;
         await expect
-          .poll(() => everywhere('select from trunkline.queue_moves'), { interval: 500 })
+          .poll(() => everywhere(unfinished), { interval: 500, timeout: 120_000 })
           .toEqual([]);
       }
     }
