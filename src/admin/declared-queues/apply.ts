@@ -7,6 +7,7 @@ import {
   TrunklineError,
 } from '../../client/index.ts';
 import { InputError } from '../../config/input/input-error.ts';
+import { typedDatabase } from '../../postgres/statements/typed-database.ts';
 import { queueArn } from '../../sqs/queue-address.ts';
 import type { DeclaredQueue } from './queues-file.ts';
 
@@ -16,6 +17,7 @@ export interface QueueChange {
   isNew: boolean;
   attributes: ChangedValue[];
   tags: ChangedValue[];
+  archive?: ChangedValue | undefined;
 }
 
 export interface ChangedValue {
@@ -63,8 +65,9 @@ export async function applyQueues(
       isNew ? {} : await trunkline.listQueueTags({ queueName }),
       Object.is,
     );
-    if (isNew || attributes.length > 0 || tags.length > 0) {
-      changes.push({ name: queueName, isNew, attributes, tags, declared: queue });
+    const archive = await archiveChange(pool, server.accountId, queue);
+    if (isNew || attributes.length > 0 || tags.length > 0 || archive) {
+      changes.push({ name: queueName, isNew, attributes, tags, archive, declared: queue });
     }
   }
   if (changes.length > 0) {
@@ -81,6 +84,13 @@ export async function applyQueues(
           // The database checks names and values.
           const attributes: SettableQueueAttributes = valuesOf(change.attributes);
           await at(queue, trunkline.setQueueAttributes({ queueName, attributes }, transaction));
+        }
+        if (change.archive) {
+          const retentionSeconds = Number(change.archive.after);
+          await at(
+            queue,
+            trunkline.setArchiveRetention({ queueName, retentionSeconds }, transaction),
+          );
         }
         if (change.tags.length > 0) {
           const tags = valuesOf(change.tags);
@@ -100,13 +110,36 @@ export async function applyQueues(
   return changes.map(({ declared: _declared, ...change }) => change);
 }
 
+async function archiveChange(
+  pool: Pool,
+  accountId: string,
+  { name, archiveRetentionSeconds: wanted }: DeclaredQueue,
+): Promise<ChangedValue | undefined> {
+  if (wanted === undefined) {
+    return undefined;
+  }
+  const present = await typedDatabase(pool)
+    .selectFrom('trunkline.queues')
+    .select('archive_retention_seconds as seconds')
+    .where('account_id', '=', accountId)
+    .where('name', '=', name)
+    .executeTakeFirst();
+  return wanted === (present?.seconds ?? 0)
+    ? undefined
+    : { name: 'archiveRetentionSeconds', before: present?.seconds?.toString(), after: `${wanted}` };
+}
+
 function attributesOfNew(queueName: string): Record<string, string> {
   return queueName.endsWith('.fifo') ? { FifoQueue: 'true' } : {};
 }
 
 /** Returns a change as lines for people. */
-export function describeChange({ name, isNew, attributes, tags }: QueueChange): string {
-  const values = [...attributes, ...tags.map((tag) => ({ ...tag, name: `tag ${tag.name}` }))];
+export function describeChange({ name, isNew, attributes, tags, archive }: QueueChange): string {
+  const values = [
+    ...attributes,
+    ...(archive ? [archive] : []),
+    ...tags.map((tag) => ({ ...tag, name: `tag ${tag.name}` })),
+  ];
   return [
     `${isNew ? '+' : '~'} ${name}`,
     ...values.map(({ name: what, before, after }) =>

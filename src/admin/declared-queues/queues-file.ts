@@ -8,6 +8,8 @@ export interface DeclaredQueue {
   /** By their names in SQS. Policies may be objects. */
   attributes: Record<string, unknown>;
   tags: Record<string, string>;
+  /** Zero turns the archive off, and undefined leaves it as it is. */
+  archiveRetentionSeconds?: number | undefined;
   /** Where it is in the file, such as `queues.yaml:3`. */
   place: string;
   /** Where its attributes are, by their names. */
@@ -45,7 +47,7 @@ function queuesIn(root: YamlNode, path: string): DeclaredQueue[] {
       return new Map();
     }
     const expected = allowed
-      ? `Only ${allowed.join(' and ')} can be here.`
+      ? `Only ${new Intl.ListFormat('en-GB').format(allowed)} can be here.`
       : 'Names and values are expected here.';
     if (!(node.value instanceof Map)) {
       throw errorAt(path, node.line, expected);
@@ -75,16 +77,30 @@ function queuesIn(root: YamlNode, path: string): DeclaredQueue[] {
     return text;
   }
 
+  function seconds(node: YamlNode, name: string): number {
+    const value = toData(node, numericKeys, name);
+    if (Array.isArray(value) || !/^\d{1,15}$/.test(String(value))) {
+      throw errorAt(path, node.line, `${name} must be a whole number of seconds.`);
+    }
+    return Number(value);
+  }
+
   const queues = members(root, ['queues']).get('queues');
   if (!(queues?.value instanceof Map)) {
     throw errorAt(path, queues?.line ?? 1, 'The file needs a mapping named queues.');
   }
   return [...queues.value].map(([name, queue]) => {
-    const { attributes, tags } = Object.fromEntries(members(queue, ['attributes', 'tags']));
+    const archiveKey = 'archiveRetentionSeconds';
+    const {
+      attributes,
+      tags,
+      [archiveKey]: archive,
+    } = Object.fromEntries(members(queue, ['attributes', 'tags', archiveKey]));
     return {
       name,
       attributes: mapMembers(attributes, (node, key) => toData(node, numericKeys, key)),
       tags: mapMembers(tags, tagValue),
+      archiveRetentionSeconds: archive && seconds(archive, archiveKey),
       place: `${path}:${queue.line}`,
       attributePlaces: mapMembers(attributes, ({ line }) => `${path}:${line}`),
     };

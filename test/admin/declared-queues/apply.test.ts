@@ -114,7 +114,10 @@ it.each([
   ['queues: [a, b]', /:1: The file needs a mapping named queues/],
   ['', /:1: The file needs a mapping/],
   ['queues:\n  a: {}\nothers: {}', /:3: Only queues can be here/],
-  ['queues:\n  a:\n    Attributes: {}', /:3: Only attributes and tags can be here/],
+  [
+    'queues:\n  a:\n    Attributes: {}',
+    /:3: Only attributes, tags and archiveRetentionSeconds can be here/,
+  ],
   ['queues:\n  a:\n    tags: [x]', /:3: Names and values are expected here/],
   ['queues:\n  a: {}\n  a: {}', /:3: Map keys must be unique/],
   ['queues:\n  a: {', /:2: /],

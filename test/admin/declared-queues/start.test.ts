@@ -36,6 +36,8 @@ it('a server does not start with a wrong file, and names the line', async () => 
   const TRUNKLINE_QUEUES_FILE = fileOf('queues:\n  declared:\n    tag: {}\n');
   const environment = { DATABASE_URL: database.url, TRUNKLINE_QUEUES_FILE };
   const { output, exitCode } = await runServerProcess(compiled, environment);
-  expect(output).toContain('queues.yaml:3: Only attributes and tags can be here.');
+  expect(output).toContain(
+    'queues.yaml:3: Only attributes, tags and archiveRetentionSeconds can be here.',
+  );
   expect(exitCode).toBe(1);
 });
