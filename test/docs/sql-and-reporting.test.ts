@@ -20,6 +20,8 @@ const pagesWithExamples = [
   'guides/fifo-queues.md',
   'guides/fair-queues.md',
   'guides/dead-letters.md',
+  'guides/archive.md',
+  'operations/runbook.md',
   'reference/sql-api.md',
   'reference/sql-privileges.md',
   'reference/views.md',
