@@ -9,7 +9,7 @@ import type { GatedService, WorkProbe } from './work-probe.ts';
  */
 const horizonPauseMs = { traffic: 300, nothingFolded: 500, quiet: 2_000 };
 /** More count deltas than this in one run are traffic. */
-const deltasOfTraffic = 500;
+const deltasOfTraffic = 50;
 /** How often unfinished receives are looked for. */
 const receivesPauseMs = 2_000;
 const rescanPauseMs = 60_000;
