@@ -60,10 +60,33 @@ create table trunkline.delivery_failures (
   primary key (failed_at, subscription_id, message_id)
 );
 
+-- Serves maintenance, which limits dropped and dead-lettered deliveries separately.
+create index delivery_failures_kind_idx on trunkline.delivery_failures ((dead_letter_queue_name is null), failed_at);
+
 create table trunkline.topic_grants (
   role_name text not null,
   account_id text not null,
   topic_name_pattern text not null,
   privilege text not null,
   primary key (role_name, account_id, topic_name_pattern, privilege)
+);
+
+-- A validated message on its way from a topic to its queues.
+create type trunkline.notification as (
+  message_id uuid,
+  sequence_number text,
+  body text,
+  subject text,
+  attributes jsonb,
+  -- Differs from attributes with MessageStructure, where they are filtered on but not delivered.
+  filter_attributes jsonb,
+  group_id text,
+  deduplication_id text,
+  trace_header text,
+  raw_size_bytes integer,
+  -- Why no queue can take the raw form, or null.
+  raw_failure text,
+  -- The envelope before and after the subscription id.
+  envelope_head text,
+  envelope_tail text
 );

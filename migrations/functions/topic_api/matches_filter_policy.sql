@@ -1,0 +1,21 @@
+-- Returns whether a subscription with this filter policy would get the message. Raises TQ102 for an invalid policy.
+create or replace function trunkline.matches_filter_policy(
+  filter_policy anycompatible,
+  message text,
+  message_attributes jsonb default null,
+  filter_policy_scope text default null
+)
+returns boolean
+language plpgsql
+security definer
+set search_path = pg_catalog, pg_temp
+as $$
+declare
+  v_filter constant record :=
+    trunkline._compile_filter(trunkline._require_json_object(filter_policy, 'FilterPolicy')::text, filter_policy_scope);
+  v_attributes constant jsonb := trunkline._accept_notification_attributes(message_attributes);
+begin
+  return v_filter.filter is null
+    or trunkline._filter_document(1, message, v_attributes, v_filter.body_keys, v_filter.has_cidr) @? v_filter.filter;
+end
+$$;

@@ -1,0 +1,171 @@
+-- Returns the filter documents of the notifications, with everything that these subscriptions' filters read.
+create or replace function trunkline._filter_documents(
+  p_notifications trunkline.notification[],
+  p_subscriptions trunkline.subscriptions[]
+)
+returns jsonb
+language plpgsql
+stable
+set search_path = pg_catalog, pg_temp
+as $$
+declare
+  v_body_keys text[];
+  v_has_cidr boolean;
+begin
+  select array_agg(distinct key) filter (where key is not null), bool_or(subscription.filter_has_cidr)
+  into v_body_keys, v_has_cidr
+  from unnest(p_subscriptions) as subscription
+  left join unnest(subscription.filter_body_keys) as key on true;
+  return (
+    select jsonb_agg(trunkline._filter_document(ordinality, body, filter_attributes, v_body_keys, v_has_cidr))
+    from unnest(p_notifications) with ordinality
+  );
+end
+$$;
+
+-- Inlined into the calling statement.
+create or replace function trunkline._delivery_size(p_notification trunkline.notification, p_is_raw boolean)
+returns integer
+language sql
+immutable
+return case
+  when p_is_raw and (p_notification).raw_failure is null then (p_notification).raw_size_bytes
+  else octet_length((p_notification).envelope_head) + 36 + octet_length((p_notification).envelope_tail)
+end;
+
+-- Stores each notification in the queue of every matching subscription, or else in its dead-letter queue. If neither
+-- can take it, raises TQ106 unless p_may_drop. Returns the failed deliveries, and the queues that got messages.
+create or replace function trunkline._deliver(
+  p_topic trunkline.topics,
+  p_notifications trunkline.notification[],
+  p_may_drop boolean,
+  p_has_keys boolean,
+  p_base_url text,
+  p_now timestamptz,
+  out failures jsonb,
+  out queue_ids bigint[]
+)
+language plpgsql
+set search_path = pg_catalog, pg_temp
+as $$
+declare
+  v_subscriptions trunkline.subscriptions[];
+  v_has_filters boolean;
+  v_needs_envelopes boolean;
+  v_documents jsonb;
+  v_all_numbers integer[];
+  v_target record;
+  v_failures trunkline.delivery_failures[];
+  v_ignored record;
+begin
+  -- Read once, so that a concurrent change cannot need an envelope or a body key that was not prepared.
+  select array_agg(subscription), bool_or(subscription.filter is not null), bool_or(not subscription.is_raw)
+  into v_subscriptions, v_has_filters, v_needs_envelopes
+  from trunkline.subscriptions as subscription
+  where subscription.topic_id = p_topic.id;
+
+  for v_number in 1..cardinality(p_notifications) loop
+    v_all_numbers[v_number] := v_number;
+    v_needs_envelopes := v_needs_envelopes or p_notifications[v_number].raw_failure is not null;
+  end loop;
+  if v_has_filters then
+    v_documents := trunkline._filter_documents(p_notifications, v_subscriptions);
+  end if;
+  if v_needs_envelopes then
+    p_notifications := trunkline._with_envelopes(p_topic, p_notifications, p_base_url, p_now);
+  end if;
+
+  -- One row for each target queue, in lock order. `offset 0` keeps the planner from repeating a step's expressions.
+  for v_target in
+    with matched as (
+      select
+        subscription.id,
+        subscription.queue_account_id,
+        subscription.queue_name,
+        subscription.is_raw,
+        subscription.dead_letter_queue_name,
+        subscription.dead_letter_authority,
+        queue.id as queue_id,
+        queue.size_limit,
+        case when queue.id is null then 'queue_missing' else queue.refusal end as refusal,
+        unnest(case
+          when subscription.filter is null then v_all_numbers
+          else array(select jsonb_path_query(v_documents, subscription.filter)::integer)
+        end) as number
+      from unnest(v_subscriptions) as subscription
+      left join lateral (
+        select
+          queue.id,
+          queue.maximum_message_size_bytes as size_limit,
+          trunkline._queue_refusal(queue, p_topic, subscription.authority, p_has_keys) as refusal
+        from trunkline.queues as queue
+        where queue.account_id = subscription.queue_account_id and queue.name = subscription.queue_name
+        offset 0
+      ) as queue on true
+      where subscription.filter is null or v_documents @? subscription.filter
+    ),
+    checked as (
+      select
+        matched.*,
+        coalesce(
+          refusal,
+          case when is_raw then p_notifications[number].raw_failure end,
+          case when trunkline._delivery_size(p_notifications[number], is_raw) > size_limit then 'too_large' end
+        ) as reason
+      from matched
+      offset 0
+    ),
+    routed as (
+      select
+        id, queue_account_id, queue_name, dead_letter_queue_name, number, reason,
+        -- If no queue can take the raw form, the dead-letter queue gets the envelope.
+        is_raw and p_notifications[number].raw_failure is null as is_raw,
+        case when reason is null then queue_id else trunkline._subscription_dead_letter_queue(
+          p_topic, queue_account_id, dead_letter_queue_name, dead_letter_authority, p_has_keys,
+          p_notifications[number], is_raw
+        ) end as target_id
+      from checked
+      order by target_id, number
+    )
+    -- The aggregates keep the order of `routed`.
+    select
+      (select queue from trunkline.queues as queue where queue.id = target_id) as queue,
+      array_agg(case
+        when is_raw then p_notifications[number].body
+        else p_notifications[number].envelope_head || id || p_notifications[number].envelope_tail
+      end) filter (where target_id is not null) as bodies,
+      array_agg(case when is_raw then p_notifications[number].attributes end) as attributes,
+      array_agg(p_notifications[number].group_id) as group_ids,
+      array_agg(case
+        when reason is null then p_notifications[number].deduplication_id
+        else trunkline._dead_letter_deduplication_id(id, p_notifications[number].deduplication_id)
+      end) filter (where p_topic.is_fifo) as deduplication_ids,
+      array_agg(p_notifications[number].trace_header) as trace_headers,
+      array_agg(row(
+        p_now, p_topic.account_id, p_topic.name, id, queue_account_id, queue_name, p_notifications[number].message_id,
+        reason, case when target_id is not null then dead_letter_queue_name end
+      )::trunkline.delivery_failures) filter (where reason is not null) as failures
+    from routed
+    group by target_id
+    order by target_id
+  loop
+    v_failures := v_failures || v_target.failures;
+    continue when v_target.bodies is null;
+    v_ignored := trunkline._store_messages(
+      v_target.queue,
+      v_target.bodies,
+      null,
+      v_target.attributes,
+      case when (v_target.queue).is_fifo = p_topic.is_fifo then v_target.group_ids end,
+      case when (v_target.queue).is_fifo then v_target.deduplication_ids end,
+      v_target.trace_headers
+    );
+    queue_ids := array_append(queue_ids, (v_target.queue).id);
+  end loop;
+
+  if v_failures is not null then
+    perform trunkline._record_delivery_failures(v_failures, p_may_drop);
+    failures := to_jsonb(v_failures);
+  end if;
+end
+$$;

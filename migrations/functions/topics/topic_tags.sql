@@ -1,0 +1,42 @@
+-- Raises TQ104 for too many tags, and TQ102 for an invalid one.
+create or replace function trunkline._check_topic_tags(p_tags jsonb)
+returns void
+language plpgsql
+set search_path = pg_catalog, pg_temp
+as $$
+begin
+  if (select count(*) from jsonb_object_keys(p_tags)) > 50 then
+    raise exception 'A topic can have at most 50 tags.' using errcode = 'TQ104';
+  end if;
+  perform trunkline._reject_parameter('Tags Reason: ' || problem)
+  from jsonb_each(p_tags) as tag
+  cross join trunkline._tag_error(tag.key, case when jsonb_typeof(tag.value) = 'string' then tag.value #>> '{}' end)
+    as problem
+  where problem is not null;
+end
+$$;
+
+create or replace function trunkline._tag_topic(p_account_id text, p_name text, p_tags jsonb)
+returns void
+language plpgsql
+set search_path = pg_catalog, pg_temp
+as $$
+declare
+  v_topic constant trunkline.topics := trunkline._lock_topic(p_account_id, p_name);
+begin
+  perform trunkline._check_topic_tags(v_topic.tags || p_tags);
+  update trunkline.topics set tags = tags || p_tags where id = v_topic.id;
+end
+$$;
+
+create or replace function trunkline._untag_topic(p_account_id text, p_name text, p_tag_keys text[])
+returns void
+language plpgsql
+set search_path = pg_catalog, pg_temp
+as $$
+declare
+  v_topic constant trunkline.topics := trunkline._lock_topic(p_account_id, p_name);
+begin
+  update trunkline.topics set tags = tags - array(select unnest(p_tag_keys)) where id = v_topic.id;
+end
+$$;
