@@ -14,6 +14,7 @@ declare
     [
       v_indexes || ' set enable_bitmapscan = off set enable_sort = off',
       '_check_due_messages _count_hidden _end_move _find_noisy_groups _finish_receive _low_water_marks
+      _reap_delivery_failures
       _locate_messages _message_sources
       _message_low_water_mark _move_next_messages _next_transfer _oldest_message _open_message_groups _peek_ids
       _preferred_low_water_mark _queues_to_examine _queues_to_forward _reap_deduplications _reap_fifo_history
@@ -35,6 +36,8 @@ declare
       '_advance_commit_horizon _dead_letter_message _delete_fifo_messages _noisy_groups _send_fifo_messages
       record_message_error _store_transfer'
     ],
+    -- Look-ups by key, and aggregates that rely on sorted input.
+    [v_indexes || ' set enable_hashagg = off', '_publish'],
     -- One row by a key, or none. To plan such a statement takes longer than to run it.
     [
       'set plan_cache_mode = force_generic_plan',

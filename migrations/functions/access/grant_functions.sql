@@ -55,7 +55,25 @@ begin atomic
     ('cancel_message_move_task', 'manage'),
     ('grant_queues', 'manage'),
     ('revoke_queues', 'manage'),
-    ('list_queue_grants', 'manage');
+    ('list_queue_grants', 'manage'),
+    ('publish', 'topic_publish'),
+    ('publish_batch', 'topic_publish'),
+    ('subscribe', 'topic_subscribe'),
+    ('unsubscribe', 'topic_subscribe'),
+    ('set_subscription_attributes', 'topic_subscribe'),
+    ('list_topics', 'topic_any'),
+    ('get_topic_attributes', 'topic_any'),
+    ('list_topic_tags', 'topic_any'),
+    ('list_subscriptions', 'topic_any'),
+    ('matches_filter_policy', 'topic_any'),
+    ('create_topic', 'topic_manage'),
+    ('delete_topic', 'topic_manage'),
+    ('set_topic_attributes', 'topic_manage'),
+    ('tag_topic', 'topic_manage'),
+    ('untag_topic', 'topic_manage'),
+    ('grant_topics', 'topic_manage'),
+    ('revoke_topics', 'topic_manage'),
+    ('list_topic_grants', 'topic_manage');
 end;
 
 -- Returns everything that Trunkline grants to roles: the privilege that it belongs to, and its clause for GRANT.
@@ -90,7 +108,24 @@ immutable
 return p_privileges
   || case when 'receive' = any (p_privileges) then array['peek'] end
   || case when p_privileges && '{send,receive,peek,manage}' then array['any', 'usage'] end
+  || case when 'topic_manage' = any (p_privileges) then array['topic_subscribe'] end
+  || case when p_privileges && '{topic_publish,topic_subscribe,topic_manage}' then array['topic_any', 'usage'] end
   || case when 'report' = any (p_privileges) then array['usage'] end;
+
+-- Returns all privileges on topics, including those of the built-in roles. Inlined into the calling statement.
+create or replace function trunkline._topic_grants()
+returns table (role_name text, account_id text, topic_name_pattern text, privilege text)
+language sql
+stable
+begin atomic
+  select role_name, account_id, topic_name_pattern, privilege from trunkline.topic_grants
+  union all
+  select made.role_name, settings.account_id, '*', held.privilege
+  from trunkline._built_in_roles() as made
+  cross join trunkline.settings
+  join (values ('publish'), ('manage')) as held (privilege)
+    on case held.privilege when 'publish' then made.may_use_messages else made.may_manage end;
+end;
 
 -- Returns the privileges of _grantable_objects to which a role is entitled by its own grants or as a built-in role.
 create or replace function trunkline._privileges_of(p_role_name text)
@@ -106,7 +141,9 @@ as $$
       case when bool_or(given.may_peek) then 'peek' end,
       case when bool_or(given.may_manage) then 'manage' end,
       case when p_role_name = 'trunkline_report' then 'report' end
-    ],
+    ] || array(
+      select 'topic_' || privilege from trunkline._topic_grants() where role_name = p_role_name
+    ),
     null
   ))
   from (
@@ -135,7 +172,9 @@ as $$
   from pg_roles as role
   join pg_namespace as schema on schema.nspname = 'trunkline' and schema.nspowner <> role.oid
   where role.rolname in (
-    select role_name from trunkline.queue_grants union select role_name from trunkline._built_in_roles()
+    select role_name from trunkline.queue_grants
+    union select role_name from trunkline.topic_grants
+    union select role_name from trunkline._built_in_roles()
   )
 $$;
 

@@ -50,7 +50,7 @@ begin
     when 'sample statistics' then
       select run.sampled_at into p_state.sampled_at from trunkline._sample_statistics(p_state.sampled_at) as run;
     when 'reap statistics' then
-      v_has_more := trunkline._reap_statistics(v_rows) > 0;
+      v_has_more := trunkline._reap_statistics(v_rows) + trunkline._reap_delivery_failures(v_rows) > 0;
     when 'rescan low-water marks' then
       perform from trunkline._rescan_low_water_marks();
   end case;

@@ -13,13 +13,8 @@ begin
     return true;
   end if;
   v_held := array(
-    select unnest(array[case when may_use_messages then 'publish' end, case when may_manage then 'manage' end])
-    from trunkline._built_in_roles()
-    where pg_has_role(v_role, to_regrole(role_name), 'usage')
-      and p_account_id = (select settings.account_id from trunkline.settings)
-    union all
     select privilege
-    from trunkline.topic_grants
+    from trunkline._topic_grants()
     where account_id = p_account_id
       and trunkline._matches_grant(p_name, topic_name_pattern)
       and pg_has_role(v_role, to_regrole(quote_ident(role_name)), 'usage')

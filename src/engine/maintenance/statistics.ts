@@ -21,7 +21,7 @@ interface Position extends QueryResultRow {
   queue_id: string | null;
 }
 
-/** Samples figures of queues for reporting, and removes samples past their retention. */
+/** Samples figures of queues for reporting, and removes old samples and records of failed deliveries. */
 export function statisticsService(statements: StatementRunner): BackgroundService {
   let position: Position = { sampled_at: null, delta_id: null, queue_id: null };
   let allQueuesDueMs = 0;
@@ -52,7 +52,7 @@ export function statisticsService(statements: StatementRunner): BackgroundServic
         return pauseMs;
       }
       const [row] = await statements.run<{ reaped: string }>(
-        'select trunkline._reap_statistics($1) as reaped',
+        'select trunkline._reap_statistics($1) + trunkline._reap_delivery_failures($1) as reaped',
         [samplesPerRun],
       );
       if (Number(row?.reaped) > 0) {
