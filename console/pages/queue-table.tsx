@@ -153,6 +153,15 @@ function Row({ queue, isNarrow, rowIndex }: RowProps) {
         </a>
         {queue.database !== null && <span class="tag">{queue.database}</span>}
         {queue.pausedAt !== null && <span class="tag">paused</span>}
+        {queue.stuckGroupId !== null && (
+          <a
+            class="stuck tag"
+            title={`The group ${queue.stuckGroupId} is stuck on a failing message`}
+            href={queueAddress(queue.name, 'messages', { group: queue.stuckGroupId })}
+          >
+            stuck
+          </a>
+        )}
         {queue.noisyGroups > 0 && <span class="tag">noisy</span>}
         {queue.leftToMove !== null && <span class="tag">moving</span>}
         {isNarrow && <small>{describeBriefly(queue)}</small>}

@@ -28,7 +28,11 @@ select
   ) as left_to_move,
   queue.forwards_to,
   queue.paused_at,
-  queue.paused_by
+  queue.paused_by,
+  case
+    when queue.is_fifo and backlog.visible + backlog.in_flight > 0
+      then trunkline._report_stuck_group(queue.id, statement_timestamp())
+  end as stuck_group_id
 from trunkline.queues as queue
 cross join lateral trunkline._report_backlog(queue.id, statement_timestamp()) as backlog
 -- Retired forwarding queues belong to queues that were deleted.
@@ -62,3 +66,5 @@ comment on column trunkline.queue_backlog.forwards_to is
 comment on column trunkline.queue_backlog.paused_at is
   'When the queue was paused. Null if it is not. Retention keeps running, so messages still expire.';
 comment on column trunkline.queue_backlog.paused_by is 'Role, access key or user that paused the queue.';
+comment on column trunkline.queue_backlog.stuck_group_id is
+  'A FIFO group whose first message has a recorded error or three receives. Checks up to 1,000 blocked groups.';

@@ -1,6 +1,5 @@
 import { createInterface } from 'node:readline/promises';
 import type { Argv } from 'yargs';
-import { duration } from '../admin/duration.ts';
 import type { MessageAttributeValues } from '../client/message-attributes.ts';
 import { Trunkline } from '../client/trunkline.ts';
 import { standardInput } from '../config/input/input-error.ts';
@@ -8,68 +7,12 @@ import { readVerbatim } from '../config/input/text.ts';
 import { withLocatedQueue, withQueueDatabase } from './command-database.ts';
 import { CommandError } from './command-error.ts';
 import { queueName, wholeNumber } from './options.ts';
-import { report, table } from './output.ts';
-
-interface PeekedMessage {
-  messageId: string;
-  state: string;
-  ageSeconds: number;
-  body: string;
-  receiveCount: number;
-  messageGroupId: string | null;
-}
-
-const shownBodyLength = 80;
-
-/** Returns the start of a text in one line, without characters that would control the terminal. */
-function inOneLine(text: string): string {
-  const line = text.replace(/[\p{C}\p{Z}]+/gu, ' ');
-  return line.length > shownBodyLength ? `${line.slice(0, shownBodyLength - 1)}…` : line;
-}
+import { report } from './output.ts';
+import { peekCommand } from './peek.ts';
 
 /** The commands about the messages of a queue. */
 export function messageCommands(parser: Argv<{ json: boolean }>) {
-  return parser
-    .command(
-      'peek <queue>',
-      'Show messages without receiving them',
-      (options) =>
-        options.positional('queue', queueName).options({
-          count: wholeNumber('How many, up to 1000; 10 by default'),
-          state: { choices: ['visible', 'in_flight', 'delayed'], describe: 'Only such messages' },
-          newest: { type: 'boolean', default: false, describe: 'The newest first' },
-        }),
-      ({ queue, count = 10, state, newest, json }) =>
-        withQueueDatabase(
-          queue,
-          async ({ pool }) => {
-            const { rows } = await pool.query<PeekedMessage>(
-              `select
-              message_id as "messageId",
-              state,
-              extract(epoch from age)::double precision as "ageSeconds",
-              body,
-              message_attributes as "messageAttributes",
-              sent_at as "sentAt",
-              visible_at as "visibleAt",
-              first_received_at as "firstReceivedAt",
-              receive_count as "receiveCount",
-              message_group_id as "messageGroupId",
-              message_deduplication_id as "messageDeduplicationId",
-              sequence_number as "sequenceNumber",
-              dead_letter_queue_source_arn as "deadLetterQueueSourceArn"
-            from trunkline.message_peek($1, $2, $3, $4)`,
-              [queue, count, state, newest],
-            );
-            report(
-              json,
-              rows,
-              rows.length > 0 ? tableOfMessages(rows) : 'There is no such message.',
-            );
-          },
-          { onlyReads: true },
-        ),
-    )
+  return peekCommand(parser)
     .command(
       'send <queue> [body]',
       'Send a message',
@@ -123,20 +66,6 @@ export function messageCommands(parser: Argv<{ json: boolean }>) {
           report(json, { queueName: queue }, `All messages of ${queue} are removed.`);
         }),
     );
-}
-
-function tableOfMessages(messages: readonly PeekedMessage[]): string {
-  return table(
-    ['message id', 'state', 'age', 'receives', 'group', 'body'],
-    messages.map((message) => [
-      message.messageId,
-      message.state.replace('_', ' '),
-      duration(message.ageSeconds),
-      String(message.receiveCount),
-      message.messageGroupId ?? '-',
-      inOneLine(message.body),
-    ]),
-  );
 }
 
 async function readStandardInput(): Promise<string> {

@@ -27,6 +27,7 @@ interface QueueBacklog {
   drainSeconds: number | null;
   pausedAt: Date | null;
   pausedBy: string | null;
+  stuckGroupId: string | null;
 }
 
 async function readBacklogs(prefix: string): Promise<QueueBacklog[]> {
@@ -66,6 +67,7 @@ async function readBacklogsOf(pool: Pool, prefix: string): Promise<QueueBacklog[
       seconds(ref('estimated_drain_time')).as('drainSeconds'),
       'paused_at as pausedAt',
       'paused_by as pausedBy',
+      'stuck_group_id as stuckGroupId',
     ])
     .where(({ fn, val }) => fn('starts_with', ['queue_name', val(prefix)]))
     .where((eb) => eb('forwards_to', 'is', null).or(sql`visible + in_flight + delayed`, '>', 0))
@@ -79,6 +81,11 @@ function tableOfBacklogs(backlogs: readonly QueueBacklog[]): string {
   const hasDatabases = backlogs.some(({ database }) => database !== undefined);
   const hasAccounts = new Set(backlogs.map(({ accountId }) => accountId)).size > 1;
   const rate = (perMinute: number | null) => (perMinute === null ? '-' : perMinute.toFixed(0));
+  const stuck = backlogs.flatMap(({ queueName, stuckGroupId }) =>
+    stuckGroupId === null
+      ? []
+      : [`${queueName}: the group ${stuckGroupId} is stuck on a failing message.`],
+  );
   const pauses = backlogs.flatMap(({ queueName, pausedAt, pausedBy }) =>
     pausedAt ? [describePause(queueName, pausedAt, pausedBy)] : [],
   );
@@ -101,7 +108,7 @@ function tableOfBacklogs(backlogs: readonly QueueBacklog[]): string {
       queue.pausedAt ? 'paused' : duration(queue.drainSeconds),
     ]),
   );
-  return [figures, ...pauses].join('\n');
+  return [figures, ...pauses, ...stuck].join('\n');
 }
 
 function firstLines(text: string, count: number): string {

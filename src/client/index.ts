@@ -33,6 +33,7 @@ export { fromSequelize } from './executors/sequelize.ts';
 export { fromTypeOrm } from './executors/type-orm.ts';
 export type { Message } from './message.ts';
 export type { MessageAttributeValue, MessageAttributeValues } from './message-attributes.ts';
+export type { MessageFilter, StoredMessage } from './message-search.ts';
 export type {
   NewQueueAttributes,
   QueueAttributes,

@@ -1,4 +1,5 @@
 import type { MessageAttributeValues } from './message-attributes.ts';
+import type { MessageFilter } from './message-search.ts';
 import type { NewQueueAttributes, SettableQueueAttributes } from './queue-attributes.ts';
 
 /** The parameters of the methods of Trunkline. Names are those of SQS. Times are in seconds. */
@@ -55,6 +56,18 @@ export interface ReceiptRequest extends QueueRequest {
 export interface DeadLetterMessageRequest extends ReceiptRequest {
   /** For whoever looks at the dead-letter queue. Its first 1 024 characters are kept. */
   reason: string;
+}
+
+export interface RecordMessageErrorRequest extends ReceiptRequest {
+  /** A string, an `Error`, or anything else that was thrown. The first 1,024 characters are kept. */
+  error: unknown;
+}
+
+export interface SearchMessagesRequest extends QueueRequest {
+  filter?: MessageFilter | undefined;
+  newestFirst?: boolean | undefined;
+  /** Makes the iteration throw the signal's reason before its next step. */
+  signal?: AbortSignal | undefined;
 }
 
 export interface DeleteMessageBatchRequest extends QueueRequest {

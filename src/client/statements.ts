@@ -77,6 +77,21 @@ from trunkline.dead_letter_message(
   queue_name => $1::text, receipt_handle => $2::text, reason => $3::text
 )`,
 
+  recordMessageError: `
+select trunkline.record_message_error(
+  queue_name => $1::text, receipt_handle => $2::text, error => $3::text
+)::text as result`,
+
+  searchMessages: `
+select to_json(step)::text as result
+from trunkline.search_messages(
+  queue_name => $1::text,
+  filter => $2::text::jsonb,
+  max_number_of_messages => $3::text::bigint,
+  newest_first => $4::text::boolean,
+  cursor => $5::text
+) as step`,
+
   changeVisibility: `
 select 'true' as result
 from (

@@ -12,11 +12,13 @@ import {
   toExecutor,
 } from './database.ts';
 import { withSentDigests } from './deprecated-digests.ts';
+import { describeError } from './describe-error.ts';
 import { TrunklineError } from './error.ts';
 import type { Connection, Executor } from './executor.ts';
 import { isAutocommit } from './internals.ts';
 import { defaultMaximumPauseMs, pollUntilFound } from './long-poll.ts';
 import { type Message, type ReceivedRow, toMessage } from './message.ts';
+import { type StoredMessage, toStoredMessage } from './message-search.ts';
 import { type SentRow, toEntriesJson, toSentMessage } from './message-to-send.ts';
 import { requireBetween, requireFinite } from './number-range.ts';
 import { QueueAdministration } from './queue-administration.ts';
@@ -30,13 +32,16 @@ import type {
   MessageToSend,
   ReceiptRequest,
   ReceiveMessagesRequest,
+  RecordMessageErrorRequest,
   RedriveMessagesRequest,
   RedriveResult,
   RunMaintenanceRequest,
+  SearchMessagesRequest,
   SendMessageBatchRequest,
   SendMessageRequest,
   SentMessage,
 } from './requests.ts';
+import { searchInSteps } from './search-steps.ts';
 import { statements } from './statements.ts';
 import type { Tracing } from './tracing.ts';
 import { runInTransaction } from './transaction.ts';
@@ -238,6 +243,30 @@ export class Trunkline<Database extends DatabaseLike = DatabaseLike> extends Que
   ): Promise<DiscardResult[]> {
     const values = [queueName, toMessageIdsJson(messageIds)];
     return await call(this.executor(transaction), statements.discardMessages, values);
+  }
+
+  /** Stores why a message failed. Returns false if it is gone or has been received again. */
+  async recordMessageError(
+    { queueName, receiptHandle, error }: RecordMessageErrorRequest,
+    transaction?: TransactionLike,
+  ): Promise<boolean> {
+    const values = [queueName, receiptHandle, describeError(error)];
+    const [isRecorded] = await call<boolean>(
+      this.executor(transaction),
+      statements.recordMessageError,
+      values,
+    );
+    return isRecorded === true;
+  }
+
+  /** Yields the matching messages of a queue without receiving them. Holds no connection between steps. */
+  async *searchMessages(
+    request: SearchMessagesRequest,
+    transaction?: TransactionLike,
+  ): AsyncGenerator<StoredMessage> {
+    for await (const { messages } of searchInSteps(this.executor(transaction), request, 1_000)) {
+      yield* messages.map(toStoredMessage);
+    }
   }
 
   async changeMessageVisibility(

@@ -279,6 +279,7 @@ export interface TrunklineQueueBacklog {
   paused_by: string | null;
   queue_name: string | null;
   queue_type: string | null;
+  stuck_group_id: string | null;
   visible: Int8 | null;
 }
 

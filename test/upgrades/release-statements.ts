@@ -180,6 +180,7 @@ async function readPublicStatements(client: ClientBase): Promise<string[]> {
     from pg_class as relation
     join pg_attribute as attribute on attribute.attrelid = relation.oid
     where relation.relnamespace = 'trunkline'::regnamespace and relation.relkind = 'v'
+      and not starts_with(relation.relname, '_')
     group by relation.oid
     order by text`,
   );
@@ -210,6 +211,7 @@ export async function exerciseConsole(call: Call): Promise<void> {
       '/messages?id=1',
       `/messages?id=${id}`,
       '/messages.ndjson',
+      '/dead-letter-reasons',
     ]) {
       expect((await call(`queues/${QueueName}${path}`)).status).toBe(200);
     }

@@ -1,6 +1,7 @@
 import { queueAddress, queueNameOf } from '../../addresses.ts';
 import { plural } from '../../format.ts';
 import { Empty } from '../../parts/states.tsx';
+import { Reasons } from './dead-letter-reasons.tsx';
 import { Redrive } from './redrive.tsx';
 import type { TabProps } from './tab.ts';
 
@@ -34,8 +35,15 @@ export function DeadLettersTab({ queue }: TabProps) {
   return (
     <>
       <Route queue={queue} policy={policy} />
+      {isDeadLetterQueue && <Reasons name={queue.name} total={queue.visible + queue.inFlight} />}
       {isDeadLetterQueue && (
         <Redrive name={queue.name} arn={queue.arn} type={queue.type} waiting={queue.visible} />
+      )}
+      {policy && (
+        <Reasons
+          name={queueNameOf(policy.deadLetterTargetArn)}
+          total={queue.deadLettersWaiting ?? 0}
+        />
       )}
       {policy && (
         <Redrive

@@ -1,4 +1,4 @@
-import type { MessageGroups, QueueDetails } from '../../../src/admin/console/shapes.ts';
+import type { Messages, QueueDetails } from '../../../src/admin/console/shapes.ts';
 import { queueAddress } from '../../addresses.ts';
 import { withQuery } from '../../api.ts';
 import { formatDuration, plural, times } from '../../format.ts';
@@ -6,18 +6,16 @@ import { useLive } from '../../live.ts';
 
 const pauseMs = 5000;
 
-/** A message that was received this often has most likely been tried in vain. */
-const manyReceives = 3;
-
 /** What somebody who looks after the queue has to know, and where to look next. */
 export function Findings({ queue }: { queue: QueueDetails }) {
-  const { name } = queue;
-  const path = withQuery(`queues/${encodeURIComponent(name)}/groups`, { limit: 100 });
-  const { data } = useLive<MessageGroups>(queue.type === 'fifo' ? path : undefined, pauseMs);
-  // Dead letters bring their receive counts with them, which does not make an idle queue stuck.
-  const isParked = queue.sourceQueues.length > 0 && queue.inFlight === 0;
-  // Also between two receives, when its message is visible.
-  const stuck = data?.groups.find((group) => (group.firstReceiveCount ?? 0) >= manyReceives);
+  const { name, stuckGroupId } = queue;
+  const { data } = useLive<Messages>(
+    stuckGroupId === null
+      ? undefined
+      : withQuery(`queues/${encodeURIComponent(name)}/messages`, { group: stuckGroupId, limit: 1 }),
+    pauseMs,
+  );
+  const stuck = data?.messages[0];
   // Dead letters wait for somebody to redrive them.
   const isUnread =
     queue.pausedAt === null &&
@@ -27,13 +25,13 @@ export function Findings({ queue }: { queue: QueueDetails }) {
     queue.outPerMinute === 0;
   return (
     <ul class="findings">
-      {!isParked && stuck?.firstMessageId && (
+      {stuck && (
         <li>
           <p>
             The group <b>{stuck.messageGroupId}</b> is stuck behind a message that was received{' '}
-            {times(stuck.firstReceiveCount ?? 0)}.
+            {times(stuck.receiveCount)}.
           </p>
-          <a href={queueAddress(name, 'messages', { id: stuck.firstMessageId })}>
+          <a href={queueAddress(name, 'messages', { id: stuck.sequenceNumber ?? stuck.messageId })}>
             Show the message
           </a>
           <a href={queueAddress(name, 'groups')}>Show message groups</a>

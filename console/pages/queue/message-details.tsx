@@ -38,6 +38,15 @@ export function MessageDetails({ queue, message, onClose }: MessageDetailsProps)
           ✕
         </button>
       </header>
+      {message.lastError && (
+        <section>
+          <h3>
+            Last error{' '}
+            {message.lastErrorAt && <span class="muted">{formatTime(message.lastErrorAt)}</span>}
+          </h3>
+          <pre class="dead full-error">{message.lastError}</pre>
+        </section>
+      )}
       <Body key={message.id} body={message.body} />
       {attributes.length > 0 && (
         <section>

@@ -84,6 +84,7 @@ export function MessageList({ messages, queue, openId, selected, onSelect }: Mes
               >
                 {message.body.slice(0, previewLength)}
               </a>
+              {message.lastError && <small class="last-error dead">{message.lastError}</small>}
             </th>
             {hasGroups && <td class="group">{message.messageGroupId}</td>}
             <td class={message.receiveCount > 2 ? 'number dead' : 'number'}>

@@ -3,8 +3,10 @@ import type { Message, Messages } from '../../../src/admin/console/shapes.ts';
 import { useFilters } from '../../addresses.ts';
 import { apiPath, withQuery } from '../../api.ts';
 import { useLive } from '../../live.ts';
+import { SearchProgress } from '../../parts/search.tsx';
 import { useRowKeys, useShortcut } from '../../parts/shortcuts.tsx';
 import { Empty, Failure } from '../../parts/states.tsx';
+import { filterOf, useSteps } from '../../search.ts';
 import { useCanChange } from '../../session.ts';
 import { SelectionBar } from './message-actions.tsx';
 import { MessageDetails } from './message-details.tsx';
@@ -15,41 +17,49 @@ import type { TabProps } from './tab.ts';
 
 const firstLimit = 50;
 const highestLimit = 1000;
+const maxBodiesLength = 16_000_000;
 
 /** Stored messages. They are read once and not again and again, so that nothing moves while somebody reads. */
 export function MessagesTab({ queue }: TabProps) {
   useRowKeys();
   const { filters, setFilters } = useFilters();
   const canChange = useCanChange();
-  const { state, newest, group, id, message: openId, limit = String(firstLimit) } = filters;
+  const { newest, id, message: openId, limit = String(firstLimit) } = filters;
+  const filter = filterOf(filters);
   const messagesPath = `queues/${encodeURIComponent(queue.name)}/messages`;
-  const { data, error, refresh } = useLive<Messages>(
-    withQuery(messagesPath, { state, newest: newest && true, group, id, limit }),
+  const search = useSteps<Messages>(
+    withQuery(messagesPath, { ...filter, newest: newest && true, limit }),
+    (steps) => {
+      const bodies = steps.flatMap((step) => step.messages.map(({ body }) => body.length));
+      return bodies.length >= Number(limit) || bodies.reduce((a, b) => a + b, 0) >= maxBodiesLength;
+    },
   );
+  const { steps, status, error, refresh } = search;
   const [selected, setSelected] = useState<ReadonlySet<string>>(new Set());
   const [isReceiving, setIsReceiving] = useState(false);
   useShortcut('refresh', refresh);
 
-  const messages = data?.messages ?? [];
+  const messages = steps.flatMap((step) => step.messages);
   // What is no longer in the list cannot be selected.
   useEffect(() => {
     const known = new Set(messages.map((message) => message.id));
     setSelected((before) => new Set([...before].filter((one) => known.has(one))));
-  }, [data]);
+  }, [steps]);
 
   const listed =
     messages.find((message) => message.id === openId) ??
     (id && messages.length === 1 ? messages[0] : undefined);
   // A link may name a message that the list does not reach.
-  const isElsewhere = data !== undefined && listed === undefined && openId !== undefined;
+  const isElsewhere = status !== 'running' && listed === undefined && openId !== undefined;
   const found = useLive<Messages>(
     isElsewhere ? withQuery(messagesPath, { id: openId }) : undefined,
   );
   const open = listed ?? found.data?.messages[0];
-  const isFiltered = [state, group, id].some((filter) => filter);
+  const isFiltered = Object.values(filter).some(Boolean);
+  const isSearch = Object.values({ ...filter, state: undefined }).some(Boolean);
   return (
     <>
-      <MessageFilters queue={queue}>
+      <MessageFilters>
         <button type="button" onClick={refresh}>
           Refresh
         </button>
@@ -63,19 +73,17 @@ export function MessagesTab({ queue }: TabProps) {
         </a>
       </MessageFilters>
       {error && <Failure error={error} />}
-      {data && !data.wasSearchedWhole && (
-        <p class="notice">
-          This queue is long, so only its oldest and its newest messages were searched. There may be
-          more that match.
-        </p>
+      {isSearch && (
+        <SearchProgress
+          search={search}
+          total={queue.visible + queue.inFlight + queue.delayed}
+          found={messages.length}
+        />
       )}
-      {data && messages.length === 0 && (
+      {status === 'done' && messages.length === 0 && (
         <Empty title={isFiltered ? 'No message matches' : 'The queue has no messages'}>
           {isFiltered && (
-            <button
-              type="button"
-              onClick={() => setFilters({ state: undefined, group: undefined, id: undefined })}
-            >
+            <button type="button" onClick={() => setFilters(filterOf({}))}>
               Show all messages
             </button>
           )}
@@ -91,7 +99,7 @@ export function MessagesTab({ queue }: TabProps) {
               selected={selected}
               onSelect={canChange ? setSelected : undefined}
             />
-            {messages.length === Number(limit) && Number(limit) < highestLimit && (
+            {messages.length >= Number(limit) && Number(limit) < highestLimit && (
               <button type="button" onClick={() => setFilters({ limit: String(highestLimit) })}>
                 Show up to {highestLimit}
               </button>

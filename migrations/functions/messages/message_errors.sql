@@ -20,25 +20,33 @@ parallel safe
 return coalesce(p_last_error, left(p_attributes -> 'DeadLetterReason' ->> 'StringValue', 1024));
 
 -- Returns what similar errors have in common: the first line, with # in place of each value that varies by message.
+-- Separate, guarded patterns are several times faster than a single one.
 create or replace function trunkline._failure_reason(p_error text)
 returns text
-language sql
+language plpgsql
 immutable
+strict
 parallel safe
-return nullif(
-  rtrim(
-    left(
-      regexp_replace(
-        split_part(ltrim(p_error, e' \t\r\n'), e'\n', 1) collate "C",
-        '\m[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}|[\w.+-]+@[\w.-]*\w'
-          -- 17, 2.5s, a3f9 and cus_N3x, but not S3 or utf8. Status codes stay: 404 and 503 are different problems.
-          || '|\m(?<!(?:http|status|status ?code|sqlstate)[ :=]{1,2})(?:\w*[\d_]\w*)?\d\w*(?:[.,]\d\w*)*',
-        '#',
-        'gi'
-      ),
-      200
-    ),
-    e' \t\r'
-  ),
-  ''
-) collate "default";
+set search_path = pg_catalog, pg_temp
+as $$
+declare
+  v_line text collate "C" := split_part(ltrim(p_error, e' \t\r\n'), e'\n', 1);
+begin
+  if v_line like '%-____-%' then
+    v_line := regexp_replace(v_line, '[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}', '#', 'gi');
+  end if;
+  if v_line like '%@%' then
+    v_line := regexp_replace(v_line, '[\w.+-]+@[\w.-]*\w', '#', 'g');
+  end if;
+  v_line := regexp_replace(
+    v_line,
+    -- Status codes stay, since 404 and 503 are different problems.
+    case when lower(v_line) like any ('{%http%,%stat%}') then '(?<!(?:http|status(?: ?code)?|sqlstate)[ :=]+)' else '' end
+      -- 17, 2.5s, a3f9 and cus_N3x, but not S3 or utf8.
+      || '\m(?:\w*[\d_]\w*)?\d\w*(?:[.,]\d\w*)*',
+    '#',
+    'gi'
+  );
+  return nullif(rtrim(left(v_line, 200), e' \t\r'), '');
+end
+$$;

@@ -12,7 +12,7 @@ set search_path = pg_catalog, pg_temp
 as $$
 declare
   v_max_examined constant integer := 5000;
-  v_range constant int8range := trunkline._search_range(p_queue, p_cursor);
+  v_range constant int8range := trunkline._search_range(trunkline._search_source(p_queue, null, now()), p_cursor);
   v_sent_after constant timestamptz := clock_timestamp() - make_interval(secs => (p_queue).message_retention_seconds);
 begin
   with scanned as materialized (

@@ -82,18 +82,21 @@ begin
   perform trunkline._check_message_filter(p_filter);
   execute format(
     $scan$
-      select
-        array_agg(id),
-        array_agg(id) filter (
-          where (
+      select array_agg(id), array_agg(id) filter (where is_candidate)
+      from (
+        select
+          id,
+          (
               $4 ? 'text' and octet_length(body) > 8192
               or $4 ? 'attribute' and pg_column_size(attributes) > 1024
               or trunkline._matches_filter($4, message_id, body, attributes, group_id, dead_letter_source_arn, null)
-            )
+            ) is true
             and (coalesce($4 ->> 'state', 'archived') = 'archived' or state = $4 ->> 'state')
-            and is_retained
-        )
-      from (select * from %s as message where %s limit $1) as scanned
+            and is_retained as is_candidate
+        from %s as message
+        where %s
+        limit $1
+      ) as scanned
     $scan$,
     v_source,
     format(

@@ -17,6 +17,7 @@ import { addOperatorRoutes } from './operator-routes.ts';
 import { addPages } from './pages.ts';
 import { addPauseRoutes } from './pause-routes.ts';
 import { addQueueRoutes } from './queue-routes.ts';
+import { addSearchRoutes } from './search-routes.ts';
 import { addSessionRoutes } from './session-routes.ts';
 import { failure } from './shapes.ts';
 import { SignIn } from './sign-in.ts';
@@ -130,6 +131,7 @@ export class Console {
     addQueueRoutes(typed, calls);
     addPauseRoutes(typed, calls);
     addMessageRoutes(typed, calls);
+    addSearchRoutes(typed, calls);
     addOperatorRoutes(typed, calls);
     addActionRoutes(typed, calls);
   }

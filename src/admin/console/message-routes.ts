@@ -1,5 +1,4 @@
 import { Readable } from 'node:stream';
-import Type from 'typebox';
 import type { LocatedQueue } from '../../engine/routing/queue-database.ts';
 import { contention } from '../../postgres/contention/contention.ts';
 import { retryWhileBusy } from '../../postgres/contention/retries.ts';
@@ -12,11 +11,8 @@ import {
   requireChanges,
   withQueue,
 } from './console-app.ts';
-import { readMessages } from './messages.ts';
 import { queuePath } from './queue-routes.ts';
 import {
-  messageState,
-  messages,
   moveMessages,
   type SelectionOutcome,
   selectedMessages,
@@ -28,30 +24,6 @@ const selectionLock = { ...contention.message, limitMs: 5_000 };
 
 /** Adds the calls about stored messages. */
 export function addMessageRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): void {
-  app.get(
-    '/queues/:name/messages',
-    {
-      schema: {
-        summary: 'Stored messages, without receiving them',
-        params: queuePath,
-        querystring: Type.Object({
-          state: Type.Optional(messageState),
-          newest: Type.Boolean({ description: 'Begin with the latest.', default: false }),
-          group: Type.Optional(Type.String({ maxLength: 128 })),
-          id: Type.Optional(Type.String({ description: 'A message id or a sequence number.' })),
-          limit: Type.Integer({ default: 50, minimum: 1, maximum: 1_000 }),
-        }),
-        response: { 200: messages },
-      },
-    },
-    async (request) => {
-      const use = { name: request.params.name, actions: ['ReceiveMessage'] };
-      return await withQueue(calls, request, use, (queue) =>
-        readMessages(queue.home.statements, queue, request.query),
-      );
-    },
-  );
-
   app.get(
     '/queues/:name/messages.ndjson',
     {

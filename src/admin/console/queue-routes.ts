@@ -158,6 +158,10 @@ function summarize(queue: QueueStats, access: Access, baseUrl: string): QueueSum
     deadLetterQueue: deadLetterQueue?.name ?? null,
     deadLettersWaiting: maySeeDeadLetters ? queue.deadLettersWaiting : null,
     noisyGroups: queue.noisyGroups,
+    stuckGroupId:
+      queue.stuckGroupId !== null && isAllowed(access, 'ReceiveMessage', queue)
+        ? queue.stuckGroupId
+        : null,
     leftToMove: queue.leftToMove,
     pausedAt: queue.pausedAt?.toISOString() ?? null,
     pausedBy: queue.pausedBy,

@@ -19,6 +19,7 @@ export interface QueueStats extends Resource {
   deadLetterQueue: Resource | undefined;
   deadLettersWaiting: number | null;
   noisyGroups: number;
+  stuckGroupId: string | null;
   leftToMove: number | null;
   pausedAt: Date | null;
   pausedBy: string | null;
@@ -172,10 +173,13 @@ export class QueueStatsReader {
         (select tags from trunkline.queues where account_id = $1 and name = dead_letter_queue_name) as "deadLetterTags",
         dead_letters_waiting::double precision as "deadLettersWaiting",
         noisy_groups::double precision as "noisyGroups",
+        case
+          when is_fifo and visible + in_flight > 0 then trunkline._report_stuck_group(own.id, statement_timestamp())
+        end as "stuckGroupId",
         left_to_move::double precision as "leftToMove"
       from trunkline._list_queue_figures($1, $2, $3, $4)
       cross join lateral (
-        select tags, paused_at, paused_by from trunkline.queues where account_id = $1 and name = queue_name limit 1
+        select id, tags, paused_at, paused_by from trunkline.queues where account_id = $1 and name = queue_name limit 1
       ) as own`,
       [accountId, search, name, limit],
     );

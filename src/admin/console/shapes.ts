@@ -43,6 +43,8 @@ export const queueSummary = Type.Object({
   deadLetterQueue: nullable(Type.String()),
   deadLettersWaiting: nullable(count),
   noisyGroups: count,
+  /** A FIFO group whose first message is failing. Always null without permission to receive. */
+  stuckGroupId: nullable(Type.String()),
   /** About how many messages a running message move task has still to move. Null when none is running. */
   leftToMove: nullable(count),
   /** Both are null unless the queue is paused. */
@@ -132,12 +134,50 @@ export const message = Type.Object({
   deadLetterQueueSourceArn: nullable(Type.String()),
   /** The part of receiveCount from before it was dead-lettered. */
   receiveCountOnArrival: count,
+  lastError: nullable(Type.String()),
+  lastErrorAt: nullable(time),
+  /** The first line of lastError, with `#` in place of IDs and numbers. */
+  reason: nullable(Type.String()),
 });
+
+const condition = (description: string) => Type.Optional(Type.String({ description }));
+
+/** The database validates the values. */
+export const messageFilter = Type.Object({
+  text: condition('Part of the body, or a whole message ID or group ID.'),
+  attribute: condition('`name` or `name=value`.'),
+  id: condition('A message ID or sequence number.'),
+  group: condition('A message group ID.'),
+  state: Type.Optional(messageState),
+  source: condition('The name of the queue that dead-lettered the message.'),
+  reason: condition('A reason, a whole error, or `(none)`.'),
+});
+
+const step = {
+  /** The number of messages that this request read. */
+  examined: count,
+  /** Pass it to the next request. Null after the last step. */
+  cursor: nullable(Type.String()),
+};
 
 export const messages = Type.Object({
   messages: Type.Array(message),
-  /** False when the queue is too long to search all of it for a message id or a group: only its two ends were. */
+  /** Whether the cursor is null. */
   wasSearchedWhole: Type.Boolean(),
+  ...step,
+});
+
+export const deadLetterReasons = Type.Object({
+  reasons: Type.Array(
+    Type.Object({
+      source: Type.String(),
+      reason: nullable(Type.String()),
+      count,
+      firstAt: time,
+      lastAt: time,
+    }),
+  ),
+  ...step,
 });
 
 /** Messages to delete or to move, by their `id`. */
@@ -199,6 +239,7 @@ export type MessageGroup = Static<typeof messageGroup>;
 export type MessageGroups = Static<typeof messageGroups>;
 export type Message = Static<typeof message>;
 export type Messages = Static<typeof messages>;
+export type DeadLetterReasons = Static<typeof deadLetterReasons>;
 export type SelectionOutcome = Static<typeof selectionOutcome>;
 export type PolicyAnswer = Static<typeof policyAnswer>;
 export type Health = Static<typeof health>;

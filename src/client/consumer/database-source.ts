@@ -84,6 +84,22 @@ export class DatabaseSource<Database extends DatabaseLike>
     }
   }
 
+  async recordError(
+    { receiptHandle }: Message,
+    error: unknown,
+    options?: CallOptions,
+  ): Promise<boolean> {
+    try {
+      const request = { queueName: this.queueName, receiptHandle, error };
+      return await this.#trunkline.recordMessageError(request, this.#executor(options));
+    } catch (failure) {
+      if (isGone(failure)) {
+        return false;
+      }
+      throw failure;
+    }
+  }
+
   /**
    * Changes all in one statement. If one of them is gone, changes each alone, because a statement changes all or none.
    */

@@ -9,6 +9,7 @@ export type FailedCall =
   | 'backoff'
   | 'delete'
   | 'dead-letter'
+  | 'record-error'
   | 'release'
   | 'transaction'
   | 'maintenance';

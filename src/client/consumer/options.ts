@@ -44,6 +44,8 @@ interface Settings {
   stopTimeoutMs?: number;
   /** Whether a consumer of a `DatabaseSource` runs maintenance when nothing else does; true by default. */
   maintenance?: boolean;
+  /** Whether a consumer of a `DatabaseSource` stores a handler's error with the message; true by default. */
+  recordErrors?: boolean;
   /** Signals of the process on which to stop, such as SIGTERM; none by default. */
   stopOnSignals?: readonly NodeJS.Signals[];
 }
@@ -124,6 +126,7 @@ export function toSettings<Transaction>(options: ConsumerOptions<Transaction>): 
       dayMs,
     ),
     maintenance: options.maintenance ?? true,
+    recordErrors: options.recordErrors ?? true,
     stopOnSignals: options.stopOnSignals ?? [],
   };
 }

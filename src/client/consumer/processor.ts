@@ -178,9 +178,24 @@ export class Processor<Transaction> {
         delivery.extensionSeconds(nowMs, this.#backoffSeconds(message, error)),
       );
       tell(this.#events, 'failed', message, error, { retryInSeconds: seconds });
-      await this.#makeVisible([delivery], seconds);
+      // Once the message is visible, a receive may dead-letter it, so the error has to be there first.
+      await this.#recordError(message, error);
+      if (!delivery.isLost(performance.now())) {
+        await this.#makeVisible([delivery], seconds);
+      }
     }
     return false;
+  }
+
+  async #recordError(message: Message, error: unknown): Promise<void> {
+    if (!this.#settings.recordErrors) {
+      return;
+    }
+    try {
+      await this.#calls.run(async (call) => await this.#source.recordError?.(message, error, call));
+    } catch (failure) {
+      reportFailure(this.#events, failure, 'record-error');
+    }
   }
 
   async #release(deliveries: readonly Delivery[]): Promise<void> {

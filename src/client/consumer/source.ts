@@ -44,6 +44,8 @@ export interface MessageSource {
     changes: readonly VisibilityRequest[],
     options?: CallOptions,
   ): Promise<boolean[]>;
+  /** Stores why a message failed. */
+  recordError?(message: Message, error: unknown, options?: CallOptions): Promise<boolean>;
   /** Runs any background work that is due. A consumer calls it every few seconds. */
   maintain?(request: MaintenanceRequest, options?: CallOptions): Promise<void>;
 }

@@ -1,0 +1,90 @@
+import { useCallback, useEffect, useRef, useState } from 'preact/hooks';
+import { ApiError, call, changed } from './api.ts';
+
+type Parameters = Record<string, string | undefined>;
+
+/** Picks the message filter out of a page's URL parameters. */
+export function filterOf(parameters: Parameters): Parameters {
+  const names = ['text', 'attribute', 'id', 'group', 'state', 'source', 'reason'];
+  return Object.fromEntries(names.map((name) => [name, parameters[name] || undefined]));
+}
+
+interface Position {
+  examined: number;
+  cursor: string | null;
+}
+
+interface State<Step> {
+  steps: readonly Step[];
+  status: 'running' | 'stopped' | 'done';
+  error?: ApiError;
+}
+
+export interface Steps<Step> extends State<Step> {
+  examined: number;
+  cancel(): void;
+  resume(): void;
+  refresh(): void;
+}
+
+/**
+ * Follows the cursor of a route that works in steps, and starts over when the path changes or after an action.
+ *
+ * @param isEnough stops the run until it is resumed; gets the steps since the last stop
+ */
+export function useSteps<Step extends Position>(
+  path: string,
+  isEnough: (steps: readonly Step[]) => boolean,
+): Steps<Step> {
+  const initial: State<Step> = { steps: [], status: 'running' };
+  const [stored, store] = useState({ ...initial, path });
+  const state = stored.path === path ? stored : initial;
+  const running = useRef<AbortController>();
+
+  const run = async (earlier: readonly Step[]): Promise<void> => {
+    running.current?.abort();
+    running.current = new AbortController();
+    const { signal } = running.current;
+    let next: State<Step> = { steps: earlier, status: 'running' };
+    while (next.status === 'running') {
+      const cursor = encodeURIComponent(next.steps.at(-1)?.cursor ?? 'start');
+      try {
+        const url = `${path}${path.includes('?') ? '&' : '?'}cursor=${cursor}`;
+        const step = await call<Step>('GET', url, undefined, signal);
+        const steps: Step[] = [...next.steps, step];
+        const status = isEnough(steps.slice(earlier.length)) ? 'stopped' : 'running';
+        next = { steps, status: step.cursor === null ? 'done' : status };
+      } catch (error) {
+        next = { ...next, status: 'stopped', ...(error instanceof ApiError && { error }) };
+      }
+      if (signal.aborted) {
+        return;
+      }
+      store({ ...next, path });
+    }
+  };
+
+  const refresh = useCallback(() => void run([]), [path]);
+  useEffect(() => {
+    refresh();
+    addEventListener(changed, refresh);
+    return () => {
+      removeEventListener(changed, refresh);
+      running.current?.abort();
+    };
+  }, [refresh]);
+
+  return {
+    ...state,
+    examined: state.steps.reduce((sum, step) => sum + step.examined, 0),
+    refresh,
+    cancel() {
+      running.current?.abort();
+      store({ path, steps: state.steps, status: 'stopped' });
+    },
+    resume() {
+      store({ path, steps: state.steps, status: 'running' });
+      void run(state.steps);
+    },
+  };
+}

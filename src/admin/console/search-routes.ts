@@ -1,0 +1,80 @@
+import Type from 'typebox';
+import { HangUpSignals } from '../../api/http/disconnects.ts';
+import { isSearch } from '../../client/search-steps.ts';
+import { type ConsoleApp, type ConsoleRouteOptions, logChange, withQueue } from './console-app.ts';
+import { readMessages } from './messages.ts';
+import { queuePath } from './queue-routes.ts';
+import { type DeadLetterReasons, deadLetterReasons, messageFilter, messages } from './shapes.ts';
+
+const cursor = Type.Optional(
+  Type.String({
+    description: 'Runs one step: `start`, or the cursor of the previous response.',
+    pattern: '^[ -~]{1,100}$',
+  }),
+);
+
+/** Adds the routes that read a queue's contents. */
+export function addSearchRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): void {
+  const hangUps = new HangUpSignals();
+
+  app.get(
+    '/queues/:name/messages',
+    {
+      schema: {
+        summary: 'List or search stored messages, without receiving them',
+        params: queuePath,
+        querystring: Type.Object(
+          {
+            ...messageFilter.properties,
+            newest: Type.Boolean({ description: 'Begin with the latest.', default: false }),
+            limit: Type.Integer({ default: 50, minimum: 1, maximum: 1_000 }),
+            cursor,
+          },
+          { additionalProperties: false },
+        ),
+        response: { 200: messages },
+      },
+    },
+    async (request) => {
+      const { query } = request;
+      const use = { name: request.params.name, actions: ['ReceiveMessage'] };
+      return await withQueue(calls, request, use, async (queue) => {
+        const found = await readMessages(
+          queue.home.statements,
+          queue,
+          query,
+          hangUps.of(request.socket),
+        );
+        if (isSearch(query) && (query.cursor ?? 'start') === 'start') {
+          // Only the names are logged, since the values may be personal data.
+          const filters = Object.keys(messageFilter.properties).filter((name) => name in query);
+          logChange(request, calls, queue, { filters }, 'A queue was searched.');
+        }
+        return found;
+      });
+    },
+  );
+
+  app.get(
+    '/queues/:name/dead-letter-reasons',
+    {
+      schema: {
+        summary: 'Count the dead letters in a queue by source and reason, one step at a time',
+        params: queuePath,
+        querystring: Type.Object({ cursor }),
+        response: { 200: deadLetterReasons },
+      },
+    },
+    async (request) => {
+      const use = { name: request.params.name, actions: ['ReceiveMessage'] };
+      const [step] = await withQueue(calls, request, use, (queue) =>
+        queue.home.statements.run<DeadLetterReasons>(
+          `select reasons, examined, next_cursor as cursor
+          from trunkline._count_dead_letters(trunkline._require_queue($1), nullif($2, 'start'))`,
+          [queue.id, request.query.cursor],
+        ),
+      );
+      return step;
+    },
+  );
+}

@@ -1,0 +1,20 @@
+import type { InferredOptionTypes } from 'yargs';
+import type { MessageFilter } from '../client/message-search.ts';
+
+const string = { type: 'string', requiresArg: true } as const;
+
+/** The options that select messages. The database validates their values. */
+export const filterOptions = {
+  search: { ...string, describe: 'Text in the body (case-sensitive), or a message or group ID' },
+  attribute: { ...string, describe: 'A message attribute, as name or name=value' },
+  id: { ...string, describe: 'A message ID or sequence number' },
+  group: { ...string, describe: 'A message group ID' },
+  state: { choices: ['visible', 'in_flight', 'delayed'], describe: 'A message state' },
+  source: { ...string, describe: 'The queue that dead-lettered the messages' },
+  reason: { ...string, describe: 'A failure reason, a whole error, or "(none)"' },
+} as const;
+
+export function filterOf(options: InferredOptionTypes<typeof filterOptions>): MessageFilter {
+  const { search, attribute, id, group, state, source, reason } = options;
+  return { text: search, attribute, id, group, state, source, reason };
+}

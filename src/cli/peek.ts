@@ -1,0 +1,110 @@
+import type { Pool } from 'pg';
+import type { Argv } from 'yargs';
+import { duration } from '../admin/duration.ts';
+import { toConnection } from '../client/database.ts';
+import type { DescribedMessage, MessageFilter } from '../client/message-search.ts';
+import { isSearch, searchInSteps } from '../client/search-steps.ts';
+import { withQueueDatabase } from './command-database.ts';
+import { filterOf, filterOptions } from './message-filter.ts';
+import { queueName, wholeNumber } from './options.ts';
+import { clearProgress, remark, report, showProgress, table } from './output.ts';
+import { untilStopped } from './stopping.ts';
+
+interface Peek {
+  queueName: string;
+  filter: MessageFilter;
+  count: number;
+  newestFirst: boolean;
+}
+
+const cellLength = 80;
+
+export function peekCommand(parser: Argv<{ json: boolean }>) {
+  return parser.command(
+    'peek <queue>',
+    'Show or search messages without receiving them',
+    (options) =>
+      options
+        .positional('queue', queueName)
+        .options({
+          count: wholeNumber('How many, up to 1000; 10 by default'),
+          newest: { type: 'boolean', default: false, describe: 'The newest first' },
+          ...filterOptions,
+        })
+        .example('$0 peek orders --search 100123', ''),
+    async (options) => {
+      const { queue, count = 10, newest, json } = options;
+      const peek = { queueName: queue, filter: filterOf(options), count, newestFirst: newest };
+      const messages = await withQueueDatabase(
+        queue,
+        ({ pool }) =>
+          isSearch(peek.filter)
+            ? untilStopped((signal) => search(pool, peek, signal))
+            : list(pool, peek),
+        { onlyReads: true },
+      );
+      report(json, messages, messages.length > 0 ? toTable(messages) : 'No messages found.');
+    },
+  );
+}
+
+async function list(pool: Pool, peek: Peek): Promise<DescribedMessage[]> {
+  const { rows } = await pool.query<{ message: DescribedMessage }>(
+    'select trunkline._peek_messages($1, $2, $3, $4) as message',
+    [peek.queueName, peek.count, peek.filter.state, peek.newestFirst],
+  );
+  return rows.map(({ message }) => message);
+}
+
+async function search(pool: Pool, peek: Peek, signal: AbortSignal): Promise<DescribedMessage[]> {
+  const found: DescribedMessage[] = [];
+  let examined = 0;
+  try {
+    for await (const step of searchInSteps(toConnection(pool), peek, peek.count)) {
+      examined += step.examined;
+      if (found.push(...step.messages) >= peek.count || signal.aborted) {
+        break;
+      }
+      showProgress(`Searched ${examined} messages, found ${found.length}. Press Ctrl-C to stop.`);
+    }
+  } finally {
+    clearProgress();
+  }
+  if (signal.aborted) {
+    remark(`The search was canceled after ${examined} messages.`);
+    process.exitCode = 1;
+  } else if (found.length >= peek.count) {
+    remark(`Stopped at --count ${peek.count}. There may be more matches.`);
+  }
+  return found.slice(0, peek.count);
+}
+
+function toTable(messages: readonly DescribedMessage[]): string {
+  const hasErrors = messages.some(({ lastError }) => lastError !== null);
+  return table(
+    [
+      'message id',
+      'state',
+      'age',
+      'receives',
+      'group',
+      ...(hasErrors ? ['last error'] : []),
+      'body',
+    ],
+    messages.map((message) => [
+      message.messageId,
+      message.state.replace('_', ' '),
+      duration(message.ageSeconds),
+      String(message.receiveCount),
+      message.messageGroupId ?? '-',
+      ...(hasErrors ? [inOneLine(message.lastError ?? '-')] : []),
+      inOneLine(message.body),
+    ]),
+  );
+}
+
+/** Also removes characters that would control the terminal. */
+function inOneLine(text: string): string {
+  const line = text.replace(/[\p{C}\p{Z}]+/gu, ' ');
+  return line.length > cellLength ? `${line.slice(0, cellLength - 1)}…` : line;
+}

@@ -1,0 +1,31 @@
+import { call } from './call.ts';
+import type { Executor } from './executor.ts';
+import { type DescribedMessage, type MessageFilter, toFilterJson } from './message-search.ts';
+import type { SearchMessagesRequest } from './requests.ts';
+import { statements } from './statements.ts';
+
+interface Step {
+  messages: DescribedMessage[];
+  examined: number;
+  next_cursor: string | null;
+}
+
+/** Whether a filter needs a search. An index serves a plain listing by state. */
+export function isSearch({ text, attribute, id, group, source, reason }: MessageFilter): boolean {
+  return (text ?? attribute ?? id ?? group ?? source ?? reason) !== undefined;
+}
+
+export async function* searchInSteps(
+  executor: Executor,
+  { queueName, filter = {}, newestFirst = false, signal }: SearchMessagesRequest,
+  matchesPerStep: number,
+): AsyncGenerator<Step> {
+  const values = [queueName, toFilterJson(filter), String(matchesPerStep), String(newestFirst)];
+  let cursor: string | null = null;
+  do {
+    signal?.throwIfAborted();
+    const steps: Step[] = await call(executor, statements.searchMessages, [...values, cursor]);
+    yield* steps;
+    cursor = steps[0]?.next_cursor ?? null;
+  } while (cursor !== null);
+}
