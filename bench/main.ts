@@ -19,6 +19,7 @@ import { scale } from './scale.ts';
 import { soak } from './soak.ts';
 import { sql } from './sql/benchmark.ts';
 import { fifo } from './sql/fifo.ts';
+import { topics } from './topics.ts';
 import { views } from './views.ts';
 
 /** Runs one benchmark or all: database, measurements, tables; and everything closed in reverse at the end. */
@@ -28,6 +29,7 @@ const benchmarks: Record<string, Benchmark> = {
   sql,
   fifo,
   library,
+  topics,
   latency,
   growth,
   horizon,
