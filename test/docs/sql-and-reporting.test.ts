@@ -20,6 +20,7 @@ const pagesWithExamples = [
   'guides/fifo-queues.md',
   'guides/fair-queues.md',
   'guides/dead-letters.md',
+  'guides/topics.md',
   'guides/archive.md',
   'operations/runbook.md',
   'reference/sql-api.md',

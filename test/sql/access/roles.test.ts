@@ -49,7 +49,16 @@ async function namesOf(query: string): Promise<string[]> {
 
 const peekViews = ['archived_messages', 'dead_letter_reasons', 'queue_messages'];
 
+const topicReaders = [
+  'get_topic_attributes',
+  'list_subscriptions',
+  'list_topic_tags',
+  'list_topics',
+  'matches_filter_policy',
+];
+
 const messageFunctions = [
+  ...topicReaders,
   '_body_json',
   '_failure_reason',
   '_find_commits',
@@ -69,6 +78,8 @@ const messageFunctions = [
   'list_queue_tags',
   'list_queues',
   'message_peek',
+  'publish',
+  'publish_batch',
   'receive_message',
   'record_message_error',
   'replay_messages',
@@ -88,6 +99,7 @@ describe('trunkline_admin', () => {
       where pronamespace = 'trunkline'::regnamespace and proname not like '\\_%' order by name`,
     );
     const shared = [
+      ...topicReaders,
       'get_queue_attributes',
       'list_dead_letter_source_queues',
       'list_queue_tags',
@@ -125,7 +137,7 @@ describe('trunkline_admin', () => {
 describe('trunkline_messages', () => {
   it('may execute the public functions on messages and nothing else', async () => {
     expect(await allowed('trunkline_messages')).toEqual({
-      functions: messageFunctions,
+      functions: messageFunctions.toSorted(),
       ...nothingElse,
       relations: peekViews.map((name) => ({ name, rights: 'select' })),
     });
