@@ -1,5 +1,7 @@
-import { errorCodes } from '../sqs/error-codes.ts';
-import { ReceiptHandleExpiredError, TrunklineError } from './error.ts';
+import { errorCodes, topicErrorCodes } from '../sqs/error-codes.ts';
+import { type ErrorCode, ReceiptHandleExpiredError, TrunklineError } from './error.ts';
+
+const codes: Readonly<Record<string, ErrorCode>> = { ...errorCodes, ...topicErrorCodes };
 
 /** Where drivers and query builders keep an SQLSTATE, and the database's error below their own. */
 interface MaybeDatabaseError {
@@ -40,7 +42,7 @@ function findRaised(error: unknown, layer = 0): Raised | undefined {
     }
   }
   const sqlState = [given.code, given.originalCode].find(
-    (code): code is string => typeof code === 'string' && Object.hasOwn(errorCodes, code),
+    (code): code is string => typeof code === 'string' && Object.hasOwn(codes, code),
   );
   return sqlState === undefined
     ? undefined
@@ -53,7 +55,7 @@ function findRaised(error: unknown, layer = 0): Raised | undefined {
  */
 export function toTrunklineError(error: unknown): unknown {
   const raised = findRaised(error);
-  const code = raised && errorCodes[raised.sqlState];
+  const code = raised && codes[raised.sqlState];
   if (raised === undefined || code === undefined) {
     return error;
   }

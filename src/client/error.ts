@@ -1,6 +1,6 @@
-import type { ErrorCode } from '../sqs/error-codes.ts';
+import type { ErrorCode as QueueErrorCode, topicErrorCodes } from '../sqs/error-codes.ts';
 
-export type { ErrorCode } from '../sqs/error-codes.ts';
+export type ErrorCode = QueueErrorCode | (typeof topicErrorCodes)[keyof typeof topicErrorCodes];
 
 /** A call that Trunkline refused. Anything else that a call throws is the database driver's own error. */
 export class TrunklineError extends Error {

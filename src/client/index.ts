@@ -40,5 +40,6 @@ export type {
   SettableQueueAttributes,
 } from './queue-attributes.ts';
 export type * from './requests.ts';
+export type * from './topics/requests.ts';
 export type { Tracing } from './tracing.ts';
 export { Trunkline, type TrunklineOptions } from './trunkline.ts';

@@ -25,3 +25,13 @@ export const errorCodes: Readonly<Record<string, ErrorCode>> = {
   TQ015: 'UnsupportedOperation',
   TQ016: 'ResourceNotFoundException',
 };
+
+/** The same for topics. These are SNS error codes, except for `DeliveryFailed`, which HTTP clients never get. */
+export const topicErrorCodes = {
+  TQ101: 'NotFound',
+  TQ102: 'InvalidParameter',
+  TQ103: 'ParameterValueInvalid',
+  TQ104: 'TagLimitExceeded',
+  TQ105: 'SubscriptionLimitExceeded',
+  TQ106: 'DeliveryFailed',
+} as const;

@@ -3,9 +3,10 @@ import { join, resolve } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { toTrunklineError } from '../../src/client/database-error.ts';
 import { ReceiptHandleExpiredError, TrunklineError } from '../../src/client/error.ts';
-import { errorCodes } from '../../src/sqs/error-codes.ts';
+import { errorCodes, topicErrorCodes } from '../../src/sqs/error-codes.ts';
 import { documentedSqlStates } from '../support/sqlstates.ts';
 
+const allCodes = { ...errorCodes, ...topicErrorCodes };
 const functions = resolve(import.meta.dirname, '../../migrations/functions');
 
 describe('Error codes', () => {
@@ -19,11 +20,11 @@ describe('Error codes', () => {
       ),
     );
     expect(raised.length).toBeGreaterThan(30);
-    expect([...new Set(raised)].sort()).toEqual(Object.keys(errorCodes));
+    expect([...new Set(raised)].sort()).toEqual(Object.keys(allCodes));
   });
 
   it('documents the same error code for every SQLSTATE', async () => {
-    const codes = Object.entries(errorCodes).map(([sqlState, code]) => [
+    const codes = Object.entries(allCodes).map(([sqlState, code]) => [
       sqlState,
       // SQS has no code for this one. The table says what a delete over HTTP gets.
       code === 'ReceiptHandleExpired' ? 'InvalidParameterValue' : code,

@@ -6,25 +6,18 @@ import { type ErrorName, errorCatalogue } from '../../src/sqs/error-catalogue.ts
 
 const documentation = resolve(import.meta.dirname, '../../docs/reference/sql-api.md');
 
-/** Each SQLSTATE in the order of the table, with the error of SQS that it stands for. */
-export async function documentedSqlStates(): Promise<Map<string, ErrorName>> {
+/** Each SQLSTATE in the order of the table, with the error code that it stands for. */
+export async function documentedSqlStates(): Promise<Map<string, string>> {
   const text = await readFile(documentation, 'utf8');
   const rows = text.matchAll(/^\| `(TQ\d{3})` \| `(\w+)` \|/gm);
-  return new Map(
-    [...rows].map(([, sqlState = '', name = '']) => {
-      if (!(name in errorCatalogue)) {
-        throw new Error(`${name} is no error of SQS.`);
-      }
-      return [sqlState, name as ErrorName];
-    }),
-  );
+  return new Map([...rows].map(([, sqlState = '', name = '']) => [sqlState, name]));
 }
 
 /** What the JSON protocol calls the error of a SQLSTATE. */
 export async function errorOfSqlState(sqlState: string): Promise<{ type: string }> {
   const name = (await documentedSqlStates()).get(sqlState);
-  if (name === undefined) {
-    throw new Error(`${sqlState} is not documented.`);
+  if (name === undefined || !(name in errorCatalogue)) {
+    throw new Error(`${sqlState} is not documented as an SQS error.`);
   }
-  return { type: errorCatalogue[name].type.replace(/^.*#/, '') };
+  return { type: errorCatalogue[name as ErrorName].type.replace(/^.*#/, '') };
 }

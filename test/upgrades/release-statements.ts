@@ -3,6 +3,7 @@ import type { SQS } from '@aws-sdk/client-sqs';
 import { Client, type ClientBase, type Pool } from 'pg';
 import { expect } from 'vitest';
 import { statements as libraryStatements } from '../../src/client/statements.ts';
+import { statements as topicStatements } from '../../src/client/topics/statements.ts';
 import { mapDatabases, onlyDatabase } from '../../src/config/database-settings.ts';
 import {
   forwardMessagesService,
@@ -192,7 +193,7 @@ export async function collectStatements(
   client: ClientBase,
   serverStatements: Iterable<string>,
 ): Promise<string[]> {
-  const library = Object.values(libraryStatements);
+  const library = Object.values({ ...libraryStatements, ...topicStatements });
   const all = [...serverStatements, ...library, ...(await readPublicStatements(client))];
   return [...new Set(all)].sort();
 }

@@ -1,0 +1,230 @@
+import { call } from '../call.ts';
+import type { TransactionLike } from '../database.ts';
+import { TrunklineError } from '../error.ts';
+import { toStoredAttributes } from '../message-attributes.ts';
+import { QueueAdministration } from '../queue-administration.ts';
+import type { MessageToSend } from '../requests.ts';
+import type { Tracing } from '../tracing.ts';
+import type {
+  CreateTopicRequest,
+  MatchesFilterPolicyRequest,
+  PublishBatchRequest,
+  PublishedMessage,
+  PublishRequest,
+  SetSubscriptionAttributesRequest,
+  SetTopicAttributesRequest,
+  SubscribeRequest,
+  Subscription,
+  SubscriptionRequest,
+  TagTopicRequest,
+  TopicRequest,
+  UntagTopicRequest,
+} from './requests.ts';
+import { statements } from './statements.ts';
+
+/** The library's methods for topics and subscriptions. */
+export abstract class Topics extends QueueAdministration {
+  readonly #tracing: Tracing | undefined;
+
+  constructor(tracing: Tracing | undefined) {
+    super();
+    this.#tracing = tracing;
+  }
+
+  /**
+   * Stores a message in every matching queue, or in none.
+   *
+   * @throws {TrunklineError} with the code `DeliveryFailed` if neither a queue nor its subscription's dead-letter queue
+   *   can take the message
+   */
+  async publish(
+    { topicName, ...entry }: PublishRequest,
+    transaction?: TransactionLike,
+  ): Promise<PublishedMessage> {
+    return onlyResult(await this.publishBatch({ topicName, entries: [entry] }, transaction));
+  }
+
+  /** Publishes any number of messages in one statement, all or none. Returns their results in order. */
+  async publishBatch(
+    { topicName, entries }: PublishBatchRequest,
+    transaction?: TransactionLike,
+  ): Promise<PublishedMessage[]> {
+    if (entries.length === 0) {
+      return [];
+    }
+    const publish = async (traced: readonly MessageToSend[]): Promise<PublishedMessage[]> => {
+      const rows = traced.map((message, index) => ({
+        message: message.messageBody,
+        subject: entries[index]?.subject,
+        attributes: toStoredAttributes(message.messageAttributes),
+        group_id: message.messageGroupId,
+        deduplication_id: message.messageDeduplicationId,
+        trace_header: message.traceHeader,
+        structure: entries[index]?.messageStructure,
+      }));
+      const published = await this.#call<{ message_id: string; sequence_number: string | null }>(
+        statements.publish,
+        [topicName, rows],
+        transaction,
+      );
+      return published.map((row) => ({
+        messageId: row.message_id,
+        sequenceNumber: row.sequence_number ?? undefined,
+      }));
+    };
+    const messages = entries.map((entry) => ({ ...entry, messageBody: entry.message }));
+    return await (this.#tracing?.send(topicName, messages, publish) ?? publish(messages));
+  }
+
+  /** Creates a topic, unless it exists with these attributes and tags. Returns whether it created one. */
+  async createTopic(
+    { topicName, attributes, tags }: CreateTopicRequest,
+    transaction?: TransactionLike,
+  ): Promise<boolean> {
+    return await this.#callForValue(
+      statements.createTopic,
+      [topicName, attributes, tags],
+      transaction,
+    );
+  }
+
+  /** Deletes a topic and its subscriptions. Returns whether it existed. */
+  async deleteTopic({ topicName }: TopicRequest, transaction?: TransactionLike): Promise<boolean> {
+    return await this.#callForValue(statements.deleteTopic, [topicName], transaction);
+  }
+
+  /** Returns the names of the topics that the caller may use, in order. */
+  async listTopics(
+    _request: Record<string, never> = {},
+    transaction?: TransactionLike,
+  ): Promise<string[]> {
+    return await this.#call(statements.listTopics, [], transaction);
+  }
+
+  async getTopicAttributes(
+    { topicName }: TopicRequest,
+    transaction?: TransactionLike,
+  ): Promise<Record<string, string>> {
+    return await this.#callForValue(statements.getTopicAttributes, [topicName], transaction);
+  }
+
+  /** Sets the given attributes and keeps the others. */
+  async setTopicAttributes(
+    { topicName, attributes }: SetTopicAttributesRequest,
+    transaction?: TransactionLike,
+  ): Promise<void> {
+    await this.#callForValue(statements.setTopicAttributes, [topicName, attributes], transaction);
+  }
+
+  async tagTopic(
+    { topicName, tags }: TagTopicRequest,
+    transaction?: TransactionLike,
+  ): Promise<void> {
+    await this.#callForValue(statements.tagTopic, [topicName, tags], transaction);
+  }
+
+  async untagTopic(
+    { topicName, tagKeys }: UntagTopicRequest,
+    transaction?: TransactionLike,
+  ): Promise<void> {
+    await this.#callForValue(statements.untagTopic, [topicName, tagKeys], transaction);
+  }
+
+  async listTopicTags(
+    { topicName }: TopicRequest,
+    transaction?: TransactionLike,
+  ): Promise<Record<string, string>> {
+    return await this.#callForValue(statements.listTopicTags, [topicName], transaction);
+  }
+
+  /** Subscribes a queue, unless it is subscribed with these attributes. Returns the subscription's ARN. */
+  async subscribe(
+    { topicName, queueName, attributes }: SubscribeRequest,
+    transaction?: TransactionLike,
+  ): Promise<string> {
+    return await this.#callForValue(
+      statements.subscribe,
+      [topicName, queueName, attributes],
+      transaction,
+    );
+  }
+
+  /** Returns whether the queue was subscribed. */
+  async unsubscribe(
+    { topicName, queueName }: SubscriptionRequest,
+    transaction?: TransactionLike,
+  ): Promise<boolean> {
+    return await this.#callForValue(statements.unsubscribe, [topicName, queueName], transaction);
+  }
+
+  /** Sets the given attributes and keeps the others. */
+  async setSubscriptionAttributes(
+    { topicName, queueName, attributes }: SetSubscriptionAttributesRequest,
+    transaction?: TransactionLike,
+  ): Promise<void> {
+    await this.#callForValue(
+      statements.setSubscriptionAttributes,
+      [topicName, queueName, attributes],
+      transaction,
+    );
+  }
+
+  async listSubscriptions(
+    { topicName }: TopicRequest,
+    transaction?: TransactionLike,
+  ): Promise<Subscription[]> {
+    return await this.#call(statements.listSubscriptions, [topicName], transaction);
+  }
+
+  /** Returns whether a subscription with this filter policy would get the message. */
+  async matchesFilterPolicy(
+    { filterPolicy, message, messageAttributes, filterPolicyScope }: MatchesFilterPolicyRequest,
+    transaction?: TransactionLike,
+  ): Promise<boolean> {
+    return await this.#callForValue(
+      statements.matchesFilterPolicy,
+      [filterPolicy, message, toStoredAttributes(messageAttributes), filterPolicyScope],
+      transaction,
+    );
+  }
+
+  async #call<Result>(
+    statement: string,
+    values: unknown[],
+    transaction: TransactionLike | undefined,
+  ): Promise<Result[]> {
+    return await call<Result>(this.executor(transaction), statement, values.map(toParameter));
+  }
+
+  async #callForValue<Result>(
+    statement: string,
+    values: unknown[],
+    transaction: TransactionLike | undefined,
+  ): Promise<Result> {
+    return onlyResult(await this.#call<Result>(statement, values, transaction));
+  }
+}
+
+/** JSON.stringify escapes NUL and unpaired surrogates, neither of which PostgreSQL can store. */
+const unstorable = /(?<!\\)(?:\\\\)*\\u(?:0000|d[89a-f])/;
+
+function toParameter(value: unknown): string | null {
+  if (value === undefined || value === null) {
+    return null;
+  }
+  const json = JSON.stringify(value);
+  if (json.includes('\\u') && unstorable.test(json)) {
+    throw new TrunklineError(
+      'InvalidParameter',
+      'Invalid parameter: A string contains U+0000 or an unpaired surrogate.',
+    );
+  }
+  return typeof value === 'string' ? value : json;
+}
+
+function onlyResult<Result>([result]: Result[]): Result {
+  if (result === undefined) {
+    throw new Error('The database returned no result.');
+  }
+  return result;
+}
