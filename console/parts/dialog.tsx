@@ -40,11 +40,19 @@ interface FormDialogProps extends DialogProps {
   /** What the button says, for example `Create queue`. */
   action: string;
   isDangerous?: boolean;
+  isDisabled?: boolean;
   /** The dialog stays open and shows the error when this fails. */
   onSubmit(form: FormData): Promise<void>;
 }
 
-export function FormDialog({ action, isDangerous, onSubmit, children, ...rest }: FormDialogProps) {
+export function FormDialog({
+  action,
+  isDangerous,
+  isDisabled,
+  onSubmit,
+  children,
+  ...rest
+}: FormDialogProps) {
   const { run, isRunning, error } = useTask();
   return (
     <Dialog {...rest}>
@@ -62,7 +70,11 @@ export function FormDialog({ action, isDangerous, onSubmit, children, ...rest }:
           <button type="button" autofocus={isDangerous} onClick={rest.onClose}>
             Cancel
           </button>
-          <button type="submit" class={isDangerous ? 'danger' : 'primary'} disabled={isRunning}>
+          <button
+            type="submit"
+            class={isDangerous ? 'danger' : 'primary'}
+            disabled={isRunning || isDisabled}
+          >
             {action}
           </button>
         </footer>

@@ -17,6 +17,7 @@ import { pauseCommands } from './pause.ts';
 import { policyCommands } from './policy.ts';
 import { queuesCommand } from './queues.ts';
 import { redriveCommand } from './redrive.ts';
+import { discardCommand } from './repair.ts';
 
 /** yargs reads any value but `true` as false, so `--dry-run=True` would make changes. */
 function readBooleans(options: Record<string, unknown>): void {
@@ -61,6 +62,7 @@ queuesCommand(parser);
 pauseCommands(parser);
 messageCommands(parser);
 redriveCommand(parser);
+discardCommand(parser);
 applyCommand(parser);
 exportCommand(parser);
 importCommand(parser);

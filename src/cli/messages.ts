@@ -1,4 +1,3 @@
-import { createInterface } from 'node:readline/promises';
 import type { Argv } from 'yargs';
 import type { MessageAttributeValues } from '../client/message-attributes.ts';
 import { Trunkline } from '../client/trunkline.ts';
@@ -6,6 +5,7 @@ import { standardInput } from '../config/input/input-error.ts';
 import { readVerbatim } from '../config/input/text.ts';
 import { withLocatedQueue, withQueueDatabase } from './command-database.ts';
 import { CommandError } from './command-error.ts';
+import { confirm } from './confirm.ts';
 import { queueName, wholeNumber } from './options.ts';
 import { report } from './output.ts';
 import { peekCommand } from './peek.ts';
@@ -92,20 +92,4 @@ function readAttributes(given: readonly string[]): MessageAttributeValues {
       ];
     }),
   );
-}
-
-/** @throws {CommandError} when the user does not agree, or cannot be asked */
-async function confirm(question: string): Promise<void> {
-  if (!process.stdin.isTTY) {
-    throw new CommandError('Nobody can be asked here. To do it without a question, add --yes.');
-  }
-  const terminal = createInterface({ input: process.stdin, output: process.stderr });
-  try {
-    const answer = await terminal.question(`${question} (y/N) `);
-    if (!/^y(es)?$/i.test(answer.trim())) {
-      throw new CommandError('Nothing was changed.');
-    }
-  } finally {
-    terminal.close();
-  }
 }

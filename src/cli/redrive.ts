@@ -3,8 +3,10 @@ import type { Pool } from 'pg';
 import type { Argv } from 'yargs';
 import { withLocatedQueue, withQueueDatabase } from './command-database.ts';
 import { CommandError } from './command-error.ts';
+import { filterOf } from './message-filter.ts';
 import { queueName, wholeNumber } from './options.ts';
 import { clearProgress, remark, report, showProgress } from './output.ts';
+import { hasConditions, repairMatches, repairOptions } from './repair.ts';
 
 const lookPauseMs = 250;
 /** A server moves the first messages within a second or two. */
@@ -21,9 +23,10 @@ interface MoveTask {
 export function redriveCommand(parser: Argv<{ json: boolean }>) {
   return parser.command(
     'redrive <queue>',
-    'Move the messages of a dead-letter queue to where they came from',
+    'Return dead letters to their source queues: all, or those that match a search',
     (options) =>
       options.positional('queue', queueName).options({
+        ...repairOptions,
         to: { type: 'string', describe: 'A queue that gets all of them instead' },
         rate: wholeNumber('Messages per second, at most'),
         wait: {
@@ -32,7 +35,15 @@ export function redriveCommand(parser: Argv<{ json: boolean }>) {
           describe: 'Show the progress until the end; --no-wait only starts it',
         },
       }),
-    async ({ queue, to, rate, wait, json }) => {
+    async (options) => {
+      const { queue, to, rate, wait, json } = options;
+      const filter = filterOf(options);
+      if (hasConditions(filter) && (rate !== undefined || !wait)) {
+        throw new CommandError('--rate and --no-wait cannot be combined with a search.');
+      }
+      if (hasConditions(filter) || options.dryRun) {
+        return await repairMatches({ action: 'redrive', filter, to }, options);
+      }
       await withLocatedQueue(queue, (source, databases) =>
         databases.routeSources(
           source.home,

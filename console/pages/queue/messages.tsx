@@ -8,6 +8,7 @@ import { useRowKeys, useShortcut } from '../../parts/shortcuts.tsx';
 import { Empty, Failure } from '../../parts/states.tsx';
 import { filterOf, useSteps } from '../../search.ts';
 import { useCanChange } from '../../session.ts';
+import { MatchingActions } from './matching-actions.tsx';
 import { SelectionBar } from './message-actions.tsx';
 import { MessageDetails } from './message-details.tsx';
 import { MessageFilters } from './message-filters.tsx';
@@ -71,6 +72,7 @@ export function MessagesTab({ queue }: TabProps) {
         <a class="button" download href={`${apiPath}${messagesPath}.ndjson`}>
           Download all
         </a>
+        {canChange && isFiltered && <MatchingActions queue={queue} filter={filter} />}
       </MessageFilters>
       {error && <Failure error={error} />}
       {isSearch && (

@@ -17,6 +17,7 @@ import { addOperatorRoutes } from './operator-routes.ts';
 import { addPages } from './pages.ts';
 import { addPauseRoutes } from './pause-routes.ts';
 import { addQueueRoutes } from './queue-routes.ts';
+import { addRepairRoutes } from './repair-routes.ts';
 import { addSearchRoutes } from './search-routes.ts';
 import { addSessionRoutes } from './session-routes.ts';
 import { failure } from './shapes.ts';
@@ -131,6 +132,7 @@ export class Console {
     addQueueRoutes(typed, calls);
     addPauseRoutes(typed, calls);
     addMessageRoutes(typed, calls);
+    addRepairRoutes(typed, calls);
     addSearchRoutes(typed, calls);
     addOperatorRoutes(typed, calls);
     addActionRoutes(typed, calls);

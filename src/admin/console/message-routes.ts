@@ -1,9 +1,8 @@
 import { Readable } from 'node:stream';
-import type { LocatedQueue } from '../../engine/routing/queue-database.ts';
 import { contention } from '../../postgres/contention/contention.ts';
 import { retryWhileBusy } from '../../postgres/contention/retries.ts';
 import { exportMessages } from '../../postgres/stores/export-messages.ts';
-import { invalidParameter } from '../../sqs/errors.ts';
+import { requireFitting } from '../repair/repair-step.ts';
 import {
   type ConsoleApp,
   type ConsoleRouteOptions,
@@ -135,14 +134,4 @@ async function runOnSelection(
     missing: count('missing'),
     busy: count('busy'),
   };
-}
-
-/** @throws {SqsError} InvalidParameterValue */
-function requireFitting(queue: LocatedQueue, destination: LocatedQueue): void {
-  if (queue.name === destination.name) {
-    throw invalidParameter(destination.name, 'to', 'The messages are in this queue.');
-  }
-  if (queue.isFifo !== destination.isFifo) {
-    throw invalidParameter(destination.name, 'to', 'It must be a queue of the same type.');
-  }
 }

@@ -204,6 +204,34 @@ export const selectionOutcome = Type.Object({
   busy: count,
 });
 
+const printable = Type.String({ pattern: '^[!-~]{1,128}$' });
+const repairPosition = Type.Object({ cursor: printable, blockedGroups: Type.Array(printable) });
+
+export const repairRequest = Type.Object({
+  /** The database checks the keys. Dropping an unknown one here would widen the selection. */
+  filter: Type.Record(Type.String(), Type.String()),
+  /** The destination of a redrive. Defaults to each message's source. */
+  to: Type.Optional(Type.String({ maxLength: 80 })),
+  isDryRun: Type.Boolean({ default: true }),
+  /** `next` of the previous step, or `start` of a dry run's first step. */
+  position: Type.Optional(repairPosition),
+});
+
+export const repairStep = Type.Object({
+  counts: Type.Object({
+    matched: count,
+    done: count,
+    inFlight: count,
+    locked: count,
+    blocked: count,
+    notFound: count,
+    noSource: count,
+  }),
+  start: repairPosition,
+  /** Null after the last step. */
+  next: nullable(repairPosition),
+});
+
 export const policyQuestion = Type.Object({
   /** Null for a request that nobody has signed. Null comes first, or the server would take it for an empty text. */
   accessKeyId: Type.Union([Type.Null(), Type.String()]),
@@ -241,6 +269,7 @@ export type Message = Static<typeof message>;
 export type Messages = Static<typeof messages>;
 export type DeadLetterReasons = Static<typeof deadLetterReasons>;
 export type SelectionOutcome = Static<typeof selectionOutcome>;
+export type RepairStep = Static<typeof repairStep>;
 export type PolicyAnswer = Static<typeof policyAnswer>;
 export type Health = Static<typeof health>;
 export type Failure = Static<typeof failure>;

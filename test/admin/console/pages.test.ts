@@ -22,6 +22,34 @@ it('The pages of the console have at most 150 kB, compressed', () => {
 });
 
 describe.skipIf(!hasBrowser)('The console in a browser', () => {
+  it('pauses a queue, discards and redrives the matches of a search, and resumes', async () => {
+    await createQueue(pool, 'incident');
+    await createQueue(pool, 'recovered');
+    for (const body of ['order bad 1', 'order bad 2', 'order good', 'other']) {
+      await send(pool, 'incident', body);
+    }
+    const url = `${await consoleUrl(database)}queues/incident/messages`;
+    const page = await browser.open(`${url}?text=bad`);
+    const press = (name: string) => page.getByRole('button', { name, exact: true }).click();
+    await press('Pause');
+    await press('Pause queue');
+    await page.getByText(/Paused by console since .*Retention keeps running/).waitFor();
+    await press('Discard all matches');
+    await press('Discard 2 messages');
+    await page.getByText('2 messages discarded.').waitFor();
+    await page.goto(`${url}?text=order`);
+    await press('Redrive all matches');
+    await page.getByText('To be skipped: 1 without a source queue.').waitFor();
+    await page.getByLabel('To the queue').fill('recovered');
+    await press('Redrive 1 message');
+    await page.getByText('1 message redriven.').waitFor();
+    await press('Resume');
+    await press('Resume queue');
+    await page.getByText('Resumed incident.').waitFor();
+    expect((await receiveOne(pool, 'recovered')).body).toBe('order good');
+    expect((await receiveOne(pool, 'incident')).body).toBe('other');
+  });
+
   it('shows where dead letters came from, and returns each to its own source', async () => {
     await createQueue(pool, 'shared');
     const deadLetterTargetArn = 'arn:aws:sqs:us-east-1:000000000000:shared';

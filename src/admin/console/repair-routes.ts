@@ -1,0 +1,49 @@
+import { noCounts } from '../repair/repair-counts.ts';
+import { runRepairStep } from '../repair/repair-step.ts';
+import {
+  type ConsoleApp,
+  type ConsoleRouteOptions,
+  logChange,
+  requireChanges,
+  withQueue,
+} from './console-app.ts';
+import { queuePath } from './queue-routes.ts';
+import { repairRequest, repairStep } from './shapes.ts';
+
+/** Adds the routes that act on every match of a search. Each request is one bounded step. */
+export function addRepairRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): void {
+  for (const action of ['redrive', 'discard'] as const) {
+    const verb = action === 'redrive' ? 'redriven' : 'discarded';
+    app.post(
+      `/queues/:name/messages/${action}`,
+      {
+        schema: {
+          summary: `Count or ${action} the next messages that match a search`,
+          params: queuePath,
+          body: repairRequest,
+          response: { 200: repairStep },
+        },
+      },
+      async (request) => {
+        requireChanges(calls.config);
+        const { filter, to, isDryRun } = request.body;
+        const use = { name: request.params.name, actions: ['ReceiveMessage', 'DeleteMessage'] };
+        return await withQueue(calls, request, use, async (queue, { engine: { databases } }) => {
+          const counts = { ...noCounts };
+          const authorize = (destination: typeof queue): void =>
+            calls.accessOf(request).require('SendMessage', destination);
+          try {
+            const context = { databases, queue, counts, authorize };
+            return { ...(await runRepairStep(context, { ...request.body, action })), counts };
+          } finally {
+            if (!isDryRun && counts.matched > 0) {
+              // The values of a filter can quote message contents.
+              const details = { ...counts, to, filteredBy: Object.keys(filter) };
+              logChange(request, calls, queue, details, `Matching messages were ${verb}.`);
+            }
+          }
+        });
+      },
+    );
+  }
+}

@@ -1,0 +1,186 @@
+import type { MessageFilter } from '../../client/message-search.ts';
+import type { Databases } from '../../engine/routing/databases.ts';
+import type { LocatedQueue } from '../../engine/routing/queue-database.ts';
+import { contention } from '../../postgres/contention/contention.ts';
+import { retryWhileBusy } from '../../postgres/contention/retries.ts';
+import { searchMessageIds } from '../../postgres/stores/search-messages.ts';
+import { invalidParameter, SqsError } from '../../sqs/errors.ts';
+import { isPossible } from '../../sqs/queue-address.ts';
+import type { RepairAction, RepairCounts } from './repair-counts.ts';
+
+export interface RepairPosition {
+  cursor: string;
+  /** FIFO groups in which a message was skipped. Their later messages must not overtake it. */
+  blockedGroups: string[];
+}
+
+export interface RepairRequest {
+  action: RepairAction;
+  filter: MessageFilter;
+  /** Defaults to each message's source. */
+  to?: string | undefined;
+  isDryRun: boolean;
+  position?: RepairPosition | undefined;
+}
+
+interface RepairContext {
+  databases: Databases;
+  queue: LocatedQueue;
+  /** Incremented after each batch, so a step that fails still reports its progress. */
+  counts: RepairCounts;
+  /** Throws if the caller may not send to the queue. */
+  authorize?(destination: LocatedQueue): void;
+}
+
+interface Match {
+  id: string;
+  is_in_flight: boolean | null;
+  group_id: string | null;
+  source_name: string | null;
+}
+
+const counterOf = {
+  done: 'done',
+  in_flight: 'inFlight',
+  busy: 'locked',
+  blocked: 'blocked',
+  missing: 'notFound',
+  no_source: 'noSource',
+} as const;
+
+type Outcome = keyof typeof counterOf;
+
+const matchesPerStep = 5_000;
+/** A transaction can lock 128 FIFO groups, and needs one at each end of a move. */
+const batchSizes = { fifo: 64, standard: 1_000 };
+const maxBlockedGroups = 1_000;
+
+/**
+ * Redrives, discards or counts the next matches of a search. The first step fixes where the search ends, so messages
+ * that fail again and return are not redriven twice.
+ *
+ * @returns where this step started, to act on what a dry run counted; and where the next one starts, or null
+ */
+export async function runRepairStep(
+  context: RepairContext,
+  request: RepairRequest,
+): Promise<{ start: RepairPosition; next: RepairPosition | null }> {
+  const { queue, counts } = context;
+  const { state = 'visible' } = request.filter;
+  if (!['visible', 'in_flight', 'delayed'].includes(state)) {
+    throw invalidParameter(state, 'state', 'Must be visible, in_flight or delayed.');
+  }
+  const start = request.position ?? (await findStart(queue));
+  const { matches, cursor } = await findMatches(queue, request.filter, start.cursor);
+  const eligible =
+    request.action === 'redrive' ? await withDestination(context, request, matches) : matches;
+  counts.matched += matches.length;
+  counts.noSource += matches.length - eligible.length;
+
+  const blockedGroups = new Set(start.blockedGroups);
+  if (request.isDryRun) {
+    counts.inFlight += eligible.filter((match) => match.is_in_flight).length;
+  } else {
+    const size = queue.isFifo ? batchSizes.fifo : batchSizes.standard;
+    for (let index = 0; index < eligible.length; index += size) {
+      await repairBatch(context, request, eligible.slice(index, index + size), blockedGroups);
+    }
+  }
+  return { start, next: cursor === null ? null : { cursor, blockedGroups: [...blockedGroups] } };
+}
+
+/** @throws {SqsError} InvalidParameterValue */
+export function requireFitting(queue: LocatedQueue, destination: LocatedQueue): void {
+  if (queue.name === destination.name) {
+    throw invalidParameter(destination.name, 'to', 'The messages are in this queue.');
+  }
+  if (queue.isFifo !== destination.isFifo) {
+    throw invalidParameter(destination.name, 'to', 'It must be a queue of the same type.');
+  }
+}
+
+async function findStart({ id, home }: LocatedQueue): Promise<RepairPosition> {
+  const [row] = await home.statements.run<{ cursor: string | null }>(
+    `select nullif(trunkline._search_range(trunkline._search_source(queue, null, now()), null), 'empty')::text as cursor
+    from trunkline._require_home_queue($1) as queue`,
+    [id],
+  );
+  // An empty queue gets a range that contains no message.
+  return { cursor: row?.cursor ?? '[0,1)', blockedGroups: [] };
+}
+
+async function findMatches(
+  { id, home: { statements } }: LocatedQueue,
+  filter: MessageFilter,
+  cursor: string,
+): Promise<{ matches: Match[]; cursor: string | null }> {
+  const search = searchMessageIds(statements, id, filter, { cursor, limit: matchesPerStep });
+  const { value: step } = await search.next();
+  const matches = await statements.run<Match>(
+    'select * from trunkline._message_sources($1, $2) where is_in_flight is not null order by id',
+    [id, step.ids],
+  );
+  return { matches, cursor: step.cursor };
+}
+
+/** Returns the matches whose destination exists, after authorizing it and making it reachable from this database. */
+async function withDestination(
+  { databases, queue, authorize }: RepairContext,
+  { to, isDryRun }: RepairRequest,
+  matches: Match[],
+): Promise<Match[]> {
+  const names = new Set(to === undefined ? matches.map((match) => match.source_name) : [to]);
+  for (const name of names) {
+    const address = { accountId: queue.accountId, name: name ?? '' };
+    const destination = isPossible(address) ? await databases.findQueue(address) : undefined;
+    if (to !== undefined) {
+      if (destination === undefined) {
+        throw invalidParameter(to, 'to', 'The queue does not exist.');
+      }
+      requireFitting(queue, destination);
+    }
+    if (destination === undefined) {
+      names.delete(name);
+    } else if (!isDryRun) {
+      authorize?.(destination);
+      await databases.route(queue.home, destination);
+    }
+  }
+  return matches.filter((match) => names.has(to ?? match.source_name));
+}
+
+async function repairBatch(
+  { queue, counts }: RepairContext,
+  { action, to }: RepairRequest,
+  batch: Match[],
+  blockedGroups: Set<string>,
+): Promise<void> {
+  const [call, ...values] =
+    action === 'redrive'
+      ? ['_redrive_selection(queue, $2, $3, $4, true)', to, [...blockedGroups]]
+      : ['_discard_selection(queue, $2, true)'];
+  const outcomes = await retryWhileBusy<Match, Outcome>(batch, {
+    lock: contention.message,
+    busy: 'busy',
+    async run(some) {
+      const rows = await queue.home.statements.run<{ outcome: Outcome }>(
+        `select outcome from trunkline._require_home_queue($1) as queue, trunkline.${call} as result order by result.id`,
+        [queue.id, some.map(({ id }) => id), ...values],
+      );
+      return rows.map(({ outcome }) => outcome);
+    },
+  });
+  for (const [index, outcome] of outcomes.entries()) {
+    counts[counterOf[outcome]] += 1;
+    const group = action === 'redrive' && queue.isFifo && batch[index]?.group_id;
+    if (group && ['in_flight', 'busy', 'blocked'].includes(outcome)) {
+      blockedGroups.add(group);
+    }
+  }
+  if (blockedGroups.size > maxBlockedGroups) {
+    throw new SqsError(
+      'OverLimit',
+      `More than ${maxBlockedGroups} message groups are in flight or locked. Pause ${queue.name} and try again.`,
+    );
+  }
+}

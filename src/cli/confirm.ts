@@ -1,0 +1,18 @@
+import { createInterface } from 'node:readline/promises';
+import { CommandError } from './command-error.ts';
+
+/** @throws {CommandError} when the user does not agree, or cannot be asked */
+export async function confirm(question: string): Promise<void> {
+  if (!process.stdin.isTTY) {
+    throw new CommandError('Nobody can be asked here. To do it without a question, add --yes.');
+  }
+  const terminal = createInterface({ input: process.stdin, output: process.stderr });
+  try {
+    const answer = await terminal.question(`${question} (y/N) `);
+    if (!/^y(es)?$/i.test(answer.trim())) {
+      throw new CommandError('Nothing was changed.');
+    }
+  } finally {
+    terminal.close();
+  }
+}

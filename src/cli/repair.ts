@@ -1,0 +1,84 @@
+import type { Argv } from 'yargs';
+import { describeDryRun, describeRepair, noCounts } from '../admin/repair/repair-counts.ts';
+import { type RepairRequest, runRepairStep } from '../admin/repair/repair-step.ts';
+import type { MessageFilter } from '../client/message-search.ts';
+import { withLocatedQueue } from './command-database.ts';
+import { CommandError } from './command-error.ts';
+import { confirm } from './confirm.ts';
+import { filterOf, filterOptions } from './message-filter.ts';
+import { queueName } from './options.ts';
+import { clearProgress, remark, report, showProgress } from './output.ts';
+import { untilStopped } from './stopping.ts';
+
+export const repairOptions = {
+  ...filterOptions,
+  'dry-run': { type: 'boolean', default: false, describe: 'Only count the matching messages' },
+  yes: { type: 'boolean', default: false, describe: 'Do not ask for confirmation' },
+} as const;
+
+export function hasConditions(filter: MessageFilter): boolean {
+  return Object.values(filter).some((value) => value !== undefined);
+}
+
+export function discardCommand(parser: Argv<{ json: boolean }>) {
+  return parser.command(
+    'discard <queue>',
+    'Delete the messages that match a search',
+    (options) => options.positional('queue', queueName).options(repairOptions),
+    async (options) => {
+      const filter = filterOf(options);
+      if (!hasConditions(filter)) {
+        throw new CommandError(
+          'Select messages with --search, --id or another filter. To delete all of them, use `trunkline purge`.',
+        );
+      }
+      await repairMatches({ action: 'discard', filter }, options);
+    },
+  );
+}
+
+/** Counts the matches, asks for confirmation, and then redrives or discards them. */
+export async function repairMatches(
+  request: Pick<RepairRequest, 'action' | 'filter' | 'to'>,
+  options: { queue: string; dryRun: boolean; yes: boolean; json: boolean },
+): Promise<void> {
+  const { action, to } = request;
+  const { dryRun, yes, json } = options;
+  await withLocatedQueue(options.queue, async (queue, databases) => {
+    const found = { ...noCounts };
+    const count = (position?: RepairRequest['position']) =>
+      runRepairStep({ databases, queue, counts: found }, { ...request, isDryRun: true, position });
+    const first = await count();
+    for (let { next } = first; next !== null; { next } = await count(next)) {
+      showProgress(`Counting: ${found.matched}`);
+    }
+    clearProgress();
+    if (dryRun || found.matched === 0) {
+      report(json, found, describeDryRun(found));
+      return;
+    }
+    remark(describeDryRun(found));
+    if (!yes) {
+      await confirm(
+        action === 'redrive'
+          ? `Redrive them to ${to ?? 'their source queues'}?`
+          : `Permanently delete them from ${queue.name}?`,
+      );
+    }
+
+    const counts = { ...noCounts };
+    await untilStopped(async (signal) => {
+      for (let position: typeof first.next = first.start; position !== null; ) {
+        if (signal.aborted) {
+          throw new CommandError('Interrupted. Run the command again to continue.');
+        }
+        showProgress(`${counts.matched} of ${found.matched}`, counts.matched / found.matched);
+        const step: RepairRequest = { ...request, isDryRun: false, position };
+        position = (await runRepairStep({ databases, queue, counts }, step)).next;
+      }
+    }).finally(() => {
+      clearProgress();
+      report(json, counts, describeRepair(action, counts));
+    });
+  });
+}

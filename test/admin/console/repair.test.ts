@@ -1,0 +1,100 @@
+import { expect, it } from 'vitest';
+import { encryptionKey, policyOf, rootKey, TestKeys } from '../../access/access-keys.ts';
+import { useDatabase } from '../../support/database.ts';
+import { createQueue, letTimePass, receive, send } from '../../support/sql-api-calls.ts';
+import { openConsole } from './console-port.ts';
+
+const database = useDatabase();
+const { pool } = database;
+
+async function bodiesIn(queue: string): Promise<string[]> {
+  const text = 'select body from trunkline.queue_messages where queue_name = $1 order by body';
+  return (await pool.query(text, [queue])).rows.map(({ body }) => body);
+}
+
+it('counts by default, and then acts only on what it counted', async () => {
+  const call = await openConsole(database);
+  const queue = await createQueue(pool);
+  const discard = async (options = {}) =>
+    (
+      await call(`queues/${queue}/messages/discard`, {
+        body: { filter: { text: '%' }, ...options },
+      })
+    ).body;
+  expect(await discard()).toMatchObject({ counts: { matched: 0 }, next: null });
+  for (const body of ['% held', '% doomed', 'other']) {
+    await send(pool, queue, body);
+  }
+  await receive(pool, queue, { visibility_timeout: 600 });
+  const { counts, start } = await discard();
+  expect(counts).toMatchObject({ matched: 2, inFlight: 1, done: 0 });
+  await send(pool, queue, '% later');
+  expect((await discard({ position: start, isDryRun: false })).counts).toEqual({
+    ...counts,
+    done: 1,
+  });
+  expect(await bodiesIn(queue)).toEqual(['% held', '% later', 'other']);
+});
+
+it('keeps a FIFO group behind a message that an earlier step skipped', async () => {
+  const call = await openConsole(database);
+  const fifo = { FifoQueue: true, ContentBasedDeduplication: true };
+  const [queue, to] = [await createQueue(pool, fifo), await createQueue(pool, fifo)];
+  // A step ends after 16 MiB.
+  await pool.query(
+    `select trunkline.send_message($1, rpad(n::text, 1000000), message_group_id => 'g') from generate_series(1, 18) as n`,
+    [queue],
+  );
+  await receive(pool, queue, { visibility_timeout: 600 });
+  const step = async (position?: object) =>
+    (
+      await call(`queues/${queue}/messages/redrive`, {
+        body: { filter: {}, to, isDryRun: false, position },
+      })
+    ).body;
+  const { next } = await step();
+  await letTimePass(pool, queue, '1 hour');
+  expect(await step(next)).toMatchObject({ counts: { done: 0, blocked: 1 }, next: null });
+});
+
+it('rejects bad input and changes nothing', async () => {
+  const call = await openConsole(database);
+  const [queue, to] = [await createQueue(pool), await createQueue(pool)];
+  await send(pool, queue, 'kept');
+  for (const wrong of [
+    { filter: undefined },
+    { filter: { txet: 'misspelled' } },
+    { filter: { text: '' } },
+    { filter: { state: 'archived' } },
+    { to: queue },
+    { to: 'nowhere' },
+    { to: '\0' },
+    { position: { cursor: 'x', blockedGroups: [] } },
+    { position: { cursor: '\0', blockedGroups: [] } },
+  ]) {
+    const body = { filter: {}, to, isDryRun: false, ...wrong };
+    const { status } = await call(`queues/${queue}/messages/redrive`, { body });
+    expect([wrong, status]).toEqual([wrong, 400]);
+  }
+  expect(await bodiesIn(queue)).toEqual(['kept']);
+});
+
+// Last, because its access keys close the console to anonymous callers.
+it('requires a writable console, and permission for the queue and the destination', async () => {
+  const access = { rootKey, encryptionKeys: [encryptionKey], isOpenWithoutKeys: false } as const;
+  const call = await openConsole(database, { access });
+  const readOnly = await openConsole(database, { access, console: 'read-only' });
+  const [own, other] = [await createQueue(pool), await createQueue(pool)];
+  await send(pool, own, 'kept');
+  const key = await new TestKeys(database).issue(policyOf({ Resource: `arn:aws:sqs:*:*:${own}` }));
+  const headers = { authorization: `Basic ${btoa(`${key.accessKeyId}:${key.secretAccessKey}`)}` };
+  const request = { headers, body: { filter: {}, to: other, isDryRun: false } };
+  for (const action of ['pause', 'resume', 'messages/redrive', 'messages/discard']) {
+    expect((await call(`queues/${other}/${action}`, request)).status).toBe(403);
+    expect((await readOnly(`queues/${own}/${action}`, request)).status).toBe(403);
+  }
+  expect((await call(`queues/${own}/messages/redrive`, request)).status).toBe(403);
+  expect(await bodiesIn(own)).toEqual(['kept']);
+  await call(`queues/${own}/pause`, request);
+  expect((await call(`queues/${own}`, { headers })).body.pausedBy).toBe('ann');
+});

@@ -1,0 +1,93 @@
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { callerOf } from '../admin/console/console-port.ts';
+import { runCommand, startServerProcess, useCompiledServer } from '../support/compiled-server.ts';
+import { useDatabase } from '../support/database.ts';
+import { createQueue, receive, send } from '../support/sql-api-calls.ts';
+
+const database = useDatabase();
+const { pool } = database;
+const compiled = useCompiledServer();
+
+vi.setConfig({ testTimeout: 300_000 });
+
+const run = (...words: string[]) =>
+  runCommand(compiled, words, {
+    DATABASE_URL: database.url,
+    USER: 'operator',
+    NODE_OPTIONS: '--max-old-space-size=80',
+  });
+
+it('pauses a queue, shows by whom, and resumes it', async () => {
+  const queue = await createQueue(pool);
+  await send(pool, queue, 'body');
+  for (const command of ['pause', 'queues']) {
+    expect((await run(command, queue)).output).toMatch(/paused by operator@.* at 2.*Retention/);
+  }
+  expect(await receive(pool, queue)).toEqual([]);
+  await run('resume', queue);
+  expect(await receive(pool, queue)).toHaveLength(1);
+});
+
+it('discards only with a filter and a confirmation', async () => {
+  const queue = await createQueue(pool);
+  await send(pool, queue, 'doomed');
+  expect(await run('discard', queue, '--yes')).toMatchObject({ exitCode: 1 });
+  const discard = (...words: string[]) => run('discard', queue, '--search', ...words);
+  expect(await discard('', '--yes')).toMatchObject({ exitCode: 1 });
+  expect((await discard('doom')).errors).toMatch(/^1 message matches.*--yes/s);
+  expect((await discard('doom', '--dry-run', '--yes')).output).toBe('1 message matches.\n');
+  expect((await discard('doom', '--yes')).output).toBe('1 message discarded.\n');
+});
+
+it('redrives 100,000 messages once each in a small heap, although some fail again meanwhile', async () => {
+  const dead = await createQueue(pool);
+  const deadLetterTargetArn = `arn:aws:sqs:us-east-1:000000000000:${dead}`;
+  const to = await createQueue(pool, {
+    RedrivePolicy: { deadLetterTargetArn, maxReceiveCount: 1 },
+  });
+  await pool.query(
+    `select count(*) from trunkline.send_message_batch($1, array_fill('retry'::text, '{100000}') || '{keep}')`,
+    [dead],
+  );
+  const fail = async () => {
+    await vi.waitUntil(async () => {
+      const text = `select trunkline.dead_letter_message($1, receipt_handle, 'Again') from trunkline.receive_message($1, 10)`;
+      return (await pool.query(text, [to])).rowCount;
+    }, 240_000);
+  };
+  const [{ output }] = await Promise.all([
+    run('redrive', dead, '--search', 'retry', '--to', to, '--yes', '--json'),
+    fail(),
+  ]);
+  expect(JSON.parse(output)).toMatchObject({ matched: 100_000, done: 100_000 });
+  expect(await receive(pool, dead, { max_number_of_messages: 100 })).toHaveLength(11);
+});
+
+it('leaves an audit line for each action through a server, without the search text', async () => {
+  const environment = {
+    DATABASE_URL: database.url,
+    PORT: '0',
+    TRUNKLINE_ADMIN_PORT: '0',
+    LOG_LEVEL: 'info',
+  };
+  const server = await startServerProcess(compiled, environment);
+  onTestFinished(async () => void (await server.kill('SIGTERM')));
+  const call = callerOf(
+    await vi.waitUntil(() => /http:[^\s"]+(?=\/console)/.exec(server.output())?.[0], 60_000),
+  );
+  const [queue, to] = [await createQueue(pool), await createQueue(pool)];
+  await send(pool, queue, 'confidential');
+  const body = { filter: { text: 'confidential' }, to, isDryRun: false };
+  for (const path of [
+    `${queue}/pause`,
+    `${queue}/resume`,
+    `${queue}/messages/redrive`,
+    `${to}/messages/discard`,
+  ]) {
+    await call(`queues/${path}`, { body });
+  }
+  await expect
+    .poll(server.output)
+    .toMatch(/was paused.*was resumed.*"done":1.*were redriven.*were discarded/s);
+  expect(server.output()).not.toContain('confidential');
+});
