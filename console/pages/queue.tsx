@@ -71,11 +71,13 @@ export function QueuePage() {
           {queue.database !== null && ` in ${queue.database}`}
         </p>
         <h1>{name}</h1>
-        {canChange && <PauseButton key={name} queue={queue} />}
         {canChange && (
-          <button type="button" onClick={() => setIsSending(true)}>
-            Send a message
-          </button>
+          <div class="head-actions">
+            <PauseButton key={name} queue={queue} />
+            <button type="button" onClick={() => setIsSending(true)}>
+              Send a message
+            </button>
+          </div>
         )}
       </div>
       {error && <Failure error={error} />}

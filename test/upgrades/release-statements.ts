@@ -223,6 +223,11 @@ export async function exerciseConsole(call: Call): Promise<void> {
   for (const [path, body] of [
     ['queues/seen/messages/delete', { ids }],
     ['queues/seen/messages/move', { ids, to: 'other' }],
+    ['queues/seen/pause', {}],
+    ['queues/seen/resume', {}],
+    ['actions/SendMessage', { QueueUrl: 'seen', MessageBody: 'body' }],
+    ['queues/seen/messages/redrive', { filter: {}, to: 'other', isDryRun: false }],
+    ['queues/other/messages/discard', { filter: {}, isDryRun: false }],
   ] as const) {
     expect((await call(path, { body })).status).toBe(200);
   }

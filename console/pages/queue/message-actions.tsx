@@ -156,7 +156,7 @@ function describeOutcome(
 ): string {
   const sentences = [`${plural(done, 'message')} ${what}.`];
   if (inFlight > 0) {
-    sentences.push(`${inFlight} in flight, which stayed.`);
+    sentences.push(`${inFlight} stayed: in flight, or behind a message that is.`);
   }
   if (busy > 0) {
     sentences.push(`${busy} locked by another transaction. Try again.`);

@@ -53,7 +53,7 @@ it('keeps privileges revoked through a restart and an upgrade, and grants new fu
   expect(await readAll()).toEqual([admin, ...others]);
 
   const release = await makeRelease({ version: '99.0.0' }, async (files) => {
-    for (const name of ['purge_queue', 'delete_queue', 'pause_queue']) {
+    for (const name of ['purge_queue', 'delete_queue', 'future_function']) {
       await files.write(
         `functions/public/${name}.sql`,
         `create or replace function trunkline.${name}(queue_name text, added integer default 0)
@@ -62,9 +62,9 @@ it('keeps privileges revoked through a restart and an upgrade, and grants new fu
     }
     await files.replace('functions/access/grant_functions.sql', [
       `('purge_queue',`,
-      `('pause_queue', 'manage'), ('purge_queue',`,
+      `('future_function', 'manage'), ('purge_queue',`,
     ]);
   });
   await migrate(database.url, () => {}, { release });
-  expect(await readAll()).toEqual([[...admin, 'pause_queue'].sort(), ...others]);
+  expect(await readAll()).toEqual([[...admin, 'future_function'].sort(), ...others]);
 });
