@@ -1,5 +1,5 @@
 -- Returns the queues for which this database depends on another one, or may: forwarding queues, queues that are moving,
--- and both sides of each redrive policy whose dead-letter queue has no home here.
+-- both sides of each redrive policy whose dead-letter queue has no home here, and subscribed queues that are missing.
 create or replace function trunkline._shared_queues()
 returns table (account_id text, name text)
 language sql
@@ -19,6 +19,16 @@ as $$
       where target.account_id = source.account_id
         and target.name = split_part(source.dead_letter_target_arn, ':', 6)
         and target.forwards_to is null
+    )
+  union
+  select subscription.queue_account_id, target.name
+  from trunkline.subscriptions as subscription
+  cross join unnest(array[subscription.queue_name, subscription.dead_letter_queue_name]) as target (name)
+  where target.name is not null
+    and not exists (
+      select
+      from trunkline.queues as queue
+      where queue.account_id = subscription.queue_account_id and queue.name = target.name
     )
 $$;
 
@@ -71,7 +81,15 @@ begin
   from trunkline.queues as queue
   where queue.account_id in (p_account_id, '//' || p_account_id) and queue.name = p_name
   order by queue.account_id <> p_account_id;
-  if not found and exists (select from trunkline._list_dead_letter_source_queues(p_account_id, p_name, null, 1)) then
+  if not found and (
+    exists (select from trunkline._list_dead_letter_source_queues(p_account_id, p_name, null, 1))
+    or exists (
+      select
+      from trunkline.subscriptions as subscription
+      where subscription.queue_account_id = p_account_id
+        and p_name in (subscription.queue_name, subscription.dead_letter_queue_name)
+    )
+  ) then
     return next '{"role": "wanted"}';
   end if;
 end

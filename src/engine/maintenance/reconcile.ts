@@ -64,7 +64,7 @@ export class ReconcileService implements BackgroundService {
     return this.#unreconciled.length;
   }
 
-  /** Returns the unreconciled queues if any queue has changed since the last check. */
+  /** Returns the unreconciled queues if any queue or subscription has changed since the last check. */
   async #check(reconciler: Reconciler): Promise<QueueState[] | undefined> {
     const sums = await reconciler.ask(({ statements }) =>
       statements.typed
@@ -73,6 +73,14 @@ export class ReconcileService implements BackgroundService {
           sql<number>`count(*)::integer`.as('count'),
           sql`sum(hashtextextended(xmin::text, id))`.as('sum'),
         ])
+        .unionAll(
+          statements.typed
+            .selectFrom('trunkline.subscriptions')
+            .select([
+              sql<number>`count(*)::integer`.as('count'),
+              sql`sum(hashtextextended(xmin::text, 0))`.as('sum'),
+            ]),
+        )
         .execute(),
     );
     const { base, perQueue, perSharedQueue } = checkIntervalMs;

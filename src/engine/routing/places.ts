@@ -7,7 +7,7 @@ export interface Place {
   database: string;
   /**
    * A `route` is a forwarding queue, and is `retired` once its home is gone. `wanted`: there is no row, but a redrive
-   * policy here names the queue.
+   * policy or subscription here names the queue.
    */
   role: 'home' | 'route' | 'retired' | 'wanted';
   id?: QueueId;

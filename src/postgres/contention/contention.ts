@@ -84,7 +84,9 @@ export function contentionError(error: unknown): SqsError | undefined {
   return rows.find((row) => hasMet(row, error))?.error();
 }
 
-/** One item made the statement fail for all: it is locked, or PostgreSQL cannot store it (class 22). */
+/** One item made the statement fail for all: it is locked, cannot be stored (class 22), or is invalid to publish. */
 export function isItemError(error: unknown): boolean {
-  return isLocked(error) || (error instanceof DatabaseError && /^22/.test(error.code ?? ''));
+  return (
+    isLocked(error) || (error instanceof DatabaseError && /^(22|TQ10[23])/.test(error.code ?? ''))
+  );
 }

@@ -21,6 +21,7 @@ type ChangeOutcome = { result: unknown } | 'busy';
  */
 export class QueueChanges {
   readonly #statements: StatementRunner;
+  readonly #busyError: () => Error;
   readonly #changes = new Batcher<string, QueueChange, ChangeOutcome>({
     identify: (queue) => queue,
     run: (_queue, changes) =>
@@ -35,7 +36,8 @@ export class QueueChanges {
     statementsPerKey: () => 1,
   });
 
-  constructor(statements: StatementRunner) {
+  constructor(statements: StatementRunner, busyError = contention.queue.error) {
+    this.#busyError = busyError;
     this.#statements = statements;
   }
 
@@ -50,7 +52,7 @@ export class QueueChanges {
     const change = { call, values, arrivedAtMs: performance.now() };
     const [outcome] = await this.#changes.submit(queue, [change]);
     if (outcome === undefined || outcome === 'busy') {
-      throw contention.queue.error();
+      throw this.#busyError();
     }
     return outcome.result;
   }
