@@ -251,7 +251,7 @@ interface PolicyArguments {
  * @throws {InputError} when the file is unreadable or not JSON
  */
 export function identityPolicy(
-  { allow = ['all'], queues = ['*'], policy }: PolicyArguments,
+  { allow = ['all'], queues, policy }: PolicyArguments,
   accountId: string,
 ): string {
   if (policy !== undefined) {
@@ -265,8 +265,11 @@ export function identityPolicy(
         Action: [...new Set(allow.flatMap((word) => permissions[word] ?? []))].map(
           (action) => `sqs:${action}`,
         ),
-        Resource: queues.map((name) => queueArn({ accountId, name }, '*')),
+        Resource: (queues ?? ['*']).map((name) => queueArn({ accountId, name }, '*')),
       },
+      ...(allow.includes('all') && queues === undefined
+        ? [{ Effect: 'Allow', Action: ['sns:*'], Resource: [`arn:aws:sns:*:${accountId}:*`] }]
+        : []),
     ],
   });
 }

@@ -23,13 +23,15 @@ function warningsOf(parts: object, scope: PolicyScope): string[] {
 it.each<[object, PolicyScope, string]>([
   [{ Action: 'kms:Decrypt' }, key, 'no SQS action'],
   [{ Action: 'sqs:SendMessageBatch' }, key, 'single-message action'],
-  [{ Resource: ['arn:aws:s3:::bucket', 'arn:aws:sns:*', 'arn:aws:sqs:*::*'] }, key, 'any queue'],
+  [{ Resource: ['arn:aws:s3:::bucket', 'arn:aws:sqs:*::*'] }, key, 'any queue'],
   [{ Resource: `arn:aws:sqs:*:*:\${aws:PrincipalTag/team}` }, key, 'any queue'],
+  [{ Action: 'sqs:*', Resource: 'arn:aws:sns:*' }, key, 'any queue'],
+  [{ Action: 'sns:Publish', Resource: 'arn:aws:sqs:*' }, key, 'any topic'],
   [{ Resource: elsewhere }, key, 'TRUNKLINE_REGION'],
   [{ Resource: elsewhere }, { ...queue, isRegionExplicit: true }, 'TRUNKLINE_REGION'],
   [{ Resource: 'orders' }, queue, 'does not match arn:'],
   [{ Resource: undefined, NotResource: elsewhere }, queue, 'NotResource excludes'],
-  [{ Principal: { Service: 'sns.amazonaws.com' } }, queue, 'Principal'],
+  [{ Principal: { Service: 's3.amazonaws.com' } }, queue, 'Principal'],
   [{ Principal: { AWS: 'arn:aws:iam::000000000000:role/worker' } }, queue, 'Principal'],
   [{ Condition: { Bool: { 'aws:SecureTransprot': true } } }, queue, 'aws:SecureTransprot'],
   [
@@ -51,6 +53,10 @@ it.each<[object, PolicyScope]>([
   [{ Resource: 'arn:aws:sqs:*' }, key],
   [{ Resource: `arn:aws:sqs:*:*:\${aws:username}` }, key],
   [{ Resource: elsewhere }, queue],
+  [{ Action: 'sns:Publish', Resource: 'arn:aws:sns:*:*:events' }, key],
+  [{ Principal: { Service: 'sns.amazonaws.com' } }, queue],
+  [{ Condition: { ArnLike: { 'aws:SourceArn': 'arn:aws:sns:*' } } }, queue],
+  [{ Effect: 'Deny', Condition: { ArnNotLike: { 'aws:SourceArn': 'arn:aws:sns:*' } } }, queue],
   [{ Resource: undefined, Principal: { AWS: 'arn:aws:iam::111122223333:root' } }, queue],
   [{ Effect: 'Deny', Condition: { Bool: { 'aws:SecureTransport': false } } }, queue],
 ])('does not warn about %j', (parts, scope) => {
