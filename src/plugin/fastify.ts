@@ -4,6 +4,7 @@ import type { Pool } from 'pg';
 import { OpenAccessControl } from '../access/access-control.ts';
 import { addQueueApi } from '../api/http/queue-api.ts';
 import { closeInOrder } from '../api/http/shutdown.ts';
+import { createSns } from '../api/sns/service.ts';
 import { sts } from '../api/sts/service.ts';
 import { Trunkline } from '../client/index.ts';
 import { openTelemetry } from '../client/opentelemetry.ts';
@@ -77,7 +78,12 @@ async function trunklinePlugin(
   // The API has a scope of its own, since its parsers and error handler are not for the application.
   const queueApi = async (scope: FastifyInstance) => {
     closeInOrder(scope, runtime, { ownsServer: false });
-    addQueueApi(scope, { engine: runtime.engine, accessControl, services: [sts], baseUrl });
+    addQueueApi(scope, {
+      engine: runtime.engine,
+      accessControl,
+      services: [createSns(runtime.engine, settings), sts],
+      baseUrl,
+    });
   };
   await app.register(queueApi, { prefix });
   await database.open().catch(explainMissingPrivilege);

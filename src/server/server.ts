@@ -5,6 +5,7 @@ import { SecretCipher } from '../access/secret-cipher.ts';
 import { ServerMetrics } from '../admin/metrics/server-metrics.ts';
 import { buildApp } from '../api/http/app.ts';
 import { readCertificate, watchCertificate } from '../api/http/certificate.ts';
+import { createSns } from '../api/sns/service.ts';
 import { sts } from '../api/sts/service.ts';
 import type { GivenConfig } from '../config/config.ts';
 import { databasesOf, mapDatabases } from '../config/database-settings.ts';
@@ -70,7 +71,7 @@ export async function startServer(given: GivenConfig, connectionString: string):
     ...config,
     certificate,
     engine: runtime.engine,
-    services: [sts],
+    services: [createSns(runtime.engine, config), sts],
     metrics,
     accessControl: new KeyAccessControl({ ...config, ...access }, accessKeys),
     checkHealth: async () => [...(await checkDatabases(all)), ...reconciler.warnings()],

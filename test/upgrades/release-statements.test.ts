@@ -26,6 +26,7 @@ import {
   StatementRecorder,
 } from './release-statements.ts';
 import { readRecord, recordIfReleasing, releasedVersions } from './releases.ts';
+import { exerciseSns } from './sns-statements.ts';
 import {
   describeStatement,
   findFault,
@@ -62,6 +63,7 @@ beforeAll(async () => {
   // As at the start of a server on a schema that is up to date.
   await migrate(database.url);
   await exerciseServer(server.url);
+  await exerciseSns(server.url);
   const statements = new StatementRunner(database.pool);
   await exerciseAccessKeys(new AccessKeyStore(statements, typedDatabase(database.pool)));
   await exerciseDatabases(database.pool);

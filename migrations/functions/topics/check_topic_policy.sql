@@ -3,6 +3,7 @@ create or replace function trunkline._check_topic_policy(p_policy text)
 returns void
 language plpgsql
 immutable
+strict
 set search_path = pg_catalog, pg_temp
 as $$
 declare

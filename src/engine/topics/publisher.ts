@@ -21,11 +21,10 @@ export interface PublishTarget {
   /** Whether the server requires signatures. */
   hasKeys: boolean;
   /** For the UnsubscribeURL in envelopes. */
-  baseUrl: string | undefined;
+  baseUrl: string;
 }
 
 interface DeliveryFailure {
-  subscription_id: string;
   queue_name: string;
   message_id: string;
   reason: string;

@@ -13,6 +13,8 @@ export interface TopicAddress {
 
 export interface Topic extends TopicAddress {
   isFifo: boolean;
+  /** Of a message, and of a batch. */
+  maxSizeBytes: number;
   /** Only those that were set. */
   attributes: Strings;
   tags: Strings;
@@ -58,6 +60,7 @@ export class TopicStore {
   async findTopic(topic: TopicAddress): Promise<Topic | undefined> {
     return await this.#selectTopic(topic)
       .select(['account_id as accountId', 'name', 'is_fifo as isFifo', 'attributes', 'tags'])
+      .select(sql`trunkline._topic_size_limit(attributes)`.as('maxSizeBytes'))
       .$castTo<Topic>()
       .executeTakeFirst();
   }
