@@ -125,7 +125,7 @@ begin
 end
 $$;
 
--- Recognizes a batch of the usual valid attributes: strings and plain numbers under ASCII names. False only means that
+-- Recognizes a batch of the usual valid attributes: ASCII names, and types without a label. False only means that
 -- _validate_message_attributes must decide, which takes many times as long.
 --
 -- PostgreSQL builds the states of a regular expression anew for each match, which costs more than scanning. So the
@@ -138,17 +138,20 @@ strict
 set search_path = pg_catalog, pg_temp
 as $$
 declare
-  v_text constant text := replace(
-    replace(array_to_string(p_attributes, ''), '": {"DataType": "String", "StringValue": "', E'\x01'),
-    '": {"DataType": "Number", "StringValue": "', E'\x02'
-  );
+  v_text constant text := replace(replace(replace(
+    array_to_string(p_attributes, ''),
+    '": {"DataType": "String", "StringValue": "', E'\x01'),
+    '": {"DataType": "Number", "StringValue": "', E'\x02'),
+    '": {"DataType": "Binary", "BinaryValue": "', E'\x03');
   v_attributes jsonb;
   v_names jsonb;
 begin
   -- A match allocates four bytes per character.
   if octet_length(v_text) > 64000000 or v_text !~ (
     '^[{](?:"(?:[A-Za-z0-9_-][.]?)*[A-Za-z0-9_-]'
-    || $re$(?:\u0001(?:[^"\\\u0001\u0002\ufffe\uffff]|\\["\\nrt])+|\u0002-?[0-9]+(?:[.][0-9]+)?)$re$
+    || $re$(?:\u0001(?:[^"\\\u0001-\u0003\ufffe\uffff]|\\["\\nrt])+$re$
+    || $re$|\u0002-?[0-9]+(?:[.][0-9]+)?$re$
+    || $re$|\u0003(?:[A-Za-z0-9+/]{4})*[A-Za-z0-9+/]{2}(?:==|[A-Za-z0-9+/][A-Za-z0-9+/=]))$re$
     || '"[}](?:, |[}][{]|[}]$))+$'
   ) or v_text ~* $re$"(?:aws|amazon)[.]|\u0002[^"]{39}$re$ then
     return false;

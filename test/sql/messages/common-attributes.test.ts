@@ -27,6 +27,10 @@ const value = joined(
 );
 const attribute = fc.oneof(
   fc.record({
+    DataType: fc.constant('Binary'),
+    BinaryValue: joined('A', '+/', 'abcd', '=', '==', '-'),
+  }),
+  fc.record({
     DataType: fc.constantFrom('String', 'Number', 'Binary', 'String.x', ''),
     StringValue: value,
   }),
@@ -78,6 +82,7 @@ it('skips it for the attributes that applications usually send', async () => {
   const given = {
     'event.type': { DataType: 'String', StringValue: 'Bestellung geändert' },
     _context: { DataType: 'String', StringValue: JSON.stringify({ trace: 'a'.repeat(400) }) },
+    signature: { DataType: 'Binary', BinaryValue: 'AAEC/w==' },
     'retry-count': { DataType: 'Number', StringValue: '-3.5' },
   };
   const { rows } = await pool.query(
