@@ -4,24 +4,40 @@ import { toStoredAttributes } from './message-attributes.ts';
 import { requireFinite } from './number-range.ts';
 import type { MessageToSend, SentMessage } from './requests.ts';
 
-/** Returns messages in the JSON that the statement for sending reads. */
-export function toEntriesJson(messages: readonly MessageToSend[]): string {
-  return JSON.stringify(
-    messages.map((message) => {
-      requireTransportable(message);
-      return {
-        body: message.messageBody,
-        delay_seconds:
-          message.delaySeconds === undefined
-            ? undefined
-            : requireFinite('delaySeconds', message.delaySeconds),
-        attributes: toStoredAttributes(message.messageAttributes),
-        group_id: message.messageGroupId,
-        deduplication_id: message.messageDeduplicationId,
-        trace_header: message.traceHeader,
-      };
-    }),
+/** Neither a valid body nor JSON contains it. */
+const separator = '\u0001';
+
+/**
+ * Returns the parameters of the send statement that follow the queue name. Bodies and attributes are joined by a
+ * separator, because escaping them and parsing them again would cost more than storing them.
+ */
+export function toSendParameters(messages: readonly MessageToSend[]): (string | null)[] {
+  messages.forEach(requireTransportable);
+  const attributes = messages.map(({ messageAttributes }) =>
+    messageAttributes ? JSON.stringify(toStoredAttributes(messageAttributes)) : '',
   );
+  const jsonList = (pick: (message: MessageToSend) => unknown): string | null => {
+    const values = messages.map(pick);
+    return values.some((value) => value !== undefined) ? JSON.stringify(values) : null;
+  };
+  return [
+    messages.map(toBody).join(separator),
+    jsonList(({ delaySeconds }) =>
+      delaySeconds === undefined
+        ? undefined
+        : Math.ceil(requireFinite('delaySeconds', delaySeconds)),
+    ),
+    attributes.join(separator) || null,
+    jsonList((message) => message.messageGroupId),
+    jsonList((message) => message.messageDeduplicationId),
+    jsonList((message) => message.traceHeader),
+  ];
+}
+
+function toBody({ messageBody }: MessageToSend): string {
+  const given: unknown = messageBody ?? '';
+  // Untyped callers pass objects and numbers, which are sent as JSON.
+  return typeof given === 'string' ? given : JSON.stringify(given);
 }
 
 /** Rejects a text with U+0000 or half a surrogate pair, which cannot be given to PostgreSQL. It checks all else. */

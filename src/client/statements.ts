@@ -4,33 +4,17 @@
  * messages, each statement has one column, `result`, in JSON.
  */
 export const statements = {
+  // toSendParameters explains chr(1). A single empty body would split into no elements.
   sendMessages: `
 select to_json(sent)::text as result
-from (
-  select
-    array_agg(entry.body order by entry.position) as bodies,
-    array_agg(ceil(entry.delay_seconds)::bigint order by entry.position) as delays_seconds,
-    array_agg(entry.attributes order by entry.position) as attributes,
-    array_agg(entry.group_id order by entry.position) as group_ids,
-    array_agg(entry.deduplication_id order by entry.position) as deduplication_ids,
-    array_agg(entry.trace_header order by entry.position) as trace_headers
-  from rows from (
-    json_to_recordset($2::text::json) as (
-      body text, delay_seconds double precision, attributes jsonb, group_id text,
-      deduplication_id text, trace_header text
-    )
-  ) with ordinality as entry (
-    body, delay_seconds, attributes, group_id, deduplication_id, trace_header, position
-  )
-) as given
-cross join lateral trunkline.send_message_batch(
+from trunkline.send_message_batch(
   queue_name => $1::text,
-  message_bodies => given.bodies,
-  delay_seconds => given.delays_seconds,
-  message_attributes => given.attributes,
-  message_group_ids => given.group_ids,
-  message_deduplication_ids => given.deduplication_ids,
-  trace_headers => given.trace_headers
+  message_bodies => coalesce(nullif(string_to_array($2::text, chr(1)), '{}'), array['']),
+  delay_seconds => nullif(array(select json_array_elements_text($3::text::json)::numeric::bigint), '{}'),
+  message_attributes => string_to_array($4::text, chr(1), '')::jsonb[],
+  message_group_ids => nullif(array(select json_array_elements_text($5::text::json)), '{}'),
+  message_deduplication_ids => nullif(array(select json_array_elements_text($6::text::json)), '{}'),
+  trace_headers => nullif(array(select json_array_elements_text($7::text::json)), '{}')
 ) with ordinality as sent (message_id, sequence_number, position)
 order by sent.position`,
 

@@ -19,7 +19,7 @@ import { isAutocommit } from './internals.ts';
 import { defaultMaximumPauseMs, pollUntilFound } from './long-poll.ts';
 import { type Message, type ReceivedRow, toMessage } from './message.ts';
 import { type StoredMessage, toStoredMessage } from './message-search.ts';
-import { type SentRow, toEntriesJson, toSentMessage } from './message-to-send.ts';
+import { type SentRow, toSendParameters, toSentMessage } from './message-to-send.ts';
 import { requireBetween, requireFinite } from './number-range.ts';
 import { QueueAdministration } from './queue-administration.ts';
 import type {
@@ -102,7 +102,7 @@ export class Trunkline<Database extends DatabaseLike = DatabaseLike> extends Que
       return [];
     }
     const send = async (messages: readonly MessageToSend[]) => {
-      const values = [queueName, toEntriesJson(messages)];
+      const values = [queueName, ...toSendParameters(messages)];
       const executor = this.executor(transaction);
       const rows = await call<SentRow>(executor, statements.sendMessages, values);
       return rows.map((row, index) => {
