@@ -16,6 +16,7 @@ import { latency } from './latency.ts';
 import { library } from './library/benchmark.ts';
 import { manyQueues } from './many-queues.ts';
 import { scale } from './scale.ts';
+import { search } from './search.ts';
 import { soak } from './soak.ts';
 import { sql } from './sql/benchmark.ts';
 import { fifo } from './sql/fifo.ts';
@@ -34,6 +35,7 @@ const benchmarks: Record<string, Benchmark> = {
   growth,
   horizon,
   views,
+  search,
   fair,
   archive,
   'many-queues': manyQueues,

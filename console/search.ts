@@ -20,6 +20,9 @@ interface State<Step> {
   error?: ApiError;
 }
 
+/** Shared, so that `steps` keeps its identity between renders. */
+const initial: State<never> = { steps: [], status: 'running' };
+
 export interface Steps<Step> extends State<Step> {
   examined: number;
   cancel(): void;
@@ -36,9 +39,8 @@ export function useSteps<Step extends Position>(
   path: string,
   isEnough: (steps: readonly Step[]) => boolean,
 ): Steps<Step> {
-  const initial: State<Step> = { steps: [], status: 'running' };
-  const [stored, store] = useState({ ...initial, path });
-  const state = stored.path === path ? stored : initial;
+  const [stored, store] = useState<State<Step> & { path: string }>({ ...initial, path });
+  const state: State<Step> = stored.path === path ? stored : initial;
   const running = useRef<AbortController>();
 
   const run = async (earlier: readonly Step[]): Promise<void> => {

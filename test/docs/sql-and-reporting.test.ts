@@ -115,7 +115,7 @@ describe('reference/views.md', () => {
         ) as row
       from pg_class as view
       join pg_attribute as attribute on attribute.attrelid = view.oid and attribute.attnum > 0
-      where view.relnamespace = 'trunkline'::regnamespace and view.relkind = 'v'
+      where view.relnamespace = 'trunkline'::regnamespace and view.relkind = 'v' and view.relname !~ '^_'
       order by view.relname, attribute.attnum`,
     );
     expect(rows.length).toBeGreaterThan(20);

@@ -33,7 +33,7 @@ it('keeps the signatures and defaults of SQL functions, and the column order of 
     select format('%s column %s %s %s', table_name, ordinal_position, column_name, udt_name)
     from information_schema.views
     join information_schema.columns using (table_schema, table_name)
-    where table_schema = 'trunkline'`,
+    where table_schema = 'trunkline' and not starts_with(table_name, '_')`,
   );
   expectReleasedFacts(
     'sql.txt',

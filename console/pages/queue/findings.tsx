@@ -4,8 +4,6 @@ import { withQuery } from '../../api.ts';
 import { formatDuration, plural, times } from '../../format.ts';
 import { useLive } from '../../live.ts';
 
-const pauseMs = 5000;
-
 /** What somebody who looks after the queue has to know, and where to look next. */
 export function Findings({ queue }: { queue: QueueDetails }) {
   const { name, stuckGroupId } = queue;
@@ -13,7 +11,6 @@ export function Findings({ queue }: { queue: QueueDetails }) {
     stuckGroupId === null
       ? undefined
       : withQuery(`queues/${encodeURIComponent(name)}/messages`, { group: stuckGroupId, limit: 1 }),
-    pauseMs,
   );
   const stuck = data?.messages[0];
   // Dead letters wait for somebody to redrive them.

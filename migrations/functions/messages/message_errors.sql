@@ -11,7 +11,7 @@ begin
 end
 $$;
 
--- Dead letters from SQS clients and from earlier releases have only the attribute.
+-- Dead letters from earlier releases have only the attribute.
 create or replace function trunkline._last_error(p_last_error text, p_attributes jsonb)
 returns text
 language sql

@@ -48,7 +48,7 @@ end
 $$;
 
 -- Runs one step of a search in the order of ids, which a receive does not change. It stops after p_limit matches,
--- 20,000 messages, or 16 MiB of candidates. next_cursor is null at the end of the queue.
+-- 50,000 messages, or 16 MiB of candidates. next_cursor is null at the end of the queue.
 --
 -- A scan cannot keep a running total of bytes cheaply. So it only rules out small messages, and leaves large ones and
 -- the costly reason to a loop that can stop at any message. Both are planned per call, for _matches_filter.
@@ -68,11 +68,14 @@ stable
 set search_path = pg_catalog, pg_temp
 as $$
 declare
-  v_max_examined constant integer := 20000;
+  -- The first step is shorter, since it often fills a page.
+  v_max_examined constant integer := case when p_cursor is null then 20000 else 50000 end;
   v_now constant timestamptz := coalesce(p_now, clock_timestamp());
   v_source constant text := trunkline._search_source(p_queue, p_filter ->> 'state', v_now);
   v_row_id constant bigint := trunkline._parse_row_id(p_filter ->> 'id');
   v_range int8range := trunkline._search_range(v_source, p_cursor) * int8range(v_row_id, v_row_id, '[]');
+  v_is_fifo_group constant boolean := (p_queue).is_fifo and p_filter ? 'group'
+    and not trunkline._is_archive_state(p_filter ->> 'state');
   v_scanned bigint[];
   v_candidates bigint[];
   v_candidate record;
@@ -80,6 +83,19 @@ declare
   v_last_id bigint;
 begin
   perform trunkline._check_message_filter(p_filter);
+  if v_is_fifo_group then
+    -- Skips the deleted messages that an old snapshot keeps.
+    v_range := v_range * int8range(
+      (
+        select head_id
+        from trunkline.message_groups
+        where queue_id = (p_queue).id and group_id = p_filter ->> 'group'
+        order by changed_at desc
+        limit 1
+      ),
+      null
+    );
+  end if;
   execute format(
     $scan$
       select array_agg(id), array_agg(id) filter (where is_candidate)
@@ -102,7 +118,7 @@ begin
     format(
       case
         -- The row comparisons leave the planner no choice but the index of groups.
-        when (p_queue).is_fifo and p_filter ? 'group' and not trunkline._is_archive_state(p_filter ->> 'state') then
+        when v_is_fifo_group then
           '(group_id, id) >= ($5, $2) and (group_id, id) < ($5, $3) and group_id between $5 and $5
           and deduplication_id is not null order by group_id %1$s, id %1$s'
         else 'id >= $2 and id < $3 order by id %s'

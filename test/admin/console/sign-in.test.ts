@@ -70,7 +70,15 @@ it('shows and does what the key and the queues allow, in its own account', async
   expect(await namesFor(clerk)).toEqual([allowed]);
   expect(await namesFor(stranger)).toEqual([]);
 
-  for (const path of ['', '/history', '/messages', '/messages.ndjson', '/groups']) {
+  for (const path of [
+    '',
+    '/history',
+    '/messages',
+    '/messages?text=a',
+    '/dead-letter-reasons',
+    '/messages.ndjson',
+    '/groups',
+  ]) {
     expect([path, (await call(`queues/${allowed}${path}`, clerk)).status]).toEqual([path, 200]);
     expect([path, (await call(`queues/${hidden}${path}`, clerk)).status]).toEqual([path, 403]);
     expect([path, (await call(`queues/${allowed}${path}`, stranger)).status]).toEqual([path, 400]);

@@ -92,7 +92,7 @@ describe.each([{}, { FifoQueue: true, ContentBasedDeduplication: true }])('%j', 
 
     await receive(pool, dead, { visibility_timeout: 0 });
     const { rows } = await pool.query('select id from trunkline.queues where name = $1', [dead]);
-    await moveQueue(pool, other.pool, rows[0].id);
+    await moveQueue(pool, other.pool, rows[0].id, new Date(0));
     await transferAll(pool, other.pool, rows[0].id);
     expect(await read('dead_letter_reasons', dead, other.pool)).toEqual(reasons);
   });

@@ -34,8 +34,10 @@ beforeAll(async () => {
 
 it.each([
   '_peek_ids(queue, null, true, 10, clock_timestamp())',
-  '_search_ids(queue, gen_random_uuid(), null, null, false, 10, 100, clock_timestamp())',
-  `_search_ids(queue, null, 'long', 'visible', true, 10, 100, clock_timestamp())`,
+  `_search_messages(queue, '{"group": "g577"}', false, 10, null)`,
+  `_search_messages(queue, '{"group": "g577"}', true, 10, null)`,
+  `_search_messages(queue, '{"id": "10000000000000000700"}', false, 10, null)`,
+  '_report_stuck_group(queue.id, clock_timestamp())',
   `_list_message_groups(queue, null, '', 20, clock_timestamp())`,
   `_list_message_groups(queue, null, 'g577', 20, clock_timestamp())`,
 ])('reads as many pages in any backlog: %s', async (call) => {

@@ -47,6 +47,8 @@ async function readEverything(connection: Connection): Promise<Record<string, ob
       'queue_name, message_group_id, depth, is_blocked, blocked_since, blocked_by_message_id',
     in_flight_messages: '*',
     queue_history: '*',
+    queue_messages: '*',
+    dead_letter_reasons: '*',
   };
   for (const [view, columns] of Object.entries(ofViews)) {
     const { rows } = await connection.query(
@@ -62,6 +64,8 @@ async function readEverything(connection: Connection): Promise<Record<string, ob
         age: undefined,
       }));
     }
+    const search = `select examined, messages -> 0 ->> 'body' from trunkline.search_messages($1)`;
+    reports[`search_messages ${queue_name}`] = (await connection.query(search, [queue_name])).rows;
     reports[`get_queue_attributes ${queue_name}`] = await call(connection, 'get_queue_attributes', {
       queue_name,
     });
