@@ -22,7 +22,10 @@ export const archive: Benchmark = {
   seconds: 10,
   quickSeconds: 0.05,
   async run(run) {
-    const clients = await Promise.all(variants.map((variant) => open(run, variant)));
+    const clients: Client[] = [];
+    for (const variant of variants) {
+      clients.push(await open(run, variant));
+    }
     const rows: (string | number)[][] = [];
     for (const [queueName, batchSize] of cases) {
       const task = `${queueName === 'standard' ? 'Standard' : 'FIFO'}, in ${batchSize}`;

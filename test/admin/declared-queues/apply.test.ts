@@ -135,3 +135,17 @@ it('sees no change in a boolean that differs only in case', async () => {
   await apply(content);
   expect(await apply(content)).toEqual([]);
 });
+
+it('sets the archive retention only when the file gives one', async () => {
+  const kept = (seconds: string) =>
+    apply(`queues:\n  kept:\n    archiveRetentionSeconds: ${seconds}`);
+  expect(await kept('60')).toEqual(['+ kept\n    archiveRetentionSeconds: 60']);
+  expect(await kept('"60"')).toEqual([]);
+  expect(await apply('queues: { kept: {} }')).toEqual([]);
+  for (const wrong of ['', 'false', '7d', '-1', '1.5', '[0]', '{}']) {
+    await expect(kept(wrong)).rejects.toThrow(/yaml:3: archiveRetentionSeconds must be a whole/);
+  }
+  await expect(kept('99999999999')).rejects.toThrow(/kept: .*365 days/);
+  expect(await kept('0')).toEqual(['~ kept\n    archiveRetentionSeconds: 60 → 0']);
+  expect(await kept('0')).toEqual([]);
+});

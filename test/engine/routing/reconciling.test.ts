@@ -399,6 +399,7 @@ it('ends no move before a transaction that sent to the old home', async () => {
 
 it('ends the move of a FIFO queue that has skipped an expired message', async () => {
   await create('q.fifo', 'c', { MessageRetentionPeriod: '3600' });
+  await sql('c', `select trunkline.set_archive_retention('q.fifo', 600)`);
   await send('c', 'q.fifo', ['expired']);
   await cluster.age('q.fifo');
   await send('c', 'q.fifo', ['1', '2']);
@@ -409,6 +410,12 @@ it('ends the move of a FIFO queue that has skipped an expired message', async ()
   await move('q.fifo', 'b');
   await settle();
   expect(await take('b', 'q.fifo')).toEqual(['2']);
+  await sql(
+    'c',
+    `select trunkline.replay_messages('q.fifo', array_agg(message_id)) from trunkline.archived_messages`,
+  );
+  await settle();
+  expect(await take('b', 'q.fifo')).toEqual(['expired', '1']);
 });
 
 it.each(['q', 'q.fifo'])('ignores obsolete steps of a slow server for %s', async (queue) => {

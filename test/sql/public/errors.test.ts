@@ -238,6 +238,14 @@ const wrongCalls: Record<string, WrongCall[]> = {
     ['TQ013', { ...standard, message_ids: null }],
     ['TQ012', { ...standard, message_ids: ['x'] }],
   ],
+  set_archive_retention: [
+    ...wrongQueues({ retention_seconds: 60 }),
+    ['TQ012', { ...standard, retention_seconds: -1 }],
+  ],
+  replay_messages: [
+    ...wrongQueues({ message_ids: [] }),
+    ['TQ012', { ...standard, message_ids: [] }],
+  ],
   redrive_messages: [
     ...wrongQueues({ message_ids: [] }),
     ['TQ012', { ...standard, message_ids: [], destination_queue_name: 'standard' }],
