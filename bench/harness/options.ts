@@ -51,9 +51,6 @@ export function readOptions(
   if (seconds !== undefined && !(seconds > 0)) {
     throw refuse('--seconds must be a positive number.');
   }
-  if (values.pgmq !== undefined && name !== 'sql') {
-    throw refuse('--pgmq is for the benchmark sql only.');
-  }
   return {
     name,
     seconds,

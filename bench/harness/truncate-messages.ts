@@ -7,5 +7,7 @@ import type { Client } from 'pg';
 export async function truncateMessages(client: Client): Promise<void> {
   await client.query(`
     truncate trunkline.messages, trunkline.message_groups, trunkline.message_group_names,
-      trunkline.deduplications, trunkline.count_deltas, trunkline.queue_progress`);
+      trunkline.deduplications, trunkline.count_deltas`);
+  // The row stays because a queue in steady use has an in-flight sample, and a new one takes about a second.
+  await client.query('update trunkline.queue_progress set removed = added');
 }
