@@ -3,7 +3,14 @@ import { withQuery } from './api.ts';
 
 export const root = '/console/';
 
-export const tabs = ['overview', 'messages', 'groups', 'dead-letters', 'settings'] as const;
+export const tabs = [
+  'overview',
+  'messages',
+  'groups',
+  'dead-letters',
+  'archive',
+  'settings',
+] as const;
 export type Tab = (typeof tabs)[number];
 
 export function queueAddress(

@@ -48,6 +48,14 @@ export function formatDuration(seconds: number | null): string {
     .join(' ');
 }
 
+/** Like `formatDuration`, but precise below a minute. */
+export function formatLatency(seconds: number): string {
+  if (seconds < 1) {
+    return `${whole.format(seconds * 1000)} ms`;
+  }
+  return seconds < 60 ? `${oneDigit.format(seconds)} s` : formatDuration(seconds);
+}
+
 const clock = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeStyle: 'medium' });
 
 export function formatTime(time: string | null): string {
@@ -66,6 +74,9 @@ export function secondsUntil(time: string): number {
 export function formatBytes(bytes: number): string {
   if (bytes < 1024) {
     return `${bytes} B`;
+  }
+  if (bytes >= 1024 ** 3) {
+    return `${oneDigit.format(bytes / 1024 ** 3)} GiB`;
   }
   return bytes < 1024 ** 2
     ? `${oneDigit.format(bytes / 1024)} KiB`

@@ -8,6 +8,7 @@ import { useKeys, useShortcut } from '../parts/shortcuts.tsx';
 import { Empty, Failure } from '../parts/states.tsx';
 import { useTitle } from '../parts/title.ts';
 import { useCanChange } from '../session.ts';
+import { ArchiveTab } from './queue/archive.tsx';
 import { DeadLettersTab } from './queue/dead-letters.tsx';
 import { GroupsTab } from './queue/groups.tsx';
 import { MessagesTab } from './queue/messages.tsx';
@@ -24,6 +25,7 @@ const pages: Record<Tab, { label: string; Content(props: TabProps): preact.JSX.E
   messages: { label: 'Messages', Content: MessagesTab },
   groups: { label: 'Groups', Content: GroupsTab },
   'dead-letters': { label: 'Dead letters', Content: DeadLettersTab },
+  archive: { label: 'Archive', Content: ArchiveTab },
   settings: { label: 'Settings', Content: SettingsTab },
 };
 

@@ -5,6 +5,13 @@ const units = [
   ['s', 1],
 ] as const;
 
+/** Returns the seconds of a duration such as `12h`, or undefined if it is malformed. */
+export function parseDuration(text: string): number | undefined {
+  const [, count, suffix] = /^(\d{1,10}) ?([a-z])$/.exec(text) ?? [];
+  const unit = units.find(([name]) => name === suffix);
+  return unit && Number(count) * unit[1];
+}
+
 /** Returns a duration in its two largest units, such as `2h 5m`; `-` for none. */
 export function duration(seconds: number | null): string {
   if (seconds === null) {

@@ -1,5 +1,5 @@
 import type { InferredOptionTypes } from 'yargs';
-import type { MessageFilter } from '../client/message-search.ts';
+import { filterStates, type MessageFilter } from '../client/message-search.ts';
 
 const string = { type: 'string', requiresArg: true } as const;
 
@@ -9,7 +9,7 @@ export const filterOptions = {
   attribute: { ...string, describe: 'A message attribute, as name or name=value' },
   id: { ...string, describe: 'A message ID or sequence number' },
   group: { ...string, describe: 'A message group ID' },
-  state: { choices: ['visible', 'in_flight', 'delayed'], describe: 'A message state' },
+  state: { choices: filterStates, describe: 'A message state; the last four search the archive' },
   source: { ...string, describe: 'The queue that dead-lettered the messages' },
   reason: { ...string, describe: 'A failure reason, a whole error, or "(none)"' },
 } as const;

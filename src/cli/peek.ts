@@ -80,12 +80,13 @@ async function search(pool: Pool, peek: Peek, signal: AbortSignal): Promise<Desc
 }
 
 function toTable(messages: readonly DescribedMessage[]): string {
+  const isArchive = messages.some(({ archivedAt }) => archivedAt !== null);
   const hasErrors = messages.some(({ lastError }) => lastError !== null);
   return table(
     [
       'message id',
       'state',
-      'age',
+      isArchive ? 'archived at' : 'age',
       'receives',
       'group',
       ...(hasErrors ? ['last error'] : []),
@@ -94,7 +95,7 @@ function toTable(messages: readonly DescribedMessage[]): string {
     messages.map((message) => [
       message.messageId,
       message.state.replace('_', ' '),
-      duration(message.ageSeconds),
+      message.archivedAt ?? duration(message.ageSeconds),
       String(message.receiveCount),
       message.messageGroupId ?? '-',
       ...(hasErrors ? [inOneLine(message.lastError ?? '-')] : []),

@@ -37,7 +37,7 @@ export function discardCommand(parser: Argv<{ json: boolean }>) {
   );
 }
 
-/** Counts the matches, asks for confirmation, and then redrives or discards them. */
+/** Counts the matches, asks for confirmation, and then acts on them. */
 export async function repairMatches(
   request: Pick<RepairRequest, 'action' | 'filter' | 'to'>,
   options: { queue: string; dryRun: boolean; yes: boolean; json: boolean },
@@ -60,9 +60,11 @@ export async function repairMatches(
     remark(describeDryRun(found));
     if (!yes) {
       await confirm(
-        action === 'redrive'
-          ? `Redrive them to ${to ?? 'their source queues'}?`
-          : `Permanently delete them from ${queue.name}?`,
+        {
+          redrive: `Redrive them to ${to ?? 'their source queues'}?`,
+          discard: `Permanently delete them from ${queue.name}?`,
+          replay: `Send them to ${queue.name} again?`,
+        }[action],
       );
     }
 
@@ -70,7 +72,11 @@ export async function repairMatches(
     await untilStopped(async (signal) => {
       for (let position: typeof first.next = first.start; position !== null; ) {
         if (signal.aborted) {
-          throw new CommandError('Interrupted. Run the command again to continue.');
+          throw new CommandError(
+            action === 'replay'
+              ? 'Interrupted. Running the command again would start over and send duplicates.'
+              : 'Interrupted. Run the command again to continue.',
+          );
         }
         showProgress(`${counts.matched} of ${found.matched}`, counts.matched / found.matched);
         const step: RepairRequest = { ...request, isDryRun: false, position };

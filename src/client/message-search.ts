@@ -4,6 +4,14 @@ import {
   type StoredAttributes,
 } from './message-attributes.ts';
 
+export const backlogStates = ['visible', 'in_flight', 'delayed'] as const;
+export const outcomes = ['deleted', 'discarded', 'expired'] as const;
+export const filterStates = [...backlogStates, 'archived', ...outcomes] as const;
+
+export function searchesArchive({ state }: MessageFilter): boolean {
+  return state === 'archived' || outcomes.some((outcome) => outcome === state);
+}
+
 /** Selects the messages that meet every given condition. Comparisons are literal and case-sensitive. */
 export interface MessageFilter {
   /** Part of the body, or a whole message ID or group ID. */
@@ -24,7 +32,7 @@ export interface MessageFilter {
 /** A message that was read without being received. */
 export interface StoredMessage {
   messageId: string;
-  state: 'visible' | 'in_flight' | 'delayed' | 'deleted' | 'discarded' | 'expired';
+  state: (typeof backlogStates | typeof outcomes)[number];
   body: string;
   messageAttributes: MessageAttributeValues;
   receiveCount: number;

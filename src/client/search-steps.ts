@@ -1,6 +1,11 @@
 import { call } from './call.ts';
 import type { Executor } from './executor.ts';
-import { type DescribedMessage, type MessageFilter, toFilterJson } from './message-search.ts';
+import {
+  type DescribedMessage,
+  type MessageFilter,
+  searchesArchive,
+  toFilterJson,
+} from './message-search.ts';
 import type { SearchMessagesRequest } from './requests.ts';
 import { statements } from './statements.ts';
 
@@ -11,8 +16,11 @@ interface Step {
 }
 
 /** Whether a filter needs a search. An index serves a plain listing by state. */
-export function isSearch({ text, attribute, id, group, source, reason }: MessageFilter): boolean {
-  return (text ?? attribute ?? id ?? group ?? source ?? reason) !== undefined;
+export function isSearch(filter: MessageFilter): boolean {
+  const { text, attribute, id, group, source, reason } = filter;
+  return (
+    searchesArchive(filter) || (text ?? attribute ?? id ?? group ?? source ?? reason) !== undefined
+  );
 }
 
 export async function* searchInSteps(

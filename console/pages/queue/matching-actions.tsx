@@ -37,6 +37,25 @@ export function MatchingActions({ queue, filter }: MatchingActionsProps) {
   );
 }
 
+export function ReplayButton({ queue, filter, label }: MatchingActionsProps & { label: string }) {
+  const [counted, setCounted] = useState<typeof filter>();
+  return (
+    <>
+      <button type="button" onClick={() => setCounted(filter)}>
+        {label}
+      </button>
+      {counted && (
+        <RepairDialog
+          queue={queue}
+          action="replay"
+          filter={counted}
+          onClose={() => setCounted(undefined)}
+        />
+      )}
+    </>
+  );
+}
+
 interface RepairDialogProps extends MatchingActionsProps {
   action: RepairAction;
   onClose(): void;
@@ -81,9 +100,11 @@ function RepairDialog({ queue, filter, action, onClose }: RepairDialogProps) {
     let total = noCounts;
     try {
       setHandled(0);
-      for await (const { counts } of steps({ isDryRun: false, to: to || undefined })) {
+      for await (const { counts, next } of steps({ isDryRun: false, to: to || undefined })) {
         total = addCounts(total, counts);
         setHandled(total.matched);
+        // A retry must not replay the finished steps again.
+        setStart((previous) => next ?? previous);
       }
       if (isOpen.current) {
         onClose();
@@ -97,7 +118,7 @@ function RepairDialog({ queue, filter, action, onClose }: RepairDialogProps) {
     }
   };
 
-  const verb = action === 'redrive' ? 'Redrive' : 'Discard';
+  const verb = { redrive: 'Redrive', discard: 'Discard', replay: 'Replay' }[action];
   const expected = to ? { ...found, noSource: 0 } : found;
   return (
     <FormDialog
@@ -125,7 +146,10 @@ function RepairDialog({ queue, filter, action, onClose }: RepairDialogProps) {
         />
       ) : (
         <p>
-          They will be permanently deleted from <b>{queue.name}</b>.
+          {action === 'replay'
+            ? 'Copies with new message IDs will be sent to'
+            : 'They will be permanently deleted from'}{' '}
+          <b>{queue.name}</b>.
         </p>
       )}
       {handled !== undefined && (

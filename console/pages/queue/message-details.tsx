@@ -12,8 +12,9 @@ import {
 import { CopyButton } from '../../parts/copy-button.tsx';
 import { detectFormat, prettify, type Token, toHexDump } from '../../pretty.ts';
 import { useCanChange } from '../../session.ts';
+import { ReplayButton } from './matching-actions.tsx';
 import { MessageActions } from './message-actions.tsx';
-import { State } from './message-list.tsx';
+import { State, stateNames } from './message-list.tsx';
 
 /** Longer bodies stay as they were sent until somebody asks: lines and colours would take the browser seconds. */
 const prettyLength = 100_000;
@@ -33,7 +34,12 @@ export function MessageDetails({ queue, message, onClose }: MessageDetailsProps)
         <State state={message.state} />
         <code>{message.messageId}</code>
         <CopyButton text={message.messageId} label="Copy the message id" />
-        {canChange && <MessageActions queue={queue} messages={[message]} />}
+        {canChange &&
+          (message.archivedAt === null ? (
+            <MessageActions queue={queue} messages={[message]} />
+          ) : (
+            <ReplayButton queue={queue} filter={{ id: message.id }} label="Replay" />
+          ))}
         <button type="button" class="plain" aria-label="Close the message" onClick={onClose}>
           ✕
         </button>
@@ -164,8 +170,11 @@ function describeEvents(message: Message): TimelineEvent[] {
     const wasFirstReceivedHere = wasReceivedHere && receiveCountOnArrival === 0;
     events.splice(wasFirstReceivedHere ? -1 : events.length, 0, {
       title: `Dead-lettered from ${queueNameOf(source)}`,
-      time: movedAt ?? (wasReceivedHere ? undefined : visibleAt),
+      time: movedAt ?? (wasReceivedHere || message.archivedAt ? undefined : visibleAt),
     });
+  }
+  if (message.archivedAt !== null) {
+    return [...events, { title: stateNames[state], time: message.archivedAt }];
   }
   // Whether the timeout expired or the consumer released the message is not recorded.
   const when = state === 'visible' ? 'since' : `in ${formatDuration(secondsUntil(visibleAt))}`;

@@ -4,23 +4,30 @@ import { SearchField } from '../../parts/search.tsx';
 import { Switch } from '../../parts/switch.tsx';
 
 const states = { '': 'All', visible: 'Visible', in_flight: 'In flight', delayed: 'Delayed' };
+const outcomes = { '': 'All', deleted: 'Deleted', discarded: 'Discarded', expired: 'Expired' };
 
-export function MessageFilters({ children }: { children: ComponentChildren }) {
+interface MessageFiltersProps {
+  isArchive: boolean;
+  isNewestFirst: boolean;
+  children: ComponentChildren;
+}
+
+export function MessageFilters({ isArchive, isNewestFirst, children }: MessageFiltersProps) {
   const { filters, setFilters } = useFilters();
-  const { state = '', newest } = filters;
+  const { state = '' } = filters;
   return (
     <div class="tools">
       <SearchField />
       <Switch
-        label="State"
-        options={states}
+        label={isArchive ? 'Outcome' : 'State'}
+        options={isArchive ? outcomes : states}
         value={state}
         onChange={(value) => setFilters({ state: value, message: undefined })}
       />
       <Switch
         label="Order"
-        options={{ '': 'Oldest first', yes: 'Newest first' }}
-        value={newest ?? ''}
+        options={{ no: 'Oldest first', yes: 'Newest first' }}
+        value={isNewestFirst ? 'yes' : 'no'}
         onChange={(value) => setFilters({ newest: value })}
       />
       <span class="grow" />

@@ -2,7 +2,14 @@ import type { Message, QueueDetails } from '../../../src/admin/console/shapes.ts
 import { queueAddress, useFilters } from '../../addresses.ts';
 import { formatDuration, secondsSince } from '../../format.ts';
 
-const stateNames = { visible: 'Visible', in_flight: 'In flight', delayed: 'Delayed' };
+export const stateNames = {
+  visible: 'Visible',
+  in_flight: 'In flight',
+  delayed: 'Delayed',
+  deleted: 'Deleted',
+  discarded: 'Discarded',
+  expired: 'Expired',
+};
 
 export function State({ state }: { state: Message['state'] }) {
   return (
@@ -26,6 +33,7 @@ interface MessageListProps {
 export function MessageList({ messages, queue, openId, selected, onSelect }: MessageListProps) {
   const { filters } = useFilters();
   const hasGroups = !filters.group && messages.some((message) => message.messageGroupId !== null);
+  const isArchive = messages.some((message) => message.archivedAt !== null);
   const toggle = (id: string) => {
     const next = new Set(selected);
     if (!next.delete(id)) {
@@ -59,7 +67,7 @@ export function MessageList({ messages, queue, openId, selected, onSelect }: Mes
             Receives
           </th>
           <th scope="col" class="number">
-            Age
+            {isArchive ? 'Archived' : 'Age'}
           </th>
         </tr>
       </thead>
@@ -79,7 +87,10 @@ export function MessageList({ messages, queue, openId, selected, onSelect }: Mes
             <th scope="row">
               <State state={message.state} />
               <a
-                href={queueAddress(queue.name, 'messages', { ...filters, message: message.id })}
+                href={queueAddress(queue.name, isArchive ? 'archive' : 'messages', {
+                  ...filters,
+                  message: message.id,
+                })}
                 data-row
               >
                 {message.body.slice(0, previewLength)}
@@ -90,7 +101,10 @@ export function MessageList({ messages, queue, openId, selected, onSelect }: Mes
             <td class={message.receiveCount > 2 ? 'number dead' : 'number'}>
               {message.receiveCount}
             </td>
-            <td class="number">{formatDuration(secondsSince(message.sentAt))}</td>
+            <td class="number">
+              {formatDuration(secondsSince(message.archivedAt ?? message.sentAt))}
+              {isArchive && ' ago'}
+            </td>
           </tr>
         ))}
       </tbody>

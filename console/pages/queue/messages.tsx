@@ -1,5 +1,5 @@
 import { useEffect, useState } from 'preact/hooks';
-import type { Message, Messages } from '../../../src/admin/console/shapes.ts';
+import type { ArchiveStatus, Message, Messages } from '../../../src/admin/console/shapes.ts';
 import { useFilters } from '../../addresses.ts';
 import { apiPath, withQuery } from '../../api.ts';
 import { useLive } from '../../live.ts';
@@ -8,7 +8,7 @@ import { useRowKeys, useShortcut } from '../../parts/shortcuts.tsx';
 import { Empty, Failure } from '../../parts/states.tsx';
 import { filterOf, useSteps } from '../../search.ts';
 import { useCanChange } from '../../session.ts';
-import { MatchingActions } from './matching-actions.tsx';
+import { MatchingActions, ReplayButton } from './matching-actions.tsx';
 import { SelectionBar } from './message-actions.tsx';
 import { MessageDetails } from './message-details.tsx';
 import { MessageFilters } from './message-filters.tsx';
@@ -21,15 +21,19 @@ const highestLimit = 1000;
 const maxBodiesLength = 16_000_000;
 
 /** Stored messages. They are read once and not again and again, so that nothing moves while somebody reads. */
-export function MessagesTab({ queue }: TabProps) {
+export function MessagesTab({ queue, archive }: TabProps & { archive?: ArchiveStatus }) {
   useRowKeys();
   const { filters, setFilters } = useFilters();
   const canChange = useCanChange();
-  const { newest, id, message: openId, limit = String(firstLimit) } = filters;
-  const filter = filterOf(filters);
+  const { id, message: openId, limit = String(firstLimit) } = filters;
+  const conditions = filterOf(filters);
+  const scope = archive && 'archived';
+  const filter = { ...conditions, state: conditions['state'] ?? scope };
+  // In the archive, recent messages matter most.
+  const isNewestFirst = filters.newest ? filters.newest !== 'no' : archive !== undefined;
   const messagesPath = `queues/${encodeURIComponent(queue.name)}/messages`;
   const search = useSteps<Messages>(
-    withQuery(messagesPath, { ...filter, newest: newest && true, limit }),
+    withQuery(messagesPath, { ...filter, newest: isNewestFirst, limit }),
     (steps) => {
       const bodies = steps.flatMap((step) => step.messages.map(({ body }) => body.length));
       return bodies.length >= Number(limit) || bodies.reduce((a, b) => a + b, 0) >= maxBodiesLength;
@@ -53,37 +57,52 @@ export function MessagesTab({ queue }: TabProps) {
   // A link may name a message that the list does not reach.
   const isElsewhere = status !== 'running' && listed === undefined && openId !== undefined;
   const found = useLive<Messages>(
-    isElsewhere ? withQuery(messagesPath, { id: openId }) : undefined,
+    isElsewhere ? withQuery(messagesPath, { id: openId, state: scope }) : undefined,
   );
   const open = listed ?? found.data?.messages[0];
-  const isFiltered = Object.values(filter).some(Boolean);
-  const isSearch = Object.values({ ...filter, state: undefined }).some(Boolean);
+  const isFiltered = Object.values(conditions).some(Boolean);
+  const isSearch = archive
+    ? isFiltered
+    : Object.values({ ...filter, state: undefined }).some(Boolean);
   return (
     <>
-      <MessageFilters>
+      <MessageFilters isArchive={archive !== undefined} isNewestFirst={isNewestFirst}>
         <button type="button" onClick={refresh}>
           Refresh
         </button>
-        {canChange && (
-          <button type="button" onClick={() => setIsReceiving(true)}>
-            Receive
-          </button>
+        {archive ? (
+          canChange &&
+          isFiltered && <ReplayButton queue={queue} filter={filter} label="Replay all matches" />
+        ) : (
+          <>
+            {canChange && (
+              <button type="button" onClick={() => setIsReceiving(true)}>
+                Receive
+              </button>
+            )}
+            <a class="button" download href={`${apiPath}${messagesPath}.ndjson`}>
+              Download all
+            </a>
+            {canChange && isFiltered && <MatchingActions queue={queue} filter={filter} />}
+          </>
         )}
-        <a class="button" download href={`${apiPath}${messagesPath}.ndjson`}>
-          Download all
-        </a>
-        {canChange && isFiltered && <MatchingActions queue={queue} filter={filter} />}
       </MessageFilters>
       {error && <Failure error={error} />}
       {isSearch && (
         <SearchProgress
           search={search}
-          total={queue.visible + queue.inFlight + queue.delayed}
+          total={archive?.messageCount ?? queue.visible + queue.inFlight + queue.delayed}
           found={messages.length}
         />
       )}
       {status === 'done' && messages.length === 0 && (
-        <Empty title={isFiltered ? 'No message matches' : 'The queue has no messages'}>
+        <Empty
+          title={
+            isFiltered
+              ? 'No message matches'
+              : `The ${archive ? 'archive' : 'queue'} has no messages`
+          }
+        >
           {isFiltered && (
             <button type="button" onClick={() => setFilters(filterOf({}))}>
               Show all messages
@@ -99,7 +118,7 @@ export function MessagesTab({ queue }: TabProps) {
               queue={queue}
               openId={open?.id}
               selected={selected}
-              onSelect={canChange ? setSelected : undefined}
+              onSelect={canChange && !archive ? setSelected : undefined}
             />
             {messages.length >= Number(limit) && Number(limit) < highestLimit && (
               <button type="button" onClick={() => setFilters({ limit: String(highestLimit) })}>

@@ -7,7 +7,7 @@ parallel safe
 return to_char(p_time at time zone 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.MS"Z"');
 
 -- Returns the result of _show_messages as the JSON array that the library, the CLI and the console share.
--- p_state is that of the search, and says whether the ids are in the archive. A search step already limits their bytes.
+-- p_state is that of the search, and says whether the ids are in the archive.
 create or replace function trunkline._describe_messages(
   p_queue trunkline.queues,
   p_ids bigint[],
@@ -62,8 +62,11 @@ begin
         id, message_id, outcome, body, attributes, sent_at, sent_at, first_received_at, receive_count, sender_id,
         group_id, deduplication_id, case when (p_queue).is_fifo then trunkline._sequence_number(id) end,
         dead_letter_source_arn, null, trunkline._last_error(last_error, attributes), null, archived_at
-      from trunkline._find_archive_entries((p_queue).archive_id, p_ids)
-      where trunkline._is_archive_state(p_state)
+      from (
+        select *, sum(octet_length(body)) over (rows unbounded preceding) - octet_length(body) as earlier_bytes
+        from trunkline._find_archive_entries((p_queue).archive_id, p_ids)
+      ) as entry
+      where trunkline._is_archive_state(p_state) and entry.earlier_bytes < p_max_bytes
     ) as shown
   ));
 end

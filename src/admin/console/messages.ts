@@ -23,10 +23,10 @@ export async function readMessages(
   signal: AbortSignal,
 ): Promise<Messages> {
   const describe = async (ids: string, values: unknown[], bytes: number): Promise<Message[]> => {
-    const rows = await statements.run<{ messages: (DescribedMessage & Pick<Message, 'state'>)[] }>(
-      `select trunkline._describe_messages(queue, ${ids}, $2, statement_timestamp()) as messages
+    const rows = await statements.run<{ messages: DescribedMessage[] }>(
+      `select trunkline._describe_messages(queue, ${ids}, $2, statement_timestamp(), $3) as messages
       from trunkline._require_queue($1) as queue`,
-      [queue.id, bytes, ...values],
+      [queue.id, bytes, filter.state, ...values],
     );
     return rows
       .flatMap(({ messages }) => messages)
@@ -35,7 +35,7 @@ export async function readMessages(
 
   if (!isSearch(filter)) {
     const ids = 'trunkline._peek_ids(queue, $3, $4, $5, statement_timestamp())';
-    const messages = await describe(ids, [filter.state, newest, limit], maxBytes);
+    const messages = await describe(ids, [newest, limit], maxBytes);
     return { messages, wasSearchedWhole: true, examined: messages.length, cursor: null };
   }
 
@@ -46,7 +46,7 @@ export async function readMessages(
   for await (const step of searchMessageIds(statements, queue.id, filter, options)) {
     if (cursor !== undefined) {
       // The step has already bounded the size, and its cursor is past all of its matches.
-      const messages = await describe('$3', [step.ids], Infinity);
+      const messages = await describe('$4', [step.ids], Infinity);
       return { ...step, messages, wasSearchedWhole: step.cursor === null };
     }
     examined += step.examined;
@@ -54,6 +54,6 @@ export async function readMessages(
       break;
     }
   }
-  const messages = await describe('$3', [found.slice(0, limit)], maxBytes);
+  const messages = await describe('$4', [found.slice(0, limit)], maxBytes);
   return { messages, wasSearchedWhole: true, examined, cursor: null };
 }

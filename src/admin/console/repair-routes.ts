@@ -1,4 +1,4 @@
-import { noCounts } from '../repair/repair-counts.ts';
+import { noCounts, participles } from '../repair/repair-counts.ts';
 import { runRepairStep } from '../repair/repair-step.ts';
 import {
   type ConsoleApp,
@@ -12,8 +12,9 @@ import { repairRequest, repairStep } from './shapes.ts';
 
 /** Adds the routes that act on every match of a search. Each request is one bounded step. */
 export function addRepairRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): void {
-  for (const action of ['redrive', 'discard'] as const) {
-    const verb = action === 'redrive' ? 'redriven' : 'discarded';
+  for (const action of ['redrive', 'discard', 'replay'] as const) {
+    const verb = participles[action];
+    const actions = ['ReceiveMessage', action === 'replay' ? 'SendMessage' : 'DeleteMessage'];
     app.post(
       `/queues/:name/messages/${action}`,
       {
@@ -27,7 +28,7 @@ export function addRepairRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): vo
       async (request) => {
         requireChanges(calls.config);
         const { filter, to, isDryRun } = request.body;
-        const use = { name: request.params.name, actions: ['ReceiveMessage', 'DeleteMessage'] };
+        const use = { name: request.params.name, actions };
         return await withQueue(calls, request, use, async (queue, { engine: { databases } }) => {
           const counts = { ...noCounts };
           const authorize = (destination: typeof queue): void =>

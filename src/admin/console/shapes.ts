@@ -1,4 +1,5 @@
 import Type, { type Static, type TSchema } from 'typebox';
+import { backlogStates, filterStates, outcomes } from '../../client/message-search.ts';
 
 /**
  * What the console's API under `/console/api` accepts and returns. The server checks requests by these shapes and
@@ -105,14 +106,31 @@ export const messageGroup = Type.Object({
 
 export const messageGroups = Type.Object({ groups: Type.Array(messageGroup) });
 
-export const messageState = Type.Enum(['visible', 'in_flight', 'delayed']);
+const percentiles = nullable(
+  Type.Object({ p50: Type.Number(), p95: Type.Number(), p99: Type.Number() }),
+);
+
+export const archiveStatus = Type.Object({
+  /** Zero if the archive is off. */
+  retentionSeconds: count,
+  messageCount: count,
+  sizeBytes: count,
+  /** How many recent deletes the percentiles describe. */
+  sampleSize: count,
+  waitingSeconds: percentiles,
+  processingSeconds: percentiles,
+  /** What was archived in other databases before the queue moved. Searches do not include it. */
+  elsewhere: Type.Array(Type.Object({ database: Type.String(), messageCount: count })),
+});
 
 /** A stored message, seen without receiving it. */
 export const message = Type.Object({
   /** Names the message as long as it is in this queue. Calls about selected messages take it. */
   id: Type.String(),
   messageId: Type.String(),
-  state: messageState,
+  state: Type.Enum([...backlogStates, ...outcomes]),
+  /** Null unless the message is from the archive. */
+  archivedAt: nullable(time),
   body: Type.String(),
   /** As ReceiveMessage returns them; binary values in base64. */
   messageAttributes: Type.Record(
@@ -148,7 +166,7 @@ export const messageFilter = Type.Object({
   attribute: condition('`name` or `name=value`.'),
   id: condition('A message ID or sequence number.'),
   group: condition('A message group ID.'),
-  state: Type.Optional(messageState),
+  state: Type.Optional(Type.Enum([...filterStates])),
   source: condition('The name of the queue that dead-lettered the message.'),
   reason: condition('A reason, a whole error, or `(none)`.'),
 });
@@ -265,6 +283,7 @@ export type QueueDetails = Static<typeof queueDetails>;
 export type History = Static<typeof history>;
 export type MessageGroup = Static<typeof messageGroup>;
 export type MessageGroups = Static<typeof messageGroups>;
+export type ArchiveStatus = Static<typeof archiveStatus>;
 export type Message = Static<typeof message>;
 export type Messages = Static<typeof messages>;
 export type DeadLetterReasons = Static<typeof deadLetterReasons>;

@@ -1,6 +1,8 @@
 /** Shared by the CLI and the console's pages, so it imports nothing. */
 
-export type RepairAction = 'redrive' | 'discard';
+export const participles = { redrive: 'redriven', discard: 'discarded', replay: 'replayed' };
+
+export type RepairAction = keyof typeof participles;
 
 export const noCounts = {
   matched: 0,
@@ -42,6 +44,5 @@ export function describeDryRun(counts: RepairCounts): string {
 }
 
 export function describeRepair(action: RepairAction, counts: RepairCounts): string {
-  const verb = action === 'redrive' ? 'redriven' : 'discarded';
-  return `${messages(counts.done)} ${verb}.${describeSkipped('Skipped', counts)}`;
+  return `${messages(counts.done)} ${participles[action]}.${describeSkipped('Skipped', counts)}`;
 }

@@ -1,4 +1,4 @@
-import type { MessageFilter } from '../../client/message-search.ts';
+import { type MessageFilter, searchesArchive } from '../../client/message-search.ts';
 import type { Databases } from '../../engine/routing/databases.ts';
 import type { LocatedQueue } from '../../engine/routing/queue-database.ts';
 import { contention } from '../../postgres/contention/contention.ts';
@@ -7,6 +7,7 @@ import { searchMessageIds } from '../../postgres/stores/search-messages.ts';
 import { invalidParameter, SqsError } from '../../sqs/errors.ts';
 import { isPossible } from '../../sqs/queue-address.ts';
 import type { RepairAction, RepairCounts } from './repair-counts.ts';
+import { replayMatches } from './replay.ts';
 
 export interface RepairPosition {
   cursor: string;
@@ -56,8 +57,8 @@ const batchSizes = { fifo: 64, standard: 1_000 };
 const maxBlockedGroups = 1_000;
 
 /**
- * Redrives, discards or counts the next matches of a search. The first step fixes where the search ends, so messages
- * that fail again and return are not redriven twice.
+ * Redrives, discards, replays or counts the next matches of a search. The first step fixes where the search ends, so
+ * messages that fail again and return are not redriven twice.
  *
  * @returns where this step started, to act on what a dry run counted; and where the next one starts, or null
  */
@@ -66,12 +67,13 @@ export async function runRepairStep(
   request: RepairRequest,
 ): Promise<{ start: RepairPosition; next: RepairPosition | null }> {
   const { queue, counts } = context;
-  const { state = 'visible' } = request.filter;
-  if (!['visible', 'in_flight', 'delayed'].includes(state)) {
-    throw invalidParameter(state, 'state', 'Must be visible, in_flight or delayed.');
+  const filter = requireFilter(request);
+  const start = request.position ?? (await findStart(queue, filter));
+  if (request.action === 'replay') {
+    const cursor = await replayMatches(context, { ...request, filter, cursor: start.cursor });
+    return { start, next: cursor === null ? null : { cursor, blockedGroups: [] } };
   }
-  const start = request.position ?? (await findStart(queue));
-  const { matches, cursor } = await findMatches(queue, request.filter, start.cursor);
+  const { matches, cursor } = await findMatches(queue, filter, start.cursor);
   const eligible =
     request.action === 'redrive' ? await withDestination(context, request, matches) : matches;
   counts.matched += matches.length;
@@ -99,11 +101,26 @@ export function requireFitting(queue: LocatedQueue, destination: LocatedQueue): 
   }
 }
 
-async function findStart({ id, home }: LocatedQueue): Promise<RepairPosition> {
+/** A replay reads the archive, and the other actions read the backlog. */
+function requireFilter({ action, filter }: RepairRequest): MessageFilter {
+  const isReplay = action === 'replay';
+  if (filter.state !== undefined && searchesArchive(filter) !== isReplay) {
+    const states = isReplay
+      ? 'archived, deleted, discarded or expired'
+      : 'visible, in_flight or delayed';
+    throw invalidParameter(filter.state, 'state', `Must be ${states}.`);
+  }
+  return isReplay ? { ...filter, state: filter.state ?? 'archived' } : filter;
+}
+
+async function findStart(
+  { id, home }: LocatedQueue,
+  { state }: MessageFilter,
+): Promise<RepairPosition> {
   const [row] = await home.statements.run<{ cursor: string | null }>(
-    `select nullif(trunkline._search_range(trunkline._search_source(queue, null, now()), null), 'empty')::text as cursor
+    `select nullif(trunkline._search_range(trunkline._search_source(queue, $2, now()), null), 'empty')::text as cursor
     from trunkline._require_home_queue($1) as queue`,
-    [id],
+    [id, state],
   );
   // An empty queue gets a range that contains no message.
   return { cursor: row?.cursor ?? '[0,1)', blockedGroups: [] };

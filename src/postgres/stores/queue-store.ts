@@ -91,6 +91,10 @@ export class QueueStore {
     return (await this.#changes.run(queueId, '_resume_queue($1)', [queueId])) === true;
   }
 
+  async setArchiveRetention(queueId: QueueId, seconds: number): Promise<void> {
+    await this.#changes.run(queueId, '_set_archive_retention($1, $2)', [queueId, seconds]);
+  }
+
   async readPause(queueId: QueueId): Promise<{ pausedAt: Date | null; pausedBy: string | null }> {
     const pause = await this.#database
       .selectFrom('trunkline.queues')

@@ -1,0 +1,127 @@
+import { useState } from 'preact/hooks';
+import type { ArchiveStatus } from '../../../src/admin/console/shapes.ts';
+import { change } from '../../api.ts';
+import { formatBytes, formatDuration, formatLatency, none, plural } from '../../format.ts';
+import { useLive } from '../../live.ts';
+import { FormDialog } from '../../parts/dialog.tsx';
+import { Choice } from '../../parts/field.tsx';
+import { say } from '../../parts/notices.tsx';
+import { Empty, Failure } from '../../parts/states.tsx';
+import { useCanChange } from '../../session.ts';
+import { MessagesTab } from './messages.tsx';
+import type { TabProps } from './tab.ts';
+
+const day = 86_400;
+const retentions = [0, 3_600, 6 * 3_600, ...[1, 3, 7, 14, 30, 90, 365].map((days) => days * day)];
+
+export function ArchiveTab({ queue }: TabProps) {
+  const path = `queues/${encodeURIComponent(queue.name)}/archive`;
+  const { data: archive, error } = useLive<ArchiveStatus>(path, 5_000);
+  const [isEditing, setIsEditing] = useState(false);
+  const edit = useCanChange() && (
+    <button type="button" onClick={() => setIsEditing(true)}>
+      {archive?.retentionSeconds ? 'Change retention' : 'Turn on the archive'}
+    </button>
+  );
+  return (
+    <>
+      {error && <Failure error={error} />}
+      {archive?.retentionSeconds === 0 && (
+        <Empty title="The archive is off">
+          <p>
+            An archive keeps deleted, discarded and expired messages, so that you can search and
+            replay them.
+          </p>
+          {edit}
+        </Empty>
+      )}
+      {archive !== undefined && archive.retentionSeconds > 0 && (
+        <>
+          <div class="tools">
+            <p class="grow">
+              <b>{plural(archive.messageCount, 'archived message')}</b>, about{' '}
+              {formatBytes(archive.sizeBytes)}, kept for {formatDuration(archive.retentionSeconds)}.
+              {archive.sampleSize > 0 &&
+                ` Timings cover the last ${plural(archive.sampleSize, 'delete')}.`}
+            </p>
+            {edit}
+          </div>
+          {archive.sampleSize > 0 && <Timings archive={archive} />}
+          {archive.elsewhere.map(({ database, messageCount }) => (
+            <p key={database} class="notice">
+              Not shown: {plural(messageCount, 'message')} archived before the queue moved. Query{' '}
+              <code>trunkline.archived_messages</code> in the database {database}.
+            </p>
+          ))}
+          <MessagesTab queue={queue} archive={archive} />
+        </>
+      )}
+      {archive && isEditing && (
+        <RetentionDialog
+          path={path}
+          current={archive.retentionSeconds}
+          onClose={() => setIsEditing(false)}
+        />
+      )}
+    </>
+  );
+}
+
+function Timings({ archive }: { archive: ArchiveStatus }) {
+  const timings = { Waiting: archive.waitingSeconds, Processing: archive.processingSeconds };
+  return (
+    <dl class="figures timings">
+      {Object.entries(timings).flatMap(([label, times]) =>
+        (['p50', 'p95', 'p99'] as const).map((percentile) => (
+          <div key={label + percentile}>
+            <dt>
+              {label} {percentile}
+            </dt>
+            <dd>{times ? formatLatency(times[percentile]) : none}</dd>
+          </div>
+        )),
+      )}
+    </dl>
+  );
+}
+
+interface RetentionDialogProps {
+  path: string;
+  current: number;
+  onClose(): void;
+}
+
+function RetentionDialog({ path, current, onClose }: RetentionDialogProps) {
+  const [seconds, setSeconds] = useState(current || day);
+  const options = [...retentions, current].map((one) => [one, one ? formatDuration(one) : 'Off']);
+  return (
+    <FormDialog
+      title="Archive retention"
+      action="Save"
+      isDangerous={seconds < current}
+      onClose={onClose}
+      onSubmit={async () => {
+        await change(path, { retentionSeconds: seconds });
+        say('Saved the archive retention.');
+        onClose();
+      }}
+    >
+      <Choice
+        label="Keep messages for"
+        options={Object.fromEntries(options)}
+        value={seconds}
+        onChange={(event) => setSeconds(Number(event.currentTarget.value))}
+      />
+      {seconds < current ? (
+        <p class="dead">
+          {seconds === 0 ? 'All' : 'Older'} archived messages will be permanently deleted.
+        </p>
+      ) : (
+        <p>
+          Archived messages take disk space, and anyone who may receive from the queue can read
+          them.
+        </p>
+      )}
+    </FormDialog>
+  );
+}
