@@ -5,6 +5,7 @@ import { runLoad } from './harness/load.ts';
 import { messageBody, nextAttributes } from './harness/messages.ts';
 import { openClient } from './harness/postgres.ts';
 import { truncateMessages } from './harness/truncate-messages.ts';
+import { startTrunkline } from './harness/trunkline-server.ts';
 import { installPgmq } from './sql/pgmq.ts';
 
 const publishTo = (topic: string): string =>
@@ -30,7 +31,9 @@ export const topics: Benchmark = {
   seconds: 2,
   quickSeconds: 0.1,
   async run(run) {
-    const client = await openClient(await run.postgres.createDatabase('topics'), run.closeAtEnd);
+    const databaseUrl = await run.postgres.createDatabase('topics');
+    await startTrunkline(databaseUrl, run.closeAtEnd);
+    const client = await openClient(databaseUrl, run.closeAtEnd);
     const contenders = new Map([
       ['ten sends', tenSends],
       ['with envelopes', publishTo('envelopes')],

@@ -91,7 +91,7 @@ begin
     )
     select coalesce(jsonb_object_agg(leaf.key, leaf.scalars), '{}')
     from (
-      select node.key, jsonb_agg(node.value) as scalars
+      select node.key, jsonb_agg(distinct node.value) as scalars
       from node
       where jsonb_typeof(node.value) not in ('array', 'object')
       group by node.key

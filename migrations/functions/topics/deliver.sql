@@ -38,6 +38,7 @@ end;
 create or replace function trunkline._deliver(
   p_topic trunkline.topics,
   p_notifications trunkline.notification[],
+  p_subscriptions trunkline.subscriptions[],
   p_may_drop boolean,
   p_has_keys boolean,
   p_base_url text,
@@ -49,7 +50,6 @@ language plpgsql
 set search_path = pg_catalog, pg_temp
 as $$
 declare
-  v_subscriptions trunkline.subscriptions[];
   v_has_filters boolean;
   v_needs_envelopes boolean;
   v_documents jsonb;
@@ -58,18 +58,14 @@ declare
   v_failures trunkline.delivery_failures[];
   v_ignored record;
 begin
-  -- Read once, so that a concurrent change cannot need an envelope or a body key that was not prepared.
-  select array_agg(subscription), bool_or(subscription.filter is not null), bool_or(not subscription.is_raw)
-  into v_subscriptions, v_has_filters, v_needs_envelopes
-  from trunkline.subscriptions as subscription
-  where subscription.topic_id = p_topic.id;
-
+  select bool_or(filter is not null), bool_or(not is_raw) into v_has_filters, v_needs_envelopes
+  from unnest(p_subscriptions);
   for v_number in 1..cardinality(p_notifications) loop
     v_all_numbers[v_number] := v_number;
     v_needs_envelopes := v_needs_envelopes or p_notifications[v_number].raw_failure is not null;
   end loop;
   if v_has_filters then
-    v_documents := trunkline._filter_documents(p_notifications, v_subscriptions);
+    v_documents := trunkline._filter_documents(p_notifications, p_subscriptions);
   end if;
   if v_needs_envelopes then
     p_notifications := trunkline._with_envelopes(p_topic, p_notifications, p_base_url, p_now);
@@ -92,7 +88,7 @@ begin
           when subscription.filter is null then v_all_numbers
           else array(select jsonb_path_query(v_documents, subscription.filter)::integer)
         end) as number
-      from unnest(v_subscriptions) as subscription
+      from unnest(p_subscriptions) as subscription
       left join lateral (
         select
           queue.id,

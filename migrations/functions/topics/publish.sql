@@ -76,6 +76,7 @@ declare
       unnest(p_deduplication_ids), unnest(p_trace_headers), unnest(p_structures)
     )
   );
+  v_unchanged record;
   v_delivered record;
 begin
   if p_topic.is_fifo then
@@ -87,12 +88,19 @@ begin
       message_ids := array_append(message_ids, v_notification.message_id);
     end loop;
   end if;
-  if cardinality(v_notifications) > 0 then
+  if coalesce(cardinality(v_notifications), 0) = 0 then
+    return;
+  end if;
+
+  v_unchanged := trunkline._deliver_unchanged(p_topic, v_notifications, p_has_keys);
+  queue_ids := v_unchanged.queue_ids;
+  if v_unchanged.remaining is not null then
     v_delivered := trunkline._deliver(
-      p_topic, v_notifications, p_is_autocommit, p_has_keys, p_base_url, coalesce(p_now, clock_timestamp())
+      p_topic, v_notifications, v_unchanged.remaining, p_is_autocommit, p_has_keys, p_base_url,
+      coalesce(p_now, clock_timestamp())
     );
     failures := v_delivered.failures;
-    queue_ids := v_delivered.queue_ids;
+    queue_ids := queue_ids || v_delivered.queue_ids;
   end if;
 end
 $$;

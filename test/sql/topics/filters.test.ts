@@ -79,6 +79,8 @@ it.each([
           FilterPolicyScope: scope,
         });
       }
+      // As a dump and restore would.
+      await pool.query('update trunkline.subscriptions set filter = filter::text::jsonpath');
       await call(pool, 'publish_batch', {
         topic_name: topic,
         messages: messages.map((one) => JSON.stringify(one)),
@@ -133,6 +135,20 @@ it('ignores binary attributes, and tolerates values that it cannot parse', async
   expect(
     await select(pool, 'matches_filter_policy', { a: [{ exists: false }] }, 'x', attributes),
   ).toBe(true);
+});
+
+it('survives extreme nesting in policies and bodies', async () => {
+  const nest = (open: string, core: string, close: string, depth: number) =>
+    open.repeat(depth) + core + close.repeat(depth);
+  for (const depth of [3_000, 100_000]) {
+    expect(await matchesBody({ a: [1] }, `{"a": ${nest('[', '1', ']', depth)}}`)).toBe(false);
+  }
+  for (const policy of [
+    nest('{"a":', '[1]', '}', 600),
+    nest('{"$or":[', '{"a":[1]}', ',{"a":[1]}]}', 1_000),
+  ]) {
+    await expect(matchesBody(policy, '{}')).rejects.toMatchObject({ code: 'TQ102' });
+  }
 });
 
 const numbers = (length: number) => [...Array(length).keys()];

@@ -48,6 +48,22 @@ describe('publish', () => {
     }
   });
 
+  it('gives each raw copy of a batch its own ID and attributes', async () => {
+    const topic = await createTopic(pool);
+    const queues = [await subscribeNewQueue(pool, topic), await subscribeNewQueue(pool, topic)];
+    await call(pool, 'publish_batch', {
+      topic_name: topic,
+      messages: ['a', 'b'],
+      message_attributes: [null, { n: text('b') }],
+    });
+    const copies = (await Promise.all(queues.map((queue) => receiveAll(pool, queue)))).flat();
+    expect(new Set(copies.map((copy) => copy.message_id)).size).toBe(4);
+    expect(copies.filter((copy) => copy.message_attributes).map(({ body }) => body)).toEqual([
+      'b',
+      'b',
+    ]);
+  });
+
   it('delivers the same message raw and in an envelope', async () => {
     const topic = await createTopic(pool);
     const rawQueue = await subscribeNewQueue(pool, topic);
