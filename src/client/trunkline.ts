@@ -21,7 +21,6 @@ import { type Message, type ReceivedRow, toMessage } from './message.ts';
 import { type StoredMessage, toStoredMessage } from './message-search.ts';
 import { type SentRow, toSendParameters, toSentMessage } from './message-to-send.ts';
 import { requireBetween, requireFinite } from './number-range.ts';
-import { QueueAdministration } from './queue-administration.ts';
 import type {
   ChangeMessageVisibilityBatchRequest,
   ChangeMessageVisibilityRequest,
@@ -43,6 +42,7 @@ import type {
 } from './requests.ts';
 import { searchInSteps } from './search-steps.ts';
 import { statements } from './statements.ts';
+import { Topics } from './topics/topics.ts';
 import type { Tracing } from './tracing.ts';
 import { runInTransaction } from './transaction.ts';
 import { waitersOf } from './watcher/waiters.ts';
@@ -66,7 +66,7 @@ export interface TrunklineOptions {
  * with it. Without one, the method is a transaction of its own. Methods reject with a {@link TrunklineError} when
  * Trunkline refuses, and with the driver's error when the database fails.
  */
-export class Trunkline<Database extends DatabaseLike = DatabaseLike> extends QueueAdministration {
+export class Trunkline<Database extends DatabaseLike = DatabaseLike> extends Topics {
   readonly #connection: Executor | Connection<unknown>;
   readonly #maximumPauseMs: number;
   readonly #watchesCommits: boolean;
@@ -74,7 +74,7 @@ export class Trunkline<Database extends DatabaseLike = DatabaseLike> extends Que
 
   /** @param database a pg Pool, a Kysely instance, or what an adapter made. The caller ends it. */
   constructor(database: Database, options: TrunklineOptions = {}) {
-    super();
+    super(options.tracing);
     this.#connection = toConnection(database);
     Object.defineProperty(this, databaseKey, { value: database });
     this.#maximumPauseMs = options.maximumPauseMs ?? defaultMaximumPauseMs;

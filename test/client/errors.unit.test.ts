@@ -6,7 +6,7 @@ import { ReceiptHandleExpiredError, TrunklineError } from '../../src/client/erro
 import { errorCodes, topicErrorCodes } from '../../src/sqs/error-codes.ts';
 import { documentedSqlStates } from '../support/sqlstates.ts';
 
-const allCodes = { ...errorCodes, ...topicErrorCodes };
+const allCodes: Record<string, string> = { ...errorCodes, ...topicErrorCodes };
 const functions = resolve(import.meta.dirname, '../../migrations/functions');
 
 describe('Error codes', () => {
