@@ -1,6 +1,7 @@
 import { DedicatedFeed } from '../client/watcher/commit-feed.ts';
 import { type CommitListener, CommitWatcher } from '../client/watcher/commit-watcher.ts';
 import { watcherOf } from '../client/watcher/watcher-of.ts';
+import { parseConnectionString } from '../config/connection-string.ts';
 import type { DatabaseSettings } from '../config/database-settings.ts';
 import { openWatcherPool, type Pools } from '../postgres/connections/pools.ts';
 import { StatementRunner } from '../postgres/statements/statement.ts';
@@ -55,6 +56,10 @@ export class DatabaseRuntime {
     options: DatabaseRuntimeOptions,
   ) {
     const { warn, directUrl } = options;
+    if (directUrl !== undefined) {
+      // The watcher connects on demand, but a malformed string should fail at startup.
+      parseConnectionString(directUrl);
+    }
     const maintenanceStatements = new StatementRunner(pools.maintenance);
     const database = createQueueDatabase(settings, pools, options, () => watcher?.watch(listener));
     const watcher =

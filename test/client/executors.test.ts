@@ -8,7 +8,8 @@ import type { PoolClient } from 'pg';
 import postgres from 'postgres';
 import { QueryTypes, Sequelize } from 'sequelize';
 import { DataSource } from 'typeorm';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { databaseOf } from '../../src/client/database.ts';
 import {
   type DatabaseLike,
   fromDrizzle,
@@ -21,6 +22,7 @@ import {
   type TransactionLike,
   Trunkline,
 } from '../../src/client/index.ts';
+import { waitersOf } from '../../src/client/watcher/waiters.ts';
 import { useDatabase } from '../support/database.ts';
 import { createPrismaClient } from './prisma-client.ts';
 
@@ -203,6 +205,19 @@ async function hasEffect(name: string): Promise<boolean> {
 
 describe.each(executors)('The executor $name', ({ name, trunkline, inTransaction }) => {
   const queueName = 'standard';
+
+  it('is woken by a commit', async () => {
+    const watched = `watched-${name.replaceAll(/\W/g, '')}`;
+    await trunkline.createQueue({ queueName: watched });
+    const waiters = waitersOf(databaseOf(trunkline));
+    const wake = vi.fn();
+    const leave = waiters?.join(watched, wake);
+    onTestFinished(() => leave?.());
+    waiters?.watch();
+    await trunkline.sendMessage({ queueName: watched, messageBody: 'hello' });
+    await expect.poll(() => wake).toHaveBeenCalled();
+    await trunkline.deleteQueue({ queueName: watched });
+  });
 
   it('sends, receives, changes and deletes a message with all fields', async () => {
     const bytes = Uint8Array.from({ length: 256 }, (_, index) => index);

@@ -7,6 +7,7 @@ import { Consumer, DatabaseSource, Trunkline } from '../../src/client/index.ts';
 import { CommitWatcher } from '../../src/client/watcher/commit-watcher.ts';
 import { DueChecks } from '../../src/engine/polling/due-checks.ts';
 import plugin from '../../src/plugin/fastify.ts';
+import { migrate } from '../../src/postgres/migrate/migrate.ts';
 import { useDatabase } from '../support/database.ts';
 import { useDatabaseProxy } from '../support/database-proxy.ts';
 import { program, usePgBouncer } from '../support/pgbouncer-process.ts';
@@ -15,6 +16,7 @@ import { prerequisite } from '../support/prerequisites.ts';
 import { isRunnable } from '../support/programs.ts';
 import { openServer } from '../support/server.ts';
 import { holdTimers, until, useWaitingPolls } from '../support/server-events.ts';
+import { makeRelease } from '../upgrades/made-up-release.ts';
 
 const { untilWaiting } = useWaitingPolls();
 const database = useDatabase();
@@ -184,3 +186,20 @@ describe.runIf(prerequisite('PgBouncer', isRunnable(program, '--version')))(
     });
   },
 );
+
+it('lets a migration lock every table while ten watchers run', async () => {
+  const polls = Promise.all(
+    Array.from({ length: 10 }, () => poll(new Trunkline(openPool(), options))),
+  );
+  await expect.poll(watcherPids).toHaveLength(10);
+  const release = await makeRelease({ version: '99.0.0' }, (files) =>
+    files.write(
+      '0099_next.sql',
+      'alter table trunkline.count_deltas add column added_later integer;',
+    ),
+  );
+  await migrate(database.url, () => {}, { release });
+  await database.pool.query('select added_later from trunkline.count_deltas');
+  await sender.sendMessageBatch({ queueName, entries: Array(10).fill({ messageBody: 'hello' }) });
+  expect((await polls).flat()).toHaveLength(10);
+});

@@ -26,7 +26,10 @@ function feedBeside(pool: Pool): CommitFeed {
     if (pool.ending) {
       throw new Error('The pool has ended.');
     }
-    return overflowFor(pool);
+    const extra = overflowFor(pool);
+    // The application's timeout may be shorter than a read, which has its own deadline.
+    Object.assign(extra.options, { query_timeout: undefined });
+    return extra;
   });
   // A pool has no 'end' event, but it removes its clients when it ends.
   pool.on('remove', () => pool.ending && feed.disconnect());
