@@ -12,13 +12,17 @@ const database = useDatabase();
 /** A queue of each type, with something to report in each state. */
 async function fill(connection: Connection): Promise<void> {
   const dead = await createQueue(connection);
-  await send(connection, dead, 'dead');
   const standard = await createQueue(connection, {
     RedrivePolicy: {
       deadLetterTargetArn: `arn:aws:sqs:us-east-1:000000000000:${dead}`,
       maxReceiveCount: 3,
     },
   });
+  await send(connection, standard, 'dead');
+  await connection.query(
+    `select trunkline.dead_letter_message($1, receipt_handle, 'Invalid') from trunkline.receive_message($1)`,
+    [standard],
+  );
   const fifo = await createQueue(connection, { FifoQueue: true, ContentBasedDeduplication: true });
   for (const body of ['a', 'b']) {
     await send(connection, standard, body);
