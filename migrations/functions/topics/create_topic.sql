@@ -39,7 +39,7 @@ begin
     'FifoThroughputScope', 'Topic'
   )) then
     perform trunkline._reject_parameter('Attributes Reason: Topic already exists with different attributes');
-  elsif p_tags not in ('{}', v_topic.tags) then
+  elsif not v_topic.tags @> p_tags then
     perform trunkline._reject_parameter('Tags Reason: Topic already exists with different tags');
   end if;
   return false;

@@ -6,6 +6,7 @@ import { addressFromArn, queueArn } from '../../sqs/queue-address.ts';
 import { structure, text, wrappedMap } from '../../sqs/shapes/schema.ts';
 import {
   defineAction,
+  findAuthorizedTopic,
   noOutput,
   requireAuthorizedTopic,
   type SnsAction,
@@ -63,7 +64,7 @@ export const subscriptionActions: SnsAction[] = [
     input: structure({ TopicArn: text() }),
     output: noOutput,
     async run(context, { TopicArn }) {
-      await requireAuthorizedTopic(context, TopicArn);
+      await findAuthorizedTopic(context, TopicArn);
       throw invalidParameter(
         'Token',
         'Subscriptions are confirmed when they are created, so no token is valid.',

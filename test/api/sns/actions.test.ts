@@ -39,6 +39,7 @@ it('creates, configures, tags and deletes a topic', async () => {
   const ResourceArn = TopicArn;
   const Tags = [{ Key: 'b', Value: '' }];
   await sns.tagResource({ ResourceArn, Tags });
+  await sns.createTopic({ Name: 'orders', Tags });
   await sns.untagResource({ ResourceArn, TagKeys: ['a'] });
   expect((await sns.listTagsForResource({ ResourceArn })).Tags).toEqual(Tags);
   expect(await outcomeOf(sns.tagResource({ ResourceArn, Tags: [...Tags, ...Tags] }))).toBe(
@@ -204,6 +205,15 @@ it('publishes to a FIFO group after an open transaction, without blocking other 
   expect(SequenceNumber).toMatch(/^\d+$/);
   expect(await publish('2', 'g')).toMatchObject({ MessageId, SequenceNumber });
   expect(await queue.bodies()).toEqual(['1', '2']);
+});
+
+it('responds with 503 to a change while a transaction has locked the topic', async () => {
+  const { sns, createTopic } = openClients(server.url);
+  const TopicArn = await createTopic('locked');
+  const session = await database.pool.connect();
+  onTestFinished(() => session.release(true));
+  await session.query(`begin; select trunkline.delete_topic('locked')`);
+  expect(await outcomeOf(sns.deleteTopic({ TopicArn }))).toBe('503 ServiceUnavailable');
 });
 
 it('accepts ARNs that a client builds from its own region', async () => {

@@ -1,9 +1,13 @@
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { isUnavailable } from '../../../src/engine/routing/database-set.ts';
+import { Topics } from '../../../src/engine/topics/topics.ts';
 import { useTwoDatabases } from '../../support/two-databases.ts';
+import { requireDefined } from '../../support/values.ts';
 import { openClients } from './clients.ts';
 
-const { main, second, urls, move, endMoves } = useTwoDatabases();
+const { main, second, urls, move, endMoves, openDatabases } = useTwoDatabases();
 const open = () => openClients(String(urls()[0]));
+const queuePrefix = 'arn:aws:sqs:us-east-1:000000000000:';
 const raw = `'{"RawMessageDelivery": true}'`;
 const inDatabase = (name: string) => ({ 'trunkline:database': name });
 
@@ -11,27 +15,41 @@ it('routes to queues that are created before or after their subscription', async
   const { createTopic, createQueue, subscribe } = open();
   const topic = await createTopic('events');
   const before = await createQueue('before', inDatabase('second'));
-  const arnOf = (name: string) => before.arn.replace('before', name);
   await subscribe(topic, before.arn);
-  await subscribe(topic, arnOf('missing'), {
-    RedrivePolicy: JSON.stringify({ deadLetterTargetArn: arnOf('dead') }),
+  await subscribe(topic, `${queuePrefix}missing`, {
+    RedrivePolicy: JSON.stringify({ deadLetterTargetArn: `${queuePrefix}dead` }),
   });
   const dead = await createQueue('dead', inDatabase('second'));
   await main.pool.query(`select trunkline.publish('events', 'x')`);
   expect([await before.bodies(), await dead.bodies()]).toEqual([['x'], ['x']]);
 });
 
-it('publishes at once to a topic that SQL set up in another database', async () => {
-  const { sns, createTopic, createQueue } = open();
-  const queue = await createQueue('billing', inDatabase('main'));
-  await second.pool.query(
-    `select trunkline.create_topic('local'), trunkline.subscribe('local', $1, ${raw})`,
-    [queue.arn],
-  );
+it('finds a topic in another database, and routes to a new queue before publishing', async () => {
+  const { sns, createTopic, createQueue, subscribe } = open();
+  await second.pool.query(`select trunkline.create_topic('local')`);
   const TopicArn = await createTopic('local');
+  await subscribe(TopicArn, `${queuePrefix}billing`);
+  await main.pool.query(`select trunkline.create_queue('billing')`);
   await sns.publish({ TopicArn, Message: 'x' });
-  expect(await queue.bodies()).toEqual(['x']);
+  expect(await (await createQueue('billing')).bodies()).toEqual(['x']);
   expect((await sns.listTopics({})).Topics).toContainEqual({ TopicArn });
+  expect((await second.pool.query('select from trunkline.subscriptions')).rowCount).toBe(1);
+});
+
+it('does not assume that a queue or topic is missing while a database is down', async () => {
+  const { createTopic, createQueue, subscribe } = open();
+  const topicArn = await createTopic('outage');
+  await subscribe(topicArn, (await createQueue('routed', inDatabase('second'))).arn);
+  const opened = openDatabases();
+  const query = vi.spyOn(second.pool, 'query').mockRejectedValue(new Error('ECONNREFUSED'));
+  onTestFinished(() => query.mockRestore());
+  const topics = new Topics(opened.databases);
+  const topic = requireDefined(await topics.find({ accountId: '000000000000', name: 'outage' }));
+  await topics.routeSubscriptions(topic);
+
+  await subscribe(topicArn, `${queuePrefix}unknown`);
+  await expect(topics.routeSubscriptions(topic)).rejects.toSatisfy(isUnavailable);
+  await expect(topics.find({ ...topic, name: 'unknown' })).rejects.toSatisfy(isUnavailable);
 });
 
 it('routes SQL subscriptions in the background', async () => {
