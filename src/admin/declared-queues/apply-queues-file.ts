@@ -1,3 +1,4 @@
+import { type Executor, Trunkline } from '../../client/index.ts';
 import type { Config } from '../../config/config.ts';
 import { databasesOf, mapDatabases } from '../../config/database-settings.ts';
 import { Databases } from '../../engine/routing/databases.ts';
@@ -5,11 +6,21 @@ import { deadLetterTarget } from '../../engine/routing/placement.ts';
 import { createQueueDatabase, type QueueDatabase } from '../../engine/routing/queue-database.ts';
 import { PostgresPool } from '../../postgres/connections/postgres-client.ts';
 import { isConnectionFailure } from '../../postgres/statements/sqlstate.ts';
+import { type DeclaredTopic, readTopics } from '../topics/declared-topics.ts';
+import { planTopics, type TopicStep } from '../topics/plan-topics.ts';
 import { applyQueues, attributeTexts, type QueueChange } from './apply.ts';
 import { type DeclaredQueue, readQueuesFile } from './queues-file.ts';
+import { prepareStandIns } from './stand-ins.ts';
+
+/** What one transaction applies. */
+interface Batch {
+  home: QueueDatabase;
+  queues: readonly DeclaredQueue[];
+  topicSteps: readonly TopicStep[];
+}
 
 /**
- * Creates and changes queues as a file says, each in the database in which it lives: all or nothing in each database.
+ * Creates and changes the queues and topics of a file, each in its own database. With one database, that is atomic.
  *
  * @param connectionString of the main database
  * @throws {InputError} when a database refuses a queue
@@ -20,7 +31,8 @@ export async function applyQueuesFile(
   connectionString: string,
   { isDryRun = false, log }: { isDryRun?: boolean; log(message: string): void },
 ): Promise<QueueChange[]> {
-  const declared = readQueuesFile(path);
+  const file = readQueuesFile(path);
+  const topics = readTopics(file.topics, path);
   const all = mapDatabases(databasesOf(config, connectionString), (settings) => {
     const pool = new PostgresPool({ connectionString: settings.url, max: 1 });
     // Without a listener the loss of an idle connection would end the process.
@@ -31,14 +43,31 @@ export async function applyQueuesFile(
   const databases = new Databases(all);
   try {
     const changes: QueueChange[] = [];
-    for (const [home, queues] of await groupByHome(databases, declared, config)) {
+    const appliedSteps: TopicStep[] = [];
+    const batches = await planBatches(databases, file.queues, topics, { ...config, log });
+    for (const { home, queues, topicSteps } of batches) {
       const targets = queues.flatMap(
         ({ attributes }) =>
           deadLetterTarget(attributeTexts(attributes, config)['RedrivePolicy']) ?? [],
       );
+      targets.push(...topicSteps.flatMap((step) => step.targets));
       await databases.reconcile(isDryRun ? [] : targets, home);
       try {
-        changes.push(...(await applyQueues(home.pools.requests, queues, { ...config, isDryRun })));
+        const before = await prepareStandIns(databases, home, isDryRun ? targets : [], changes);
+        const after = async (executor: Executor): Promise<void> => {
+          for (const step of topicSteps) {
+            await step.apply(new Trunkline(executor));
+          }
+        };
+        changes.push(
+          ...(await applyQueues(home.pools.requests, queues, {
+            ...config,
+            isDryRun,
+            before,
+            after,
+          })),
+        );
+        appliedSteps.push(...topicSteps);
       } catch (error) {
         if (home === databases.main || !isConnectionFailure(error)) {
           throw error;
@@ -48,10 +77,42 @@ export async function applyQueuesFile(
     }
     const changed = changes.map(({ name }) => ({ accountId: config.accountId, name }));
     await databases.reconcile(isDryRun ? [] : changed);
-    return changes;
+    return [...changes, ...appliedSteps.map(({ change }) => change)];
   } finally {
     await Promise.all(databases.all.map(({ pools }) => pools.requests.end()));
   }
+}
+
+async function planBatches(
+  databases: Databases,
+  queues: readonly DeclaredQueue[],
+  topics: readonly DeclaredTopic[],
+  server: { accountId: string; region: string; log(message: string): void },
+): Promise<Batch[]> {
+  // A session can select another account than the server's.
+  const { rows } = await databases.main.pools.requests.query(
+    'select trunkline._account_id() as id',
+  );
+  const steps = await planTopics(topics, {
+    ...server,
+    accountId: rows[0].id,
+    databases,
+  });
+  const groups = [...(await groupByHome(databases, queues, server))];
+  if (databases.all.length === 1) {
+    return [
+      { home: databases.main, queues: groups.flatMap(([, group]) => group), topicSteps: steps },
+    ];
+  }
+  // Topics come last, because their queues must exist.
+  return [
+    ...groups.map(([home, group]) => ({ home, queues: group, topicSteps: [] })),
+    ...[...new Set(steps.map(({ home }) => home))].map((home) => ({
+      home,
+      queues: [],
+      topicSteps: steps.filter((step) => step.home === home),
+    })),
+  ];
 }
 
 async function groupByHome(

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Pool } from 'pg';
 import {
+  type Executor,
   type NewQueueAttributes,
   type SettableQueueAttributes,
   Trunkline,
@@ -9,6 +10,7 @@ import {
 import { InputError } from '../../config/input/input-error.ts';
 import { typedDatabase } from '../../postgres/statements/typed-database.ts';
 import { queueArn } from '../../sqs/queue-address.ts';
+import type { Declaration } from './declaration.ts';
 import type { DeclaredQueue } from './queues-file.ts';
 
 /** What differs between a declared queue and the present one. */
@@ -32,6 +34,9 @@ export interface ApplyOptions {
   region: string;
   /** Whether to undo the changes, after the database has checked them. */
   isDryRun?: boolean;
+  /** These run in the same transaction. */
+  before?(executor: Executor): Promise<void>;
+  after?(executor: Executor): Promise<void>;
 }
 
 /** Rolls the transaction of a dry run back. */
@@ -47,7 +52,7 @@ class DryRunEnd extends Error {}
 export async function applyQueues(
   pool: Pool,
   declared: readonly DeclaredQueue[],
-  { isDryRun = false, ...server }: ApplyOptions,
+  { isDryRun = false, before, after, ...server }: ApplyOptions,
 ): Promise<QueueChange[]> {
   const trunkline = new Trunkline(pool);
   const present = new Set(await trunkline.listQueues());
@@ -70,8 +75,9 @@ export async function applyQueues(
       changes.push({ name: queueName, isNew, attributes, tags, archive, declared: queue });
     }
   }
-  if (changes.length > 0) {
-    const work = trunkline.transaction(async (transaction) => {
+  if (changes.length > 0 || after) {
+    const work = trunkline.transaction(async (transaction, executor) => {
+      await before?.(executor);
       // First, because one may name another as its dead-letter queue.
       for (const { name: queueName, isNew, declared: queue } of changes) {
         if (isNew) {
@@ -97,6 +103,7 @@ export async function applyQueues(
           await at(queue, trunkline.tagQueue({ queueName, tags }, transaction));
         }
       }
+      await after?.(executor);
       if (isDryRun) {
         throw new DryRunEnd();
       }
@@ -134,14 +141,17 @@ function attributesOfNew(queueName: string): Record<string, string> {
 }
 
 /** Returns a change as lines for people. */
-export function describeChange({ name, isNew, attributes, tags, archive }: QueueChange): string {
+export function describeChange(
+  change: QueueChange & { type?: string; queueName?: string },
+): string {
+  const { type, name, queueName, isNew, attributes, tags, archive } = change;
   const values = [
     ...attributes,
     ...(archive ? [archive] : []),
     ...tags.map((tag) => ({ ...tag, name: `tag ${tag.name}` })),
   ];
   return [
-    `${isNew ? '+' : '~'} ${name}`,
+    [isNew ? '+' : '~', type, name, queueName && `→ ${queueName}`].filter(Boolean).join(' '),
     ...values.map(({ name: what, before, after }) =>
       before === undefined ? `    ${what}: ${after}` : `    ${what}: ${before} → ${after}`,
     ),
@@ -149,7 +159,7 @@ export function describeChange({ name, isNew, attributes, tags, archive }: Queue
 }
 
 /** Adds the place in the file to what the database says. */
-async function at(queue: DeclaredQueue, work: Promise<unknown>): Promise<void> {
+export async function at(entry: Declaration, work: Promise<unknown>): Promise<void> {
   try {
     await work;
   } catch (error) {
@@ -158,18 +168,18 @@ async function at(queue: DeclaredQueue, work: Promise<unknown>): Promise<void> {
     }
     const { message } = error;
     // The database names the attribute that it refuses.
-    const attribute = Object.entries(queue.attributePlaces).find(([name]) =>
+    const attribute = Object.entries(entry.attributePlaces).find(([name]) =>
       message.includes(name),
     );
-    throw new InputError(`${attribute?.[1] ?? queue.place}: ${queue.name}: ${message}`);
+    throw new InputError(`${attribute?.[1] ?? entry.place}: ${entry.name}: ${message}`);
   }
 }
 
-function valuesOf(values: readonly ChangedValue[]): Record<string, string> {
+export function valuesOf(values: readonly ChangedValue[]): Record<string, string> {
   return Object.fromEntries(values.map(({ name, after }) => [name, after]));
 }
 
-function differences(
+export function differences(
   wanted: Readonly<Record<string, string>>,
   present: Readonly<Record<string, string | undefined>>,
   isSame: (after: string, before: string | undefined) => boolean,

@@ -20,7 +20,10 @@ function fileOf(content: string): string {
 
 /** Applies a file, and returns the changes as people read them. */
 async function apply(content: string, isDryRun = false): Promise<string[]> {
-  const changes = await applyQueues(pool, readQueuesFile(fileOf(content)), { ...server, isDryRun });
+  const changes = await applyQueues(pool, readQueuesFile(fileOf(content)).queues, {
+    ...server,
+    isDryRun,
+  });
   return changes.map(describeChange);
 }
 
@@ -113,7 +116,7 @@ it('reads JSON', async () => {
 it.each([
   ['queues: [a, b]', /:1: The file needs a mapping named queues/],
   ['', /:1: The file needs a mapping/],
-  ['queues:\n  a: {}\nothers: {}', /:3: Only queues can be here/],
+  ['queues:\n  a: {}\nothers: {}', /:3: Only queues and topics can be here/],
   [
     'queues:\n  a:\n    Attributes: {}',
     /:3: Only attributes, tags and archiveRetentionSeconds can be here/,

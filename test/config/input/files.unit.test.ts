@@ -21,7 +21,7 @@ const url = 'postgresql://user:secret@127.0.0.1/app';
 
 it.each(encodings)('reads every kind of file in %s', (_name, encode) => {
   const file = (text: string): string => fileOf(encode(text));
-  expect(readQueuesFile(file('\nqueues:\n  a:\n    tags: { b: 5 € }\n\n'))).toMatchObject([
+  expect(readQueuesFile(file('\nqueues:\n  a:\n    tags: { b: 5 € }\n\n')).queues).toMatchObject([
     { name: 'a', tags: { b: '5 €' } },
   ]);
   expect(readPolicy(file('{\n"Id": "ü"}'))).toBe('{\n"Id": "ü"}');
@@ -39,7 +39,9 @@ it.each(encodings)('reads every kind of file in %s', (_name, encode) => {
 
 describe('a queues file', () => {
   it('keeps names, IDs and tags as typed', () => {
-    const [queue] = readQueuesFile(
+    const {
+      queues: [queue],
+    } = readQueuesFile(
       fileOf(`queues:
       007:
         tags: { 01: 1.10, b: 00420, c: 12e4567, d: , e: "", f: True }
@@ -62,7 +64,7 @@ describe('a queues file', () => {
 
   it('resolves merge keys, and aliases that many queues share', () => {
     const copies = Array.from({ length: 500 }, (_, index) => `q${index}: *q`);
-    const queues = readQueuesFile(
+    const { queues } = readQueuesFile(
       fileOf(`x-tags: [&one { a: 1, b: 1 }, &two { b: 2, c: 2 }]
 queues: { q: &q { tags: { a: 0, <<: [*one, *two] } }, ${copies} }\n---\n`),
     );

@@ -1,0 +1,39 @@
+import { expect, it } from 'vitest';
+import { useCluster } from '../../engine/routing/cluster.ts';
+import { applyText } from './apply-text.ts';
+
+const cluster = useCluster();
+const { create, sql, take, settle } = cluster;
+const apply = (text: string, isDryRun = false) => applyText(text, cluster.environment(), isDryRun);
+
+it('previews a redrive policy whose queue is in another database as a real run applies it', async () => {
+  await create('failed', 'b');
+  await create('orders', 'c');
+  const orders =
+    'orders: { attributes: { RedrivePolicy: { deadLetterTargetArn: failed, maxReceiveCount: 1 } } }';
+  const closed = 'failed: { attributes: { RedriveAllowPolicy: { redrivePermission: denyAll } } }';
+  await expect(apply(`queues: { ${orders}, ${closed} }`, true)).rejects.toThrow('permission');
+  const preview = await apply(`queues: { ${orders} }`, true);
+  expect(await sql('c', 'select name from trunkline.queues')).toEqual([{ name: 'orders' }]);
+  expect(await apply(`queues: { ${orders} }`)).toEqual(preview);
+});
+
+it('subscribes a queue to a topic in another database, ready for the next publish', async () => {
+  await create('billing', 'b');
+  await sql('c', `select trunkline.create_topic('events')`);
+  const file =
+    'topics: { events: { subscriptions: { billing: { attributes: { RawMessageDelivery: true } } } } }';
+  const preview = await apply(file, true);
+  expect(await sql('c', 'select name from trunkline.queues')).toEqual([]);
+  expect(await apply(file)).toEqual(preview);
+  await sql('c', `select trunkline.publish('events', 'placed')`);
+  await settle();
+  expect(await take('b', 'billing')).toEqual(['placed']);
+});
+
+it('skips a topic that an unreachable database might have', async () => {
+  cluster.setDown('c');
+  expect(await apply('topics: { unknown: {} }')).toEqual([
+    'Skipped the topic unknown, because a database is unreachable.',
+  ]);
+});
