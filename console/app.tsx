@@ -9,6 +9,7 @@ import { HealthPage } from './pages/health.tsx';
 import { QueuePage } from './pages/queue.tsx';
 import { QueuesPage } from './pages/queues.tsx';
 import { SignInPage } from './pages/sign-in.tsx';
+import { TopicsPage } from './pages/topics/page.tsx';
 import { Notices } from './parts/notices.tsx';
 import { Empty, Failure } from './parts/states.tsx';
 import { SessionContext } from './session.ts';
@@ -35,6 +36,7 @@ export function App() {
         <main id="content">
           <Router>
             <Route path="/console" component={QueuesPage} />
+            <Route path="/console/topics" component={TopicsPage} />
             <Route path="/console/health" component={HealthPage} />
             <Route path="/console/queues/:name/:tab?" component={QueuePage} />
             <Route default component={NoPage} />

@@ -7,6 +7,7 @@ import { Finder } from './finder.tsx';
 import { Help, useShortcut } from './parts/shortcuts.tsx';
 import { useTheme } from './theme.ts';
 
+const topics = `${root}topics`;
 const health = `${root}health`;
 
 export function Header({ session, onSignedOut }: { session: Session; onSignedOut(): void }) {
@@ -44,8 +45,11 @@ export function Header({ session, onSignedOut }: { session: Session; onSignedOut
         <span>Trunkline</span>
       </a>
       <nav aria-label="Pages">
-        <a href={root} aria-current={path === health ? undefined : 'page'}>
+        <a href={root} aria-current={path === health || path === topics ? undefined : 'page'}>
           Queues
+        </a>
+        <a href={topics} aria-current={path === topics ? 'page' : undefined}>
+          Topics
         </a>
         <a href={health} aria-current={path === health ? 'page' : undefined}>
           Health

@@ -6,6 +6,7 @@ import './styles/tables.css';
 import './styles/message.css';
 import './styles/queue.css';
 import './styles/health.css';
+import './styles/topics.css';
 import './styles/forms.css';
 import './styles/search.css';
 import { render } from 'preact';

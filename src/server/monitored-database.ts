@@ -2,6 +2,7 @@ import type { Pool, PoolClient } from 'pg';
 import { DatabaseMetrics } from '../admin/metrics/database-metrics.ts';
 import { type Metric, withLabel } from '../admin/metrics/metric.ts';
 import { QueueMetrics } from '../admin/metrics/queue-metrics.ts';
+import { topicMetrics } from '../admin/topics/topic-metrics.ts';
 import type { Config } from '../config/config.ts';
 import { type DatabaseSettings, urlSettingOf } from '../config/database-settings.ts';
 import { DatabaseRuntime } from '../engine/database-runtime.ts';
@@ -30,6 +31,7 @@ export class MonitoredDatabase {
   readonly #options: MonitoredDatabaseOptions;
   readonly #health: Health;
   readonly #metrics: DatabaseMetrics | undefined;
+  readonly #topicMetrics: (() => Promise<Metric[]>) | undefined;
   readonly #queueMetrics: QueueMetrics | undefined;
   readonly #closing = new AbortController();
   #opening: Promise<void> | undefined;
@@ -78,6 +80,9 @@ export class MonitoredDatabase {
     this.#queueMetrics =
       options.admin &&
       new QueueMetrics(new StatementRunner(pools.polling), options.admin.metricsQueueLimit);
+    this.#topicMetrics =
+      options.admin &&
+      topicMetrics(new StatementRunner(pools.polling), options.admin.metricsQueueLimit);
   }
 
   /** Opens a migrated database. */
@@ -118,7 +123,8 @@ export class MonitoredDatabase {
   }
 
   async collectQueueMetrics(): Promise<Metric[]> {
-    return this.#withName((await this.#queueMetrics?.collect()) ?? []);
+    const metrics = await Promise.all([this.#queueMetrics?.collect(), this.#topicMetrics?.()]);
+    return this.#withName(metrics.flatMap((found) => found ?? []));
   }
 
   /** Called when the runtime is closed. */

@@ -1,14 +1,11 @@
-import { useState } from 'preact/hooks';
 import type { QueueDetails } from '../../../src/admin/console/shapes.ts';
 import { act } from '../../api.ts';
+import { AttributeFields, readAttributeFields } from '../../parts/attribute-fields.tsx';
 import { FormDialog } from '../../parts/dialog.tsx';
-import { Choice, Field, TextField } from '../../parts/field.tsx';
+import { Field, TextField } from '../../parts/field.tsx';
 import { say } from '../../parts/notices.tsx';
 
-const dataTypes = { String: 'String', Number: 'Number', Binary: 'Binary, in base64' };
-
 export function SendMessage({ queue, onClose }: { queue: QueueDetails; onClose(): void }) {
-  const [attributeKeys, setAttributeKeys] = useState<number[]>([]);
   const isFifo = queue.type === 'fifo';
   return (
     <FormDialog
@@ -51,27 +48,7 @@ export function SendMessage({ queue, onClose }: { queue: QueueDetails; onClose()
           />
         )}
       </div>
-      {attributeKeys.map((key) => (
-        <fieldset key={key} class="attribute">
-          <legend>Attribute</legend>
-          <Field label="Name" name="name" required />
-          <Choice label="Type" name="type" options={dataTypes} />
-          <Field label="Value" name="value" required />
-          <button
-            type="button"
-            class="plain"
-            onClick={() => setAttributeKeys(attributeKeys.filter((other) => other !== key))}
-          >
-            Remove
-          </button>
-        </fieldset>
-      ))}
-      <button
-        type="button"
-        onClick={() => setAttributeKeys([...attributeKeys, (attributeKeys.at(-1) ?? 0) + 1])}
-      >
-        Add an attribute
-      </button>
+      <AttributeFields />
     </FormDialog>
   );
 }
@@ -80,22 +57,12 @@ export function SendMessage({ queue, onClose }: { queue: QueueDetails; onClose()
 function toInput(queue: QueueDetails, form: FormData): Record<string, unknown> {
   const field = (name: string) => String(form.get(name) ?? '') || undefined;
   const delay = field('delay');
-  const all = (name: string) => form.getAll(name).map(String);
-  const [types, values] = [all('type'), all('value')];
-  const attributes = all('name').map((name, index) => {
-    const DataType = types[index];
-    const value = values[index];
-    return [
-      name,
-      DataType === 'Binary' ? { DataType, BinaryValue: value } : { DataType, StringValue: value },
-    ];
-  });
   return {
     QueueUrl: queue.url,
     MessageBody: field('body'),
     MessageGroupId: field('group'),
     MessageDeduplicationId: field('deduplication'),
     DelaySeconds: delay === undefined ? undefined : Number(delay),
-    MessageAttributes: Object.fromEntries(attributes),
+    MessageAttributes: readAttributeFields(form),
   };
 }

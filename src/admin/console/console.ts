@@ -7,6 +7,7 @@ import { AuditLog } from '../../api/http/audit-log.ts';
 import { RequestErrors } from '../../api/http/request-errors.ts';
 import type { GivenConfig } from '../../config/config.ts';
 import { missingAuthenticationToken, SqsError } from '../../sqs/errors.ts';
+import { addTopicRoutes } from '../topics/console-routes.ts';
 import { addActionRoutes } from './action-routes.ts';
 import type { ConsoleApp, ConsoleRouteOptions } from './console-app.ts';
 import { ConsoleDatabase } from './console-database.ts';
@@ -136,6 +137,7 @@ export class Console {
     addSearchRoutes(typed, calls);
     addOperatorRoutes(typed, calls);
     addActionRoutes(typed, calls);
+    addTopicRoutes(typed, calls);
   }
 
   /** Opens the database at the first call. One that failed is tried again by the next call. */

@@ -1,15 +1,8 @@
 import { type NotNull, sql } from 'kysely';
-import { LRUCache } from 'lru-cache';
-import pTimeout from 'p-timeout';
 import { Counter, Gauge, Registry } from 'prom-client';
 import type { StatementRunner } from '../../postgres/statements/statement.ts';
 import type { Metric } from './metric.ts';
-
-/** All who ask within this time share one query. */
-const sharedForMs = 2_000;
-
-/** Less than the ten seconds after which Prometheus gives up, so that it gets the other metrics. */
-const limitMs = 4_000;
+import { sharedQuery } from './shared-query.ts';
 
 interface DatabaseFigures {
   dead_rows: number;
@@ -92,9 +85,8 @@ const queueLabels = ['account', 'queue'] as const;
 
 /** The figures of the queues with most messages. They are in the database, so all servers have the same. */
 export class QueueMetrics {
-  readonly #rows: LRUCache<
-    'rows',
-    { rows: Row[]; deadLetterQueues: QueueName[]; pausedQueues: PausedQueue[] }
+  readonly #read: () => Promise<
+    { rows: Row[]; deadLetterQueues: QueueName[]; pausedQueues: PausedQueue[] } | undefined
   >;
   readonly #registry = new Registry();
   readonly #databaseUp = this.#gauge(
@@ -141,12 +133,9 @@ export class QueueMetrics {
   ]);
 
   constructor(statements: StatementRunner, maxQueues: number) {
-    this.#rows = new LRUCache({
-      max: 1,
-      ttl: sharedForMs,
-      fetchMethod: async () => {
-        const rows = await statements.run<Row>(
-          `select account_id, queue_name, visible::double precision, in_flight::double precision,
+    this.#read = sharedQuery(async () => {
+      const rows = await statements.run<Row>(
+        `select account_id, queue_name, visible::double precision, in_flight::double precision,
             delayed::double precision, sent::double precision, deleted::double precision, expired::double precision,
             moved_in::double precision, moved_out::double precision,
             coalesce(extract(epoch from oldest_visible_age), 0)::double precision as oldest_visible_seconds,
@@ -164,21 +153,19 @@ export class QueueMetrics {
             where backend_xmin is not null and pid <> pg_backend_pid() and backend_type <> 'autovacuum worker'
           ) as snapshots
           left join trunkline._queue_metrics($1) on true`,
-          [maxQueues],
-        );
-        return {
-          rows,
-          deadLetterQueues: await findDeadLetterQueues(statements, rows, maxQueues),
-          pausedQueues: await findPausedQueues(statements, maxQueues),
-        };
-      },
+        [maxQueues],
+      );
+      return {
+        rows,
+        deadLetterQueues: await findDeadLetterQueues(statements, rows, maxQueues),
+        pausedQueues: await findPausedQueues(statements, maxQueues),
+      };
     });
   }
 
   /** Leaves queues out when the database does not answer. */
   async collect(): Promise<Metric[]> {
-    const fetched = this.#rows.fetch('rows');
-    const found = await pTimeout(fetched, { milliseconds: limitMs }).catch(() => {});
+    const found = await this.#read();
     this.#registry.resetMetrics();
     this.#databaseUp.set(found === undefined ? 0 : 1);
     // Gauges without labels are 0 after a reset, which would end an alert.

@@ -1,0 +1,73 @@
+import { useRef, useState } from 'preact/hooks';
+import type { SubscriptionSummary, TopicList } from '../../../src/admin/topics/shapes.ts';
+import { root, useFilters } from '../../addresses.ts';
+import { withQuery } from '../../api.ts';
+import { formatCount, plural } from '../../format.ts';
+import { useLive } from '../../live.ts';
+import { useRowKeys, useShortcut } from '../../parts/shortcuts.tsx';
+import { Empty, Failure } from '../../parts/states.tsx';
+import { useTitle } from '../../parts/title.ts';
+import { FilterTester } from './filter-tester.tsx';
+import { limit, pauseMs, Topic } from './topic.tsx';
+
+export function TopicsPage() {
+  useTitle('Topics');
+  useRowKeys();
+  const { filters, setFilters } = useFilters();
+  const { prefix, topic } = filters;
+  const { data, error } = useLive<TopicList>(withQuery('topics', { prefix, limit }), pauseMs);
+  const [tested, setTested] = useState<Partial<SubscriptionSummary>>();
+  const searchField = useRef<HTMLInputElement>(null);
+  useShortcut('search', () => searchField.current?.focus());
+  const selected = topic ?? data?.topics[0]?.topicName;
+  return (
+    <>
+      <div class="head">
+        <h1>Topics</h1>
+        <button type="button" onClick={() => setTested({})}>
+          Test a filter
+        </button>
+      </div>
+      {error && <Failure error={error} />}
+      <div class="topics">
+        <nav aria-label="Topics">
+          <input
+            ref={searchField}
+            type="search"
+            aria-label="Name starts with"
+            placeholder="Name starts with"
+            value={prefix ?? ''}
+            onInput={(event) => setFilters({ prefix: event.currentTarget.value })}
+          />
+          {data?.topics.map(({ topicName, subscriptions, failedDeliveries }) => (
+            <a
+              key={topicName}
+              href={withQuery(`${root}topics`, { prefix, topic: topicName })}
+              aria-current={topicName === selected}
+              data-row
+            >
+              {topicName}
+              <small class="muted">
+                {plural(subscriptions, 'subscription')}
+                {failedDeliveries > 0 && (
+                  <span class="dead">{formatCount(failedDeliveries)} failed</span>
+                )}
+              </small>
+            </a>
+          ))}
+          {data?.topics.length === limit && <p class="muted">Search to find more topics.</p>}
+        </nav>
+        {selected && <Topic key={selected} name={selected} onTest={setTested} />}
+        {data && !selected && (
+          <Empty title={prefix ? 'No matching topics' : 'No topics yet'}>
+            <p>
+              Create one with <code>trunkline topics create</code>, the queues file, SQL or an SNS
+              client.
+            </p>
+          </Empty>
+        )}
+      </div>
+      {tested && <FilterTester subscription={tested} onClose={() => setTested(undefined)} />}
+    </>
+  );
+}

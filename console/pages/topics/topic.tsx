@@ -1,0 +1,160 @@
+import type { ComponentChildren } from 'preact';
+import { useContext } from 'preact/hooks';
+import type {
+  FailedDelivery,
+  SubscriptionSummary,
+  TopicDetails,
+} from '../../../src/admin/topics/shapes.ts';
+import { queueAddress } from '../../addresses.ts';
+import { withQuery } from '../../api.ts';
+import { formatTime, none } from '../../format.ts';
+import { useLive } from '../../live.ts';
+import { Failure } from '../../parts/states.tsx';
+import { SessionContext } from '../../session.ts';
+
+export const pauseMs = 5000;
+export const limit = 200;
+
+interface Testable {
+  onTest(subscription: SubscriptionSummary): void;
+}
+
+export function Topic({ name, onTest }: Testable & { name: string }) {
+  const { data, error } = useLive<TopicDetails>(
+    withQuery('topics/details', { name, limit }),
+    pauseMs,
+  );
+  return (
+    <div>
+      <h2>{name}</h2>
+      {error && <Failure error={error} />}
+      {data && (
+        <>
+          <Listing
+            title="Subscriptions"
+            columns={['Queue', 'Status', 'Format', 'Dead-letter queue', 'Filter']}
+            whenEmpty="None. Messages published to this topic are discarded."
+            rows={data.subscriptions.map((one) => (
+              <SubscriptionRow key={one.subscriptionArn} subscription={one} onTest={onTest} />
+            ))}
+          />
+          {data.subscriptions.length === limit && (
+            <p class="muted">
+              Showing the first {limit}. <code>trunkline topics show</code> lists them all.
+            </p>
+          )}
+          <Listing
+            title="Latest failed deliveries"
+            columns={['Time', 'Queue', 'Reason', 'Outcome', 'Message ID']}
+            whenEmpty="None recorded."
+            rows={data.failedDeliveries.map((one) => (
+              <FailureRow key={one.messageId + one.queueAccountId + one.queueName} failure={one} />
+            ))}
+          />
+        </>
+      )}
+    </div>
+  );
+}
+
+interface ListingProps {
+  title: string;
+  columns: string[];
+  rows: ComponentChildren[];
+  whenEmpty: string;
+}
+
+function Listing({ title, columns, rows, whenEmpty }: ListingProps) {
+  return (
+    <section aria-label={title}>
+      <h3>{title}</h3>
+      {rows.length === 0 ? (
+        <p class="muted">{whenEmpty}</p>
+      ) : (
+        <div class="scroll">
+          <table class="groups">
+            <thead>
+              <tr>
+                {columns.map((column) => (
+                  <th key={column} scope="col">
+                    {column}
+                  </th>
+                ))}
+              </tr>
+            </thead>
+            <tbody>{rows}</tbody>
+          </table>
+        </div>
+      )}
+    </section>
+  );
+}
+
+function SubscriptionRow({
+  subscription,
+  onTest,
+}: Testable & { subscription: SubscriptionSummary }) {
+  const { queueAccountId, queueName, deadLetterQueueName, status, filterPolicy } = subscription;
+  return (
+    <tr>
+      <th scope="row">
+        <QueueLink accountId={queueAccountId} name={queueName} />
+      </th>
+      <td class={status === 'active' ? 'muted' : 'dead'}>{status.replaceAll('_', ' ')}</td>
+      <td>{subscription.rawMessageDelivery ? 'raw' : 'envelope'}</td>
+      <td>
+        {deadLetterQueueName ? (
+          <QueueLink accountId={queueAccountId} name={deadLetterQueueName} />
+        ) : (
+          none
+        )}
+      </td>
+      <td>
+        {filterPolicy === null ? (
+          none
+        ) : (
+          <div class="filter">
+            <button
+              type="button"
+              aria-label={`Test the filter of ${queueName}`}
+              onClick={() => onTest(subscription)}
+            >
+              Test
+            </button>
+            {subscription.filterPolicyScope === 'MessageBody' && <span class="tag">body</span>}
+            <code>{filterPolicy}</code>
+          </div>
+        )}
+      </td>
+    </tr>
+  );
+}
+
+function FailureRow({ failure }: { failure: FailedDelivery }) {
+  const { queueAccountId, deadLetterQueueName } = failure;
+  return (
+    <tr>
+      <td>{formatTime(failure.failedAt)}</td>
+      <td>
+        <QueueLink accountId={queueAccountId} name={failure.queueName} />
+      </td>
+      <td>{failure.reason.replaceAll('_', ' ')}</td>
+      {deadLetterQueueName === null ? (
+        <td class="dead">dropped</td>
+      ) : (
+        <td>
+          sent to <QueueLink accountId={queueAccountId} name={deadLetterQueueName} />
+        </td>
+      )}
+      <td>
+        <code>{failure.messageId}</code>
+      </td>
+    </tr>
+  );
+}
+
+/** The console can open only the queues of the user's account. */
+function QueueLink({ accountId, name }: { accountId: string; name: string }) {
+  const isOwn = useContext(SessionContext)?.accountId === accountId;
+  return isOwn ? <a href={queueAddress(name)}>{name}</a> : <span>{`${accountId}/${name}`}</span>;
+}

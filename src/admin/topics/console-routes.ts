@@ -1,0 +1,89 @@
+import Type from 'typebox';
+import { fromDatabaseError, SnsError } from '../../api/sns/errors.ts';
+import { Topics } from '../../engine/topics/topics.ts';
+import { type ConsoleApp, type ConsoleRouteOptions, isAllowed } from '../console/console-app.ts';
+import { listTopics, readTopicDetails } from './reports.ts';
+import {
+  type FilterResult,
+  filterResult,
+  filterTest,
+  storable,
+  type TopicDetails,
+  type TopicList,
+  topicDetails,
+  topicList,
+} from './shapes.ts';
+
+const limit = Type.Integer({ minimum: 1, maximum: 10_000, default: 200 });
+
+export function addTopicRoutes(app: ConsoleApp, { database, accessOf }: ConsoleRouteOptions): void {
+  app.get(
+    '/topics',
+    {
+      schema: {
+        summary: 'Topics, with their numbers of subscriptions and failed deliveries',
+        querystring: Type.Object({
+          prefix: Type.String({ pattern: storable, default: '' }),
+          limit,
+        }),
+        response: { 200: topicList },
+      },
+    },
+    async (request): Promise<TopicList> => {
+      const { engine } = await database();
+      const access = accessOf(request);
+      const query = { ...request.query, accountId: access.accountId };
+      const topics = await listTopics(engine.databases, query, (topic) =>
+        isAllowed(access, 'sns:GetTopicAttributes', topic),
+      );
+      return { topics };
+    },
+  );
+
+  // The name is in the query because it can exceed the router's limit for path parameters.
+  app.get(
+    '/topics/details',
+    {
+      schema: {
+        summary: "A topic's subscriptions and latest failed deliveries",
+        querystring: Type.Object({ name: Type.String({ pattern: '^[\\w.-]{1,256}$' }), limit }),
+        response: { 200: topicDetails },
+      },
+    },
+    async (request): Promise<TopicDetails> => {
+      const { engine } = await database();
+      const access = accessOf(request);
+      const address = { accountId: access.accountId, name: request.query.name };
+      const topic = await new Topics(engine.databases).find(address);
+      access.require('sns:ListSubscriptionsByTopic', topic ?? address);
+      access.require('sns:GetSubscriptionAttributes', { ...address, tags: topic?.tags });
+      if (topic === undefined) {
+        throw new SnsError('NotFound', `The topic ${address.name} does not exist.`);
+      }
+      return await readTopicDetails(topic, request.query.limit);
+    },
+  );
+
+  app.post(
+    '/topics/test-filter',
+    {
+      schema: {
+        summary: 'Whether a filter policy matches a message. Nothing is published',
+        body: filterTest,
+        response: { 200: filterResult },
+      },
+    },
+    async (request): Promise<FilterResult> => {
+      const { engine } = await database();
+      accessOf(request);
+      const { filterPolicy, message, messageAttributes, filterPolicyScope } = request.body;
+      const [row] = await engine.databases.main.statements
+        .run<FilterResult>(
+          'select trunkline.matches_filter_policy($1::text, $2, $3, $4) as matches',
+          [filterPolicy, message, messageAttributes, filterPolicyScope],
+        )
+        .catch((error: unknown) => Promise.reject(fromDatabaseError(error)));
+      return { matches: row?.matches === true };
+    },
+  );
+}

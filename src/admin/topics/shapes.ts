@@ -1,0 +1,65 @@
+import Type, { type Static } from 'typebox';
+
+/** PostgreSQL accepts neither U+0000 nor an unpaired surrogate. */
+export const storable = '^[^\\u0000\\p{Cs}]*$';
+
+const input = Type.String({ pattern: storable });
+const inputKeys = { propertyNames: input };
+const nullableString = Type.Union([Type.String(), Type.Null()]);
+
+const topicSummary = Type.Object({
+  topicName: Type.String(),
+  isFifo: Type.Boolean(),
+  subscriptions: Type.Integer(),
+  failedDeliveries: Type.Integer(),
+  lastFailedAt: nullableString,
+});
+
+export const topicList = Type.Object({ topics: Type.Array(topicSummary) });
+
+const subscription = Type.Object({
+  subscriptionArn: Type.String(),
+  queueAccountId: Type.String(),
+  queueName: Type.String(),
+  rawMessageDelivery: Type.Boolean(),
+  /** JSON. */
+  filterPolicy: nullableString,
+  filterPolicyScope: Type.String(),
+  deadLetterQueueName: nullableString,
+  status: Type.String(),
+});
+
+const failedDelivery = Type.Object({
+  failedAt: Type.String({ format: 'date-time' }),
+  queueAccountId: Type.String(),
+  queueName: Type.String(),
+  messageId: Type.String(),
+  reason: Type.String(),
+  /** Null if the message was dropped. */
+  deadLetterQueueName: nullableString,
+});
+
+export const topicDetails = Type.Object({
+  subscriptions: Type.Array(subscription),
+  failedDeliveries: Type.Array(failedDelivery),
+});
+
+export const filterTest = Type.Object({
+  /** JSON. */
+  filterPolicy: input,
+  filterPolicyScope: Type.Optional(input),
+  message: input,
+  /** As in SQS. */
+  messageAttributes: Type.Optional(
+    Type.Record(Type.String(), Type.Record(Type.String(), input, inputKeys), inputKeys),
+  ),
+});
+
+export const filterResult = Type.Object({ matches: Type.Boolean() });
+
+export type TopicSummary = Static<typeof topicSummary>;
+export type TopicList = Static<typeof topicList>;
+export type SubscriptionSummary = Static<typeof subscription>;
+export type FailedDelivery = Static<typeof failedDelivery>;
+export type TopicDetails = Static<typeof topicDetails>;
+export type FilterResult = Static<typeof filterResult>;
