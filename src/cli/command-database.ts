@@ -138,27 +138,37 @@ export async function withLocatedQueue<Result>(
   name: string,
   work: (queue: LocatedQueue, databases: Databases) => Promise<Result>,
 ): Promise<Result> {
-  return await withQueueDatabase(name, async ({ config, pool: ownPool }) => {
-    const { databases } = await readSettings();
-    const pools: Pool[] = [];
-    const openUnchecked = (settings: DatabaseSettings) => {
-      const pool = createPool(settings.url);
-      pools.push(pool);
-      return createQueueDatabase(settings, ofCommand(pool), { ...config, warn: () => {} });
-    };
-    try {
-      const [main, ...others] = databases;
-      const all = new Databases([openUnchecked(main), ...others.map(openUnchecked)]);
-      const { rows } = await ownPool.query('select trunkline._account_id() as id');
-      const queue = await all.findQueue({ accountId: rows[0].id, name });
+  return await withQueueDatabase(name, (home) =>
+    withAllDatabases(home, async (all, accountId) => {
+      const queue = await all.findQueue({ accountId, name });
       if (queue === undefined) {
         throw queueDoesNotExist();
       }
       return await work(queue, all);
-    } finally {
-      await Promise.all(pools.map((pool) => pool.end()));
-    }
-  });
+    }),
+  );
+}
+
+/** Extends work on one database to all of them, in the session's account. The others may be down. */
+export async function withAllDatabases<Result>(
+  { config, pool: ownPool }: { config: Config; pool: Pool },
+  work: (databases: Databases, accountId: string) => Promise<Result>,
+): Promise<Result> {
+  const { databases } = await readSettings();
+  const pools: Pool[] = [];
+  const openUnchecked = (settings: DatabaseSettings) => {
+    const pool = createPool(settings.url);
+    pools.push(pool);
+    return createQueueDatabase(settings, ofCommand(pool), { ...config, warn: () => {} });
+  };
+  try {
+    const [main, ...others] = databases;
+    const all = new Databases([openUnchecked(main), ...others.map(openUnchecked)]);
+    const { rows } = await ownPool.query('select trunkline._account_id() as id');
+    return await work(all, rows[0].id);
+  } finally {
+    await Promise.all(pools.map((pool) => pool.end()));
+  }
 }
 
 /** Makes work fail on a database without the schema of this version and, unless it only reads, on a standby. */

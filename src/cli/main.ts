@@ -18,6 +18,8 @@ import { policyCommands } from './policy.ts';
 import { queuesCommand } from './queues.ts';
 import { redriveCommand } from './redrive.ts';
 import { discardCommand } from './repair.ts';
+import { publishCommand } from './topics/publish.ts';
+import { topicsCommand } from './topics/topics.ts';
 
 /** yargs reads any value but `true` as false, so `--dry-run=True` would make changes. */
 function readBooleans(options: Record<string, unknown>): void {
@@ -63,6 +65,8 @@ pauseCommands(parser);
 messageCommands(parser);
 redriveCommand(parser);
 discardCommand(parser);
+topicsCommand(parser);
+publishCommand(parser);
 applyCommand(parser);
 exportCommand(parser);
 importCommand(parser);

@@ -1,0 +1,47 @@
+import type { MessageAttributeValues } from '../client/message-attributes.ts';
+import { standardInput } from '../config/input/input-error.ts';
+import { readVerbatim } from '../config/input/text.ts';
+import { CommandError } from './command-error.ts';
+
+export const messageBody = {
+  type: 'string',
+  describe: 'The text; without it, standard input is sent as it is',
+} as const;
+
+export const messageOptions = {
+  attribute: {
+    type: 'string',
+    array: true,
+    nargs: 1,
+    default: [],
+    describe: 'name=value or name:type=value; may be repeated',
+  },
+  group: { type: 'string', describe: 'The message group' },
+  'deduplication-id': { type: 'string', describe: 'For FIFO queues and topics' },
+} as const;
+
+export async function readStandardInput(): Promise<string> {
+  if (process.stdin.isTTY) {
+    throw new CommandError('Give the body of the message, or pass it to standard input.');
+  }
+  return await readVerbatim(process.stdin, standardInput);
+}
+
+/** @throws {CommandError} */
+export function readAttributes(given: readonly string[]): MessageAttributeValues {
+  return Object.fromEntries(
+    given.map((text) => {
+      const [, name = '', dataType = 'String', value = ''] =
+        /^([^:=]+)(?::([^=]+))?=(.*)$/s.exec(text) ?? [];
+      if (name === '') {
+        throw new CommandError(`--attribute must be name=value or name:type=value, not ${text}`);
+      }
+      return [
+        name,
+        dataType.startsWith('Binary')
+          ? { dataType, binaryValue: Buffer.from(value, 'base64') }
+          : { dataType, stringValue: value },
+      ];
+    }),
+  );
+}

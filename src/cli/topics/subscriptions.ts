@@ -1,0 +1,99 @@
+import type { Argv } from 'yargs';
+import { Trunkline } from '../../client/trunkline.ts';
+import { addressFromArn, type QueueAddress, queueArn } from '../../sqs/queue-address.ts';
+import { withCommandDatabase } from '../command-database.ts';
+import { CommandError } from '../command-error.ts';
+import {
+  messageBody,
+  messageOptions,
+  readAttributes,
+  readStandardInput,
+} from '../message-input.ts';
+import { queueName } from '../options.ts';
+import { report } from '../output.ts';
+import { filterOptions, readFilterPolicy, singleString, topicName } from './options.ts';
+import { withTopic } from './topic-database.ts';
+
+function addressOf(nameOrArn: string, accountId: string): QueueAddress {
+  return addressFromArn(nameOrArn) ?? { accountId, name: nameOrArn };
+}
+
+export function subscriptionCommands(parser: Argv<{ json: boolean }>): Argv<{ json: boolean }> {
+  return parser
+    .command(
+      'subscribe <topic> <queue>',
+      'Subscribe a queue, or change its subscription',
+      (options) =>
+        options
+          .positional('topic', topicName)
+          .positional('queue', queueName)
+          .options({
+            raw: { type: 'boolean', describe: 'Deliver messages without the SNS envelope' },
+            ...filterOptions,
+            'dead-letter-queue': singleString('The queue for failed deliveries'),
+          }),
+      ({ topic, queue, raw, filterPolicy, filterPolicyScope, deadLetterQueue, json }) =>
+        withTopic(topic, async ({ trunkline, databases, located, accountId, region }) => {
+          const target = addressOf(queue, accountId);
+          const deadLetters = deadLetterQueue && addressOf(deadLetterQueue, target.accountId);
+          const attributes = {
+            ...(raw !== undefined && { RawMessageDelivery: raw }),
+            ...(filterPolicy !== undefined && {
+              FilterPolicy: filterPolicy && readFilterPolicy(filterPolicy),
+            }),
+            ...(filterPolicyScope && { FilterPolicyScope: filterPolicyScope }),
+            ...(deadLetters !== undefined && {
+              RedrivePolicy: deadLetters
+                ? { deadLetterTargetArn: queueArn(deadLetters, region) }
+                : ('' as const),
+            }),
+          };
+          for (const address of deadLetters ? [target, deadLetters] : [target]) {
+            await databases.route(located.home, address);
+          }
+          const request = { topicName: topic, queueName: queue };
+          const subscriptionArn = await trunkline.transaction(async (transaction) => {
+            const arn = await trunkline.subscribe(request, transaction);
+            await trunkline.setSubscriptionAttributes({ ...request, attributes }, transaction);
+            return arn;
+          });
+          report(json, { subscriptionArn }, `Subscribed ${queue} to ${topic}.`);
+        }),
+    )
+    .command(
+      'unsubscribe <topic> <queue>',
+      'Remove a subscription',
+      (options) => options.positional('topic', topicName).positional('queue', queueName),
+      ({ topic, queue, json }) =>
+        withTopic(topic, async ({ trunkline }) => {
+          const request = { topicName: topic, queueName: queue };
+          if (!(await trunkline.unsubscribe(request))) {
+            throw new CommandError(`The queue ${queue} is not subscribed to ${topic}.`);
+          }
+          report(json, request, `Unsubscribed ${queue} from ${topic}.`);
+        }),
+    )
+    .command(
+      'test-filter [message]',
+      'Test a filter policy against a sample message',
+      (options) =>
+        options
+          .positional('message', {
+            ...messageBody,
+            describe: 'For a filter on the body; defaults to standard input',
+          })
+          .options({ ...filterOptions, attribute: messageOptions.attribute })
+          .demandOption('filter-policy'),
+      ({ message, filterPolicy, filterPolicyScope, attribute, json }) =>
+        withCommandDatabase(async ({ pool }) => {
+          const matches = await new Trunkline(pool).matchesFilterPolicy({
+            filterPolicy: readFilterPolicy(filterPolicy),
+            filterPolicyScope,
+            message:
+              message ?? (filterPolicyScope === 'MessageBody' ? await readStandardInput() : ''),
+            messageAttributes: readAttributes(attribute),
+          });
+          report(json, { matches }, matches ? 'The filter matches.' : 'The filter does not match.');
+        }),
+    );
+}

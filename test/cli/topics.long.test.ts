@@ -1,0 +1,56 @@
+import { expect, it, vi } from 'vitest';
+import { createEvents } from '../admin/topics/events.ts';
+import { runCommand, useCompiledServer } from '../support/compiled-server.ts';
+import { useDatabase } from '../support/database.ts';
+
+const { pool, url } = useDatabase();
+const compiled = useCompiledServer();
+
+vi.setConfig({ testTimeout: 240_000 });
+
+async function run(line: string, { input = '', exitCode = 0 } = {}): Promise<string> {
+  const result = await runCommand(compiled, line.split(' '), { DATABASE_URL: url }, input);
+  expect(result.exitCode, result.errors).toBe(exitCode);
+  expect(result.errors).not.toContain('unexpected error');
+  return result.output + result.errors;
+}
+
+const fail = (line: string) => run(line, { exitCode: 1 });
+
+it('creates, subscribes, publishes and deletes', async () => {
+  await pool.query(`select trunkline.create_queue('ledger'), trunkline.create_queue('lost')`);
+  await run('topics create paid.fifo');
+  expect(await fail('topics subscribe paid.fifo legder')).toContain('legder does not exist');
+  await run('topics subscribe paid.fifo ledger --raw --dead-letter-queue lost');
+  await run('topics subscribe paid.fifo ledger --filter-policy {"total":[5]}');
+  expect(await run('topics show paid.fifo')).toMatch(/ledger +active +raw +lost .*"total"/);
+  await run('publish paid.fifo --group g --deduplication-id 1 --attribute total:Number=5', {
+    input: 'paid',
+  });
+  const { rows } = await pool.query(`select body from trunkline.receive_message('ledger')`);
+  expect(rows).toEqual([{ body: 'paid' }]);
+  expect(await fail('topics delete paid.fifo')).toContain('--yes');
+  await run('topics delete paid.fifo --yes');
+  expect(await fail('publish paid.fifo a')).toContain('There is no topic named paid.fifo');
+});
+
+it('shows failed deliveries, and refuses to publish a message that would be lost', async () => {
+  await createEvents(pool);
+  expect(await run('topics')).toMatch(/events +3 +2 /);
+  expect(await run('topics show events')).toMatch(/mail +queue_missing +dropped/);
+  expect(await fail('publish events a')).toContain('mail');
+  await run('topics unsubscribe events mail');
+  expect(JSON.parse(await run('topics ev --json'))).toMatchObject([{ subscriptions: 2 }]);
+});
+
+it('tests a filter', async () => {
+  const test = 'topics test-filter --filter-policy';
+  expect(await run(`${test} {"a":[1]} --attribute a:Number=2`)).toBe(
+    'The filter does not match.\n',
+  );
+  expect(
+    await run(`${test} {"a":[1]} --filter-policy-scope MessageBody`, { input: '{"a":1}' }),
+  ).toBe('The filter matches.\n');
+  expect(await fail(`${test} missing.json`)).toContain('missing.json cannot be read');
+  await fail(`${test} {"a":[1]} --filter-policy {"b":[1]}`);
+});
