@@ -43,6 +43,31 @@ export interface TrunklineAccessKeys {
   user_name: string;
 }
 
+export interface TrunklineArchivedMessages {
+  account_id: string | null;
+  archived_at: Timestamp | null;
+  body: string | null;
+  body_json: Json | null;
+  dead_letter_queue_source_arn: string | null;
+  dead_letter_source: string | null;
+  first_received_at: Timestamp | null;
+  last_error: string | null;
+  message_attributes: Json | null;
+  message_deduplication_id: string | null;
+  message_group_id: string | null;
+  message_id: string | null;
+  outcome: string | null;
+  processing_time: unknown | null;
+  queue_name: string | null;
+  reason: string | null;
+  receive_count: number | null;
+  received_at: Timestamp | null;
+  sender_id: string | null;
+  sent_at: Timestamp | null;
+  sequence_number: string | null;
+  waiting_time: unknown | null;
+}
+
 export interface TrunklineArchiveEntries {
   archive_id: string;
   archived_at: Timestamp;
@@ -56,11 +81,29 @@ export interface TrunklineArchiveEntries {
   last_error: string | null;
   message_id: string;
   outcome: string;
+  processing_time: unknown | null;
   receive_count: number;
   received_at: Timestamp | null;
   sender_id: string;
   sent_at: Timestamp;
   trace_header: string | null;
+  waiting_time: unknown | null;
+}
+
+export interface TrunklineArchiveStatistics {
+  account_id: string | null;
+  message_count: Int8 | null;
+  oldest_archived_at: Timestamp | null;
+  processing_p50: unknown | null;
+  processing_p95: unknown | null;
+  processing_p99: unknown | null;
+  queue_name: string | null;
+  retention: unknown | null;
+  sample_size: Int8 | null;
+  size_bytes: Int8 | null;
+  waiting_p50: unknown | null;
+  waiting_p95: unknown | null;
+  waiting_p99: unknown | null;
 }
 
 export interface TrunklineArchiveTotals {
@@ -119,6 +162,18 @@ export interface TrunklineDeliveryFailures {
   reason: string;
   subscription_id: string;
   topic_name: string;
+}
+
+export interface TrunklineFailedDeliveries {
+  account_id: string | null;
+  dead_letter_queue_name: string | null;
+  failed_at: Timestamp | null;
+  message_id: string | null;
+  queue_account_id: string | null;
+  queue_name: string | null;
+  reason: string | null;
+  subscription_id: string | null;
+  topic_name: string | null;
 }
 
 export interface TrunklineInFlightMessages {
@@ -248,6 +303,13 @@ export interface TrunklineNoisyGroups {
   group_id: string;
   noisy_since: Timestamp;
   queue_id: Int8;
+}
+
+export interface TrunklinePeekableArchives {
+  account_id: string | null;
+  archive_id: string | null;
+  archive_retention_seconds: number | null;
+  name: string | null;
 }
 
 export interface TrunklinePeekableQueues {
@@ -478,6 +540,28 @@ export interface TrunklineSettings {
   visibility_timeout_limit_seconds: Generated<number>;
 }
 
+export interface TrunklineStoredArchiveEntries {
+  archive_id: string | null;
+  archived_at: Timestamp | null;
+  attributes: Json | null;
+  body: string | null;
+  dead_letter_source_arn: string | null;
+  deduplication_id: string | null;
+  first_received_at: Timestamp | null;
+  group_id: string | null;
+  id: Int8 | null;
+  last_error: string | null;
+  message_id: string | null;
+  outcome: string | null;
+  processing_time: unknown | null;
+  receive_count: number | null;
+  received_at: Timestamp | null;
+  sender_id: string | null;
+  sent_at: Timestamp | null;
+  trace_header: string | null;
+  waiting_time: unknown | null;
+}
+
 export interface TrunklineStoredMessages {
   attributes: Json | null;
   body: string | null;
@@ -529,6 +613,16 @@ export interface TrunklineTopicGrants {
   topic_name_pattern: string;
 }
 
+export interface TrunklineTopicOverview {
+  account_id: string | null;
+  created_at: Timestamp | null;
+  failed_deliveries: Int8 | null;
+  is_fifo: boolean | null;
+  last_failed_at: Timestamp | null;
+  subscriptions: Int8 | null;
+  topic_name: string | null;
+}
+
 export interface TrunklineTopics {
   account_id: string;
   attributes: Json;
@@ -537,6 +631,20 @@ export interface TrunklineTopics {
   is_fifo: boolean;
   name: string;
   tags: Json;
+}
+
+export interface TrunklineTopicSubscriptions {
+  account_id: string | null;
+  created_at: Timestamp | null;
+  dead_letter_queue_name: string | null;
+  filter_policy: Json | null;
+  filter_policy_scope: string | null;
+  queue_account_id: string | null;
+  queue_name: string | null;
+  raw_message_delivery: boolean | null;
+  status: string | null;
+  subscription_arn: string | null;
+  topic_name: string | null;
 }
 
 export interface TrunklineTransfers {
@@ -555,16 +663,21 @@ export interface TrunklineUnfinishedReceives {
 }
 
 export interface DB {
+  "trunkline._peekable_archives": TrunklinePeekableArchives;
   "trunkline._peekable_queues": TrunklinePeekableQueues;
+  "trunkline._stored_archive_entries": TrunklineStoredArchiveEntries;
   "trunkline._stored_messages": TrunklineStoredMessages;
   "trunkline.access_keys": TrunklineAccessKeys;
   "trunkline.archive_entries": TrunklineArchiveEntries;
+  "trunkline.archive_statistics": TrunklineArchiveStatistics;
   "trunkline.archive_totals": TrunklineArchiveTotals;
+  "trunkline.archived_messages": TrunklineArchivedMessages;
   "trunkline.commit_horizon": TrunklineCommitHorizon;
   "trunkline.count_deltas": TrunklineCountDeltas;
   "trunkline.dead_letter_reasons": TrunklineDeadLetterReasons;
   "trunkline.deduplications": TrunklineDeduplications;
   "trunkline.delivery_failures": TrunklineDeliveryFailures;
+  "trunkline.failed_deliveries": TrunklineFailedDeliveries;
   "trunkline.in_flight_messages": TrunklineInFlightMessages;
   "trunkline.initialized_roles": TrunklineInitializedRoles;
   "trunkline.installed_files": TrunklineInstalledFiles;
@@ -596,6 +709,8 @@ export interface DB {
   "trunkline.stored_transfers": TrunklineStoredTransfers;
   "trunkline.subscriptions": TrunklineSubscriptions;
   "trunkline.topic_grants": TrunklineTopicGrants;
+  "trunkline.topic_overview": TrunklineTopicOverview;
+  "trunkline.topic_subscriptions": TrunklineTopicSubscriptions;
   "trunkline.topics": TrunklineTopics;
   "trunkline.transfers": TrunklineTransfers;
   "trunkline.unfinished_receives": TrunklineUnfinishedReceives;
