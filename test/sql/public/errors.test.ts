@@ -363,6 +363,10 @@ it('covers every function that an application calls', async () => {
       and not starts_with(function.proname, '_')
       -- They raise nothing to the owner. What they raise to others is tested with the grants.
       and function.proname not in ('list_queues', 'list_queue_grants', 'revoke_queues')
+      -- test/sql/topics covers these, and their SQLSTATEs TQ1xx.
+      and function.proname not in (
+        select function_name from trunkline._function_privileges() where starts_with(privilege, 'topic_')
+      )
       -- No argument of these can be wrong.
       and function.proname not in ('run_maintenance', 'run_maintenance_step')
     order by name`,
@@ -375,7 +379,7 @@ it('covers every SQLSTATE that SQL calls raise', async () => {
   const tried = new Set(Object.values(wrongCalls).flatMap((calls) => calls.map(([code]) => code)));
   // Raised to servers only.
   const documented = [...(await documentedSqlStates()).keys()].filter(
-    (sqlState) => !['TQ004', 'TQ006'].includes(sqlState),
+    (sqlState) => !['TQ004', 'TQ006'].includes(sqlState) && !sqlState.startsWith('TQ1'),
   );
   // PostgreSQL's own, for a role that is not there.
   tried.delete('42704');
