@@ -90,6 +90,13 @@ groups:
         annotations:
           summary: "{{ $value }} messages wait in the dead-letter queue {{ $labels.queue }}."
 
+      - alert: TrunklineDeliveriesFail
+        expr: max by (account, topic, reason, outcome) (trunkline_topic_failed_deliveries) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $value }} deliveries from {{ $labels.topic }} failed in the last hour ({{ $labels.reason }}, {{ $labels.outcome }})."
+
       - alert: TrunklineMessagesExpire
         expr: max by (account, queue) (increase(trunkline_queue_messages_expired_total[15m])) > 0
         labels:

@@ -6,6 +6,7 @@ import { DatabaseMetrics } from '../../src/admin/metrics/database-metrics.ts';
 import type { Metric } from '../../src/admin/metrics/metric.ts';
 import { QueueMetrics } from '../../src/admin/metrics/queue-metrics.ts';
 import { ServerMetrics } from '../../src/admin/metrics/server-metrics.ts';
+import { topicMetrics } from '../../src/admin/topics/topic-metrics.ts';
 import { StatementRunner } from '../../src/postgres/statements/statement.ts';
 
 const root = resolve(import.meta.dirname, '../..');
@@ -16,11 +17,13 @@ function read(file: string): string {
 
 /** All metrics of the server, which are there without a database, too. */
 async function collectMetrics(): Promise<Metric[]> {
-  const pool = new Pool({ host: '127.0.0.1', port: 1 });
+  const pool = new Pool();
+  await pool.end();
   const server = new ServerMetrics(1);
   const database = new DatabaseMetrics(pool, () => 0);
   const queues = new QueueMetrics(new StatementRunner(pool), 1);
-  const all = [server, database, queues].map((metrics) => metrics.collect());
+  const topics = { collect: topicMetrics(new StatementRunner(pool), 1) };
+  const all = [server, database, queues, topics].map((metrics) => metrics.collect());
   return (await Promise.all(all)).flat();
 }
 
