@@ -9,6 +9,7 @@ import type { GivenConfig } from '../../config/config.ts';
 import { missingAuthenticationToken, SqsError } from '../../sqs/errors.ts';
 import { addTopicRoutes } from '../topics/console-routes.ts';
 import { addActionRoutes } from './action-routes.ts';
+import { addArchiveRoutes } from './archive-routes.ts';
 import type { ConsoleApp, ConsoleRouteOptions } from './console-app.ts';
 import { ConsoleDatabase } from './console-database.ts';
 import { requireOwnHost, requireSameSite } from './cross-site.ts';
@@ -135,6 +136,7 @@ export class Console {
     addMessageRoutes(typed, calls);
     addRepairRoutes(typed, calls);
     addSearchRoutes(typed, calls);
+    addArchiveRoutes(typed, calls);
     addOperatorRoutes(typed, calls);
     addActionRoutes(typed, calls);
     addTopicRoutes(typed, calls);
