@@ -69,6 +69,8 @@ const messageFunctions = [
   'change_message_visibility',
   'change_message_visibility_batch',
   'dead_letter_message',
+  'discard_messages',
+  'redrive_messages',
   'delete_message',
   'delete_message_batch',
   'delete_message_batch_or_ignore',
