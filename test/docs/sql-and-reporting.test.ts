@@ -69,7 +69,7 @@ describe('reference/sql-api.md', () => {
   it('documents every public function with its arguments, in a section of its own', async () => {
     const text = await readDocument('reference/sql-api.md');
     const { rows } = await pool.query<{ name: string; arguments: string[] }>(
-      `select distinct function.proname as name, function.proargnames[1 : function.pronargs] as arguments
+      `select distinct function.proname as name, coalesce(function.proargnames[1 : function.pronargs], '{}') as arguments
       from pg_proc as function
       where 'trunkline.deprecated_text'::regtype <> all (proargtypes)
         and pronamespace = 'trunkline'::regnamespace and function.proname not like '\\_%'
