@@ -46,6 +46,3 @@ export async function runLoad<Connection>(load: Load<Connection>): Promise<Throu
     generatorMicroseconds: (cpu.user + cpu.system) / Math.max(messages, 1),
   };
 }
-
-/** What all benchmarks send: a body of 256 bytes. */
-export const messageBody = 'abcdefghijklmnop'.repeat(16);
