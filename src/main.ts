@@ -251,7 +251,7 @@ function explain(error: unknown): string {
   );
 }
 
-limitHeapGrowth();
+limitHeapGrowth(process.env);
 
 const stopping = new AbortController();
 const started = isWorker ? startWorker(stopping.signal) : start(stopping.signal);

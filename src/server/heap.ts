@@ -8,8 +8,8 @@ const youngGenerationBytes = 30 * 2 ** 20;
  * V8 sizes its heap by the machine's memory, so on a large host most of a busy server's memory is garbage. This makes
  * it collect sooner, unless the operator has tuned the heap. It does not limit live data.
  */
-export function limitHeapGrowth(): void {
-  if (/semi.space|heap.growing/.test(`${process.execArgv} ${process.env['NODE_OPTIONS']}`)) {
+export function limitHeapGrowth(environment: NodeJS.ProcessEnv): void {
+  if (/semi.space|heap.growing/.test(`${process.execArgv} ${environment['NODE_OPTIONS']}`)) {
     return;
   }
   setFlagsFromString('--heap-growing-percent=100');
