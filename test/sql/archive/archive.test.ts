@@ -1,8 +1,9 @@
 import { randomUUID } from 'node:crypto';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { Trunkline } from '../../../src/client/index.ts';
 import { expireMessages, foldAllCountDeltas } from '../../support/background-work.ts';
 import { useDatabase } from '../../support/database.ts';
+import { openServer } from '../../support/server.ts';
 import { type Connection, openSession, openSessionAs } from '../../support/sessions.ts';
 import {
   call,
@@ -312,4 +313,16 @@ it('survives a purge, and is removed without a server once turned off or deleted
   }
   await pool.query('call trunkline.run_maintenance()');
   expect(await storedRows()).toBe(0);
+});
+
+it('is trimmed by a server', async () => {
+  const queueName = await archivedQueue();
+  await discard(queueName, await sendAll(queueName, 'a'));
+  await pool.query(
+    `update trunkline.archive_entries set archived_at = archived_at - interval '1 day'`,
+  );
+  expect(await archived(queueName)).toEqual([]);
+  const server = await openServer(database.url);
+  onTestFinished(() => server.close());
+  await expect.poll(storedRows).toBe(0);
 });

@@ -1,0 +1,56 @@
+import { expect, it } from 'vitest';
+import { runCommand, useCompiledServer } from '../support/compiled-server.ts';
+import { receive } from '../support/sql-api-calls.ts';
+import { useTwoDatabases } from '../support/two-databases.ts';
+
+const { main, second, create, move, endMoves } = useTwoDatabases();
+const compiled = useCompiledServer();
+
+const run = (command: string, ...words: string[]): ReturnType<typeof runCommand> =>
+  runCommand(compiled, [command, 'orders.fifo', ...words], {
+    TRUNKLINE_DATABASES: `main=${main.url} second=${second.url}`,
+  });
+
+const sendAndDiscard = `
+  select count(*) from trunkline.discard_messages('orders.fifo', array(
+    select (trunkline.send_message_batch(
+      'orders.fifo', array_agg('order ' || n), null, null, array_agg('g'::text), array_agg(gen_random_uuid()::text)
+    )).message_id
+    from generate_series(1, $1::integer) as n
+  ))`;
+
+it('configures, searches and replays the archive of a queue that has moved', {
+  timeout: 300_000,
+}, async () => {
+  await create('orders.fifo');
+  expect((await run('archive', '--retention', '7')).errors).toContain('with a unit');
+  expect((await run('archive', '--retention', '7d')).output).toContain('Retention: 7d');
+  await main.pool.query(sendAndDiscard, [3]);
+  await move('orders.fifo', 'second');
+  await endMoves();
+  await expect
+    .poll(async () => (await second.pool.query('select from trunkline.queues')).rowCount)
+    .toBe(1);
+  await second.pool.query(sendAndDiscard, [1_500]);
+
+  expect((await run('archive', '--retention', 'off')).errors).toContain('--yes');
+  expect((await run('archive')).output).toMatch(/Messages: +1500\n.*main has 3 more/s);
+  expect((await run('peek', '--state', 'archived', '--search', '1234')).output).toMatch(
+    /archived at.*\n.*discarded.*order 1234\n$/,
+  );
+  expect((await run('replay', '--search', 'order', '--yes')).output).toBe(
+    '1,500 messages replayed.\n',
+  );
+  const { rows } = await second.pool.query(
+    'select body from trunkline.queue_messages order by sequence_number',
+  );
+  expect(rows).toEqual(
+    Array.from({ length: 1_500 }, (_, index) => ({ body: `order ${index + 1}` })),
+  );
+  expect(await receive(second.pool, 'orders.fifo')).toMatchObject([{ body: 'order 1' }]);
+
+  expect((await run('archive', '--retention', 'off', '--yes')).output).toContain('is off');
+  await expect
+    .poll(async () => (await main.pool.query('select from trunkline.archived_messages')).rowCount)
+    .toBe(0);
+});
