@@ -122,7 +122,7 @@ function RepairDialog({ queue, filter, action, onClose }: RepairDialogProps) {
   const expected = to ? { ...found, noSource: 0 } : found;
   return (
     <FormDialog
-      title={`${verb} all matches`}
+      title={`${verb} ${filter['id'] ? 'this message' : 'all matches'}`}
       action={start ? `${verb} ${plural(found.matched - expected.noSource, 'message')}` : verb}
       isDangerous={action === 'discard'}
       isDisabled={start === undefined || found.matched === expected.noSource}
