@@ -1,4 +1,4 @@
-import type { SqsClient } from './clients.ts';
+import type { SqsClient } from './both-protocols.ts';
 
 /** Sends 100 messages. A task that moves one per second then outlasts the test, however slow the machine is. */
 export async function fillForSlowTask(
