@@ -100,6 +100,34 @@ describe.each(['standard', 'FIFO'])('Writers to a %s queue follow the rule', (ty
       .toHaveLength(1);
   });
 
+  it('when they publish to a topic', async () => {
+    const { dead: queue } = await createWithMessage();
+    await call('create_topic($1, $2)', queue, { FifoTopic: isFifo });
+    await call('subscribe($1, $1)', queue);
+    await call(
+      `publish($1, 'event', message_group_id => $2, message_deduplication_id => $2)`,
+      queue,
+      group,
+    );
+    expect(await receive(queue)).toHaveLength(1);
+  });
+
+  it('when they pause, redrive, replay and discard', async () => {
+    const { queue, dead } = await createWithMessage();
+    await call('set_archive_retention($1, 3600)', queue);
+    await call('pause_queue($1)', queue);
+    await call('resume_queue($1)', queue);
+    const { message_id, receipt_handle } = onlyItem(await receive(queue));
+    await call(`dead_letter_message($1, $2, 'invalid')`, queue, receipt_handle);
+    await call('redrive_messages($1, $2)', dead, [message_id]);
+    const redriven = onlyItem(await receive(queue));
+    await call('delete_message($1, $2)', queue, redriven.receipt_handle);
+    await call('replay_messages($1, $2)', queue, [redriven.message_id]);
+    const replayed = onlyItem(await call('message_peek($1)', queue));
+    await call('discard_messages($1, $2)', queue, [replayed.message_id]);
+    expect(await receive(queue)).toEqual([]);
+  });
+
   it('when they change the delay', async () => {
     const { queue } = await createWithMessage();
     await call('set_queue_attributes($1, $2)', queue, { DelaySeconds: '900' });
