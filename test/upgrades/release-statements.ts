@@ -227,7 +227,9 @@ export async function exerciseConsole(call: Call): Promise<void> {
     ['queues/seen/resume', {}],
     ['actions/SendMessage', { QueueUrl: 'seen', MessageBody: 'body' }],
     ['queues/seen/messages/redrive', { filter: {}, to: 'other', isDryRun: false }],
+    ['queues/other/archive', { retentionSeconds: 600 }],
     ['queues/other/messages/discard', { filter: {}, isDryRun: false }],
+    ['queues/other/messages/replay', { filter: {}, isDryRun: false }],
   ] as const) {
     expect((await call(path, { body })).status).toBe(200);
   }

@@ -12,7 +12,7 @@ declare
   -- The first fold proposes a commit horizon, and the second reaches it.
   v_tasks text[] := array[
     'expire messages', 'finish receives', 'move messages', 'fold counts', 'fold counts', 'find noisy groups',
-    'reap FIFO history', 'reap queue tombstones', 'trim archives'
+    'reap FIFO history', 'reap queue tombstones'
   ];
   v_task text;
 begin
@@ -33,6 +33,10 @@ begin
         || array['reap deduplication ids', 'sample statistics', 'reap statistics', 'rescan low-water marks'];
       v_state.last_full_run_at := v_now;
       v_state.fifo_history_from := null;
+    end if;
+    -- It visits every archive, which is too much for the runs of consumers every two seconds.
+    if force or v_state.last_full_run_at = v_now then
+      v_tasks := v_tasks || array['trim archives'];
     end if;
     v_state.pending_tasks := v_state.pending_tasks || array(
       select task from unnest(v_tasks) as task where array_position(v_state.pending_tasks, task) is null
