@@ -32,6 +32,7 @@ import {
   findFault,
   type StatementDescription,
 } from './statement-description.ts';
+import { exerciseTopicAdmin } from './topic-admin-statements.ts';
 
 const recorder = new StatementRecorder();
 const database = useDatabase();
@@ -78,6 +79,7 @@ beforeAll(async () => {
   await moveMessagesService(statements, () => {}).runOnce();
   const admin = await startAdminPort(database);
   await exerciseConsole(callerOf(admin.url));
+  await exerciseTopicAdmin(database, callerOf(admin.url));
   await admin.close();
   await client.connect();
   // So that types and functions are written with their schema.

@@ -1,0 +1,3 @@
+queues: { declared: {} }
+topics:
+  declared: { subscriptions: [declared] }
