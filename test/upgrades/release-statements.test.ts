@@ -106,7 +106,7 @@ it('records the statements of servers, the library and SQL users', () => {
     texts.filter((text) => /^select \* from trunkline.send_message\(/.test(text)).length,
   ).toBeGreaterThan(1);
   expect(texts).toContainEqual(expect.stringMatching(/from trunkline.queue_backlog$/));
-  expect(texts).toContainEqual(expect.stringContaining('=> given.deduplication_ids'));
+  expect(texts).toContainEqual(expect.stringContaining('message_deduplication_ids => nullif('));
 });
 
 describe('The present schema', () => {
