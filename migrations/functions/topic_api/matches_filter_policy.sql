@@ -19,3 +19,35 @@ begin
     or trunkline._filter_document(1, message, v_attributes, v_filter.body_keys, v_filter.has_cidr) @? v_filter.filter;
 end
 $$;
+
+create or replace function trunkline.matches_filter_policy(
+  filter_policy anycompatible,
+  message json,
+  message_attributes jsonb default null,
+  filter_policy_scope text default null
+)
+returns boolean
+language plpgsql
+security definer
+set search_path = pg_catalog, pg_temp
+as $$
+begin
+  return trunkline.matches_filter_policy(filter_policy, message::text, message_attributes, filter_policy_scope);
+end
+$$;
+
+create or replace function trunkline.matches_filter_policy(
+  filter_policy anycompatible,
+  message jsonb,
+  message_attributes jsonb default null,
+  filter_policy_scope text default null
+)
+returns boolean
+language plpgsql
+security definer
+set search_path = pg_catalog, pg_temp
+as $$
+begin
+  return trunkline.matches_filter_policy(filter_policy, message::text, message_attributes, filter_policy_scope);
+end
+$$;

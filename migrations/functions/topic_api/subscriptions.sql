@@ -6,8 +6,10 @@ stable
 set search_path = pg_catalog, pg_temp
 as $$
 begin
-  if starts_with(p_queue, 'arn:') then
+  if trunkline._is_queue_arn(p_queue) then
     return p_queue;
+  elsif p_queue is null or p_queue ~ '[:/@]' then
+    perform trunkline._reject_parameter('queue_name: Must be the name or ARN of a queue.');
   end if;
   return trunkline._queue_arn(p_account_id, p_queue, (select settings.region from trunkline.settings));
 end

@@ -27,6 +27,10 @@ security definer
 set search_path = pg_catalog, pg_temp
 as $$
 begin
+  -- Returning false would suggest that the topic is gone.
+  if topic_name is null or starts_with(topic_name, 'arn:') then
+    perform trunkline._reject_parameter('topic_name: Must be the name of a topic, not null or an ARN.');
+  end if;
   return trunkline._delete_topic(trunkline._authorize_topic(topic_name, 'manage'), topic_name);
 end
 $$;

@@ -8,6 +8,7 @@ set search_path = pg_catalog, pg_temp
 as $$
 declare
   v_attributes constant jsonb := nullif(nullif(jsonb_strip_nulls(p_attributes), '{}'), 'null');
+  v_hint text;
 begin
   if jsonb_typeof(v_attributes) <> 'object' then
     raise exception 'Message attributes must be a JSON object.' using errcode = 'TQ103';
@@ -17,6 +18,10 @@ begin
   perform trunkline._validate_message_attributes(jsonb_build_object(key, value)) from jsonb_each(v_attributes);
   return v_attributes;
 exception when sqlstate 'TQ012' or sqlstate 'TQ015' then
+  get stacked diagnostics v_hint = pg_exception_hint;
+  if v_hint <> '' then
+    raise exception using errcode = 'TQ103', message = left(sqlerrm, 500), hint = v_hint;
+  end if;
   raise exception using errcode = 'TQ103', message = left(sqlerrm, 500);
 end
 $$;

@@ -28,7 +28,10 @@ begin
           perform trunkline._reject_parameter(v_name || ': Topic archives and Firehose are not supported.');
         end if;
       else
-        perform trunkline._reject_parameter('AttributeName: Unknown subscription attribute ' || v_name);
+        perform trunkline._reject_parameter(
+          'AttributeName: Unknown subscription attribute ' || v_name
+            || '. Expected RawMessageDelivery, FilterPolicy, FilterPolicyScope or RedrivePolicy.'
+        );
     end case;
     v_parsed := v_parsed || jsonb_build_object(v_name, v_value);
   end loop;
