@@ -1,10 +1,11 @@
 import type { Argv, Options } from 'yargs';
 import { type IssuedAccessKey, issueAccessKey } from '../access/issue-access-key.ts';
 import type { SecretCipher } from '../access/secret-cipher.ts';
+import { checkSubscriptionsWithKeys } from '../admin/topics/doctor.ts';
 import { readJsonText } from '../config/input/json.ts';
 import type { AccessKeyStore, StoredAccessKey } from '../postgres/stores/access-key-store.ts';
 import { queueArn } from '../sqs/queue-address.ts';
-import { withAccessDatabase } from './command-database.ts';
+import { withAccessDatabase, withEachDatabase } from './command-database.ts';
 import { CommandError } from './command-error.ts';
 import { remark, report, table } from './output.ts';
 
@@ -39,7 +40,11 @@ export function keysCommands(parser: Argv<{ json: boolean }>) {
         withAccessDatabase(async ({ config, keys, cipher }) => {
           const accountId = account ?? config.accountId;
           const owner = { accountId, userName: user, policy: identityPolicy(policy, accountId) };
+          const isFirst = !(await keys.hasAny());
           reportSecret(await issueAccessKey(keys, cipher(), owner), json);
+          if (isFirst) {
+            await warnAboutSubscriptions();
+          }
         }),
     )
     .command(
@@ -148,6 +153,20 @@ export function keysCommands(parser: Argv<{ json: boolean }>) {
         }),
     )
     .demandCommand(1, 'One of its commands is missing.');
+}
+
+/** The first key cuts off subscriptions that anonymous clients created without a queue policy. */
+async function warnAboutSubscriptions(): Promise<void> {
+  const findings = await withEachDatabase(
+    checkSubscriptionsWithKeys,
+    (_error, name = 'the database') => {
+      remark(`Could not check the subscriptions in ${name}. Run \`trunkline doctor\`.`);
+      return [];
+    },
+  );
+  for (const { text } of findings.flat()) {
+    remark(`Queue policies now apply to topics. ${text}`);
+  }
 }
 
 function requireKey<Found>(found: Found | undefined | false, id: string): Found {

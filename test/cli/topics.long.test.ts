@@ -41,6 +41,10 @@ it('shows failed deliveries, and refuses to publish a message that would be lost
   expect(await fail('publish events a')).toContain('mail');
   await run('topics unsubscribe events mail');
   expect(JSON.parse(await run('topics ev --json'))).toMatchObject([{ subscriptions: 2 }]);
+  await pool.query(`select trunkline.create_queue('search')`);
+  expect(await run('redrive undelivered --state visible --to search --yes')).toContain(
+    '1 message redriven',
+  );
 });
 
 it('tests a filter', async () => {
@@ -51,6 +55,20 @@ it('tests a filter', async () => {
   expect(
     await run(`${test} {"a":[1]} --filter-policy-scope MessageBody`, { input: '{"a":1}' }),
   ).toBe('The filter matches.\n');
+  expect(await run(`${test} {"a":[1]} {"a":1}`)).toContain('--filter-policy-scope MessageBody');
   expect(await fail(`${test} missing.json`)).toContain('missing.json cannot be read');
   await fail(`${test} {"a":[1]} --filter-policy {"b":[1]}`);
+});
+
+it('warns when the first access key cuts off a subscription', async () => {
+  await pool.query(`
+    select trunkline.create_topic('news'), trunkline.create_queue('reader');
+    select trunkline.subscribe('news', 'reader');
+    update trunkline.subscriptions set authority = 'open' where queue_name = 'reader'`);
+  const { errors, exitCode } = await runCommand(compiled, ['keys', 'create', 'first'], {
+    DATABASE_URL: url,
+    TRUNKLINE_ENCRYPTION_KEY: Buffer.alloc(32, 7).toString('base64'),
+  });
+  expect(errors).toContain('news → reader (access_denied)');
+  expect(exitCode).toBe(0);
 });

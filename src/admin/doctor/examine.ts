@@ -1,3 +1,4 @@
+import { checkSubscriptions } from '../topics/doctor.ts';
 import type { Check, CheckedDatabase, Finding } from './finding.ts';
 import { checkMaintenance } from './maintenance.ts';
 import { checkPolicies } from './policies.ts';
@@ -36,6 +37,7 @@ const schemaChecks: readonly Check[] = [
   checkRoles,
   checkAccessKeys,
   checkPolicies,
+  checkSubscriptions,
 ];
 
 /** Finds out what is wrong with a database. */

@@ -19,6 +19,7 @@ export interface Examination {
   name: string | undefined;
   findings: Finding[];
   queues?: QueueAddress[];
+  topics?: QueueAddress[];
   places?: Map<string, Place[]>;
 }
 
@@ -41,7 +42,11 @@ export async function examineOne(
   while (all.length > 0) {
     pages.push(await readPlaces({ name, statements }, all.splice(0, queuesPerRead)));
   }
-  return { name, findings, queues, places: new Map(pages.flatMap((page) => [...page])) };
+  const topics = await statements.typed
+    .selectFrom('trunkline.topics')
+    .select(['account_id as accountId', 'name'])
+    .execute();
+  return { name, findings, queues, topics, places: new Map(pages.flatMap((page) => [...page])) };
 }
 
 /** Returns the findings of all databases, and whether a name is in several. */
@@ -53,7 +58,8 @@ export function joinFindings(examinations: readonly Examination[]): Finding[] {
           findings.map((finding) => ({ ...finding, about: `${name}: ${finding.about}` })),
         ),
         checkRoutes(examinations),
-        checkNames(examinations),
+        checkNames(examinations, 'queue', 'when nobody needs their messages'),
+        checkNames(examinations, 'topic', 'after moving their publishers and subscriptions'),
       ];
 }
 
@@ -107,12 +113,16 @@ function checkRoutes(examinations: readonly Examination[]): Finding {
     : { level: 'ok', about, text: 'All forwarding queues are up to date, and no queue is moving.' };
 }
 
-function checkNames(examinations: readonly Examination[]): Finding {
-  const about = 'names of queues';
+function checkNames(
+  examinations: readonly Examination[],
+  kind: 'queue' | 'topic',
+  whenToDelete: string,
+): Finding {
+  const about = `names of ${kind}s`;
   const homes = new Map<string, string[]>();
-  for (const { name = '', queues = [] } of examinations) {
-    for (const queue of queues) {
-      const key = keyOf(queue);
+  for (const { name = '', ...contents } of examinations) {
+    for (const address of contents[`${kind}s`] ?? []) {
+      const key = keyOf(address);
       homes.set(key, [...(homes.get(key) ?? []), name]);
     }
   }
@@ -121,6 +131,6 @@ function checkNames(examinations: readonly Examination[]): Finding {
     return { level: 'ok', about, text: 'Each is in one database only.' };
   }
   const list = repeated.slice(0, maxNamed).map(([key, names]) => `${key} (${names.join(', ')})`);
-  const text = `${repeated.length} are in several databases, and servers use only the queue in the first: ${list.join('; ')}. Delete the others, in SQL, when nobody needs their messages.`;
+  const text = `${repeated.length} are in several databases, and servers use only the ${kind} in the first: ${list.join('; ')}. Delete the others, in SQL, ${whenToDelete}.`;
   return { level: 'problem', about, text };
 }

@@ -39,8 +39,14 @@ export async function listTopics(
       .$castTo<TopicSummary & { policy: string | null; tags: Resource['tags'] }>()
       .execute(),
   );
-  return lists
-    .flat()
+  // If databases share a name, servers use the first one's topic.
+  const byName = new Map(
+    lists
+      .flat()
+      .reverse()
+      .map((topic) => [topic.topicName, topic]),
+  );
+  return [...byName.values()]
     .flatMap(({ policy, tags, ...topic }) =>
       isVisible({ accountId, name: topic.topicName, policy: policy ?? undefined, tags })
         ? topic

@@ -10,7 +10,7 @@ import {
   readStandardInput,
 } from '../message-input.ts';
 import { queueName } from '../options.ts';
-import { report } from '../output.ts';
+import { remark, report } from '../output.ts';
 import { filterOptions, readFilterPolicy, singleString, topicName } from './options.ts';
 import { withTopic } from './topic-database.ts';
 
@@ -94,6 +94,11 @@ export function subscriptionCommands(parser: Argv<{ json: boolean }>): Argv<{ js
             messageAttributes: readAttributes(attribute),
           });
           report(json, { matches }, matches ? 'The filter matches.' : 'The filter does not match.');
+          if (!matches && message !== undefined && filterPolicyScope === undefined) {
+            remark(
+              'Only attributes were tested. For the body, add --filter-policy-scope MessageBody.',
+            );
+          }
         }),
     );
 }

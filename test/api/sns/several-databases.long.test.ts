@@ -1,4 +1,5 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { listTopics } from '../../../src/admin/topics/reports.ts';
 import { isUnavailable } from '../../../src/engine/routing/database-set.ts';
 import { Topics } from '../../../src/engine/topics/topics.ts';
 import { useTwoDatabases } from '../../support/two-databases.ts';
@@ -81,4 +82,13 @@ it('keeps FIFO order while a subscribed queue moves away and back', async () => 
   const visible = `select from trunkline.queue_backlog where queue_name = 'moves.fifo' and visible = 5`;
   await expect.poll(async () => (await main.pool.query(visible)).rowCount).toBe(1);
   expect(await queue.bodies()).toEqual([...'12345']);
+});
+
+it('lists only the first of two topics with the same name', async () => {
+  const { createTopic, subscribe } = open();
+  await subscribe(await createTopic('twice'), `${queuePrefix}reader`);
+  await second.pool.query(`select trunkline.create_topic('twice')`);
+  expect(
+    await listTopics(openDatabases().databases, { accountId: '000000000000', prefix: 'twice' }),
+  ).toMatchObject([{ subscriptions: 1 }]);
 });

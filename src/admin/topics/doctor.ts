@@ -1,0 +1,87 @@
+import type { Pool } from 'pg';
+import type { CheckedDatabase, Finding } from '../doctor/finding.ts';
+
+const about = 'subscriptions';
+const maxNamed = 10;
+
+interface SubscriptionHealth {
+  label: string;
+  refusal: 'queue_missing' | 'access_denied' | null;
+  hasWiderDeduplication: boolean | null;
+  sharesFifoQueue: boolean | null;
+}
+
+/** Finds subscriptions that fail, or whose FIFO queue can mistake distinct messages for duplicates. */
+export async function checkSubscriptions({ pool, config }: CheckedDatabase): Promise<Finding[]> {
+  const all = await readHealth(pool, config.access.rootKey === undefined ? null : true);
+  const findings = [
+    ...describeBroken(all),
+    ...describe(
+      'notice',
+      all.filter(({ hasWiderDeduplication }) => hasWiderDeduplication),
+      'These topics deduplicate per message group, but their queues discard a repeated ID from any group',
+      "Set the queues' DeduplicationScope to messageGroup.",
+    ),
+    ...describe(
+      'notice',
+      all.filter(({ sharesFifoQueue }) => sharesFifoQueue),
+      'These topics share a FIFO queue, which discards a repeated deduplication ID from any of them',
+      'Make sure that their IDs differ.',
+    ),
+  ];
+  return findings.length > 0
+    ? findings
+    : [{ level: 'ok', about, text: `${all.length} checked, all active.` }];
+}
+
+/** Finds the subscriptions that fail on a server with access keys. */
+export async function checkSubscriptionsWithKeys({ pool }: CheckedDatabase): Promise<Finding[]> {
+  return describeBroken(await readHealth(pool, true));
+}
+
+/** @param hasKeys null to go by the keys that this database stores */
+async function readHealth(pool: Pool, hasKeys: true | null): Promise<SubscriptionHealth[]> {
+  const { rows } = await pool.query<SubscriptionHealth>(
+    `select
+      format('%s/%s → %s', topic.account_id, topic.name, subscription.queue_name) as label,
+      trunkline._queue_refusal(queue, topic, subscription.authority, $1) as refusal,
+      queue.is_fifo
+        and topic.attributes ->> 'FifoThroughputScope' = 'MessageGroup'
+        and coalesce(queue.home_columns ->> 'deduplication_scope', queue.deduplication_scope) = 'queue'
+        as "hasWiderDeduplication",
+      queue.is_fifo and count(*) over (partition by queue.id) > 1 as "sharesFifoQueue"
+    from trunkline.subscriptions as subscription
+    join trunkline.topics as topic on topic.id = subscription.topic_id
+    left join trunkline.queues as queue
+      on queue.account_id = subscription.queue_account_id and queue.name = subscription.queue_name
+    order by label`,
+    [hasKeys],
+  );
+  return rows;
+}
+
+function describeBroken(all: readonly SubscriptionHealth[]): Finding[] {
+  return describe(
+    'problem',
+    all.filter(({ refusal }) => refusal !== null),
+    'These subscriptions cannot deliver',
+    "Without a dead-letter queue, their messages are dropped over HTTP and rejected in SQL. Recreate or unsubscribe a missing queue. To grant access, allow the topic in the queue's policy or run `trunkline topics subscribe`.",
+  );
+}
+
+function describe(
+  level: Finding['level'],
+  found: readonly SubscriptionHealth[],
+  summary: string,
+  advice: string,
+): Finding[] {
+  const names = found
+    .slice(0, maxNamed)
+    .map(({ label, refusal }) => (refusal ? `${label} (${refusal})` : label));
+  if (found.length > maxNamed) {
+    names.push(`${found.length - maxNamed} more`);
+  }
+  return found.length > 0
+    ? [{ level, about, text: `${summary}: ${names.join('; ')}. ${advice}` }]
+    : [];
+}
