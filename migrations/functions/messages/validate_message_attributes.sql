@@ -125,7 +125,7 @@ begin
 end
 $$;
 
--- Recognizes a batch of the usual valid attributes: ASCII names, and types without a label. False only means that
+-- Recognizes a batch of the usual valid attributes: those with ASCII names and type labels. False only means that
 -- _validate_message_attributes must decide, which takes many times as long.
 --
 -- PostgreSQL builds the states of a regular expression anew for each match, which costs more than scanning. So the
@@ -138,7 +138,7 @@ strict
 set search_path = pg_catalog, pg_temp
 as $$
 declare
-  v_text constant text := replace(replace(replace(
+  v_text text := replace(replace(replace(
     array_to_string(p_attributes, ''),
     '": {"DataType": "String", "StringValue": "', E'\x01'),
     '": {"DataType": "Number", "StringValue": "', E'\x02'),
@@ -147,7 +147,18 @@ declare
   v_names jsonb;
 begin
   -- A match allocates four bytes per character.
-  if octet_length(v_text) > 64000000 or v_text !~ (
+  if octet_length(v_text) > 64000000 then
+    return false;
+  end if;
+  -- Types with a label, such as Number.java.lang.Long.
+  if strpos(v_text, '{"DataType": "') > 0 then
+    v_text := regexp_replace(regexp_replace(regexp_replace(
+      v_text,
+      '": [{]"DataType": "String[.][A-Za-z0-9_./+-]{1,40}", "StringValue": "', E'\x01', 'g'),
+      '": [{]"DataType": "Number[.][A-Za-z0-9_./+-]{1,40}", "StringValue": "', E'\x02', 'g'),
+      '": [{]"DataType": "Binary[.][A-Za-z0-9_./+-]{1,40}", "BinaryValue": "', E'\x03', 'g');
+  end if;
+  if v_text !~ (
     '^[{](?:"(?:[A-Za-z0-9_-][.]?)*[A-Za-z0-9_-]'
     || $re$(?:\u0001(?:[^"\\\u0001-\u0003\ufffe\uffff]|\\["\\nrt])+$re$
     || $re$|\u0002-?[0-9]+(?:[.][0-9]+)?$re$

@@ -25,13 +25,15 @@ const value = joined(
   '\uffff',
   '😀',
 );
+const label = joined('.', '.x', 'x'.repeat(250), '"', '\uffff');
 const attribute = fc.oneof(
+  label.map((suffix) => ({ ...valid, DataType: `String${suffix}` })),
   fc.record({
-    DataType: fc.constant('Binary'),
+    DataType: fc.constantFrom('Binary', 'Binary.x', 'String.x'),
     BinaryValue: joined('A', '+/', 'abcd', '=', '==', '-'),
   }),
   fc.record({
-    DataType: fc.constantFrom('String', 'Number', 'Binary', 'String.x', ''),
+    DataType: fc.constantFrom('String', 'Number', 'Binary', 'String.x', 'Number.x', 'Binary.x', ''),
     StringValue: value,
   }),
   fc.record(
@@ -83,6 +85,9 @@ it('skips it for the attributes that applications usually send', async () => {
     'event.type': { DataType: 'String', StringValue: 'Bestellung geändert' },
     _context: { DataType: 'String', StringValue: JSON.stringify({ trace: 'a'.repeat(400) }) },
     signature: { DataType: 'Binary', BinaryValue: 'AAEC/w==' },
+    timestamp: { DataType: 'Number.java.lang.Long', StringValue: '1700000000000' },
+    regions: { DataType: 'String.Array', StringValue: '["eu"]' },
+    icon: { DataType: 'Binary.image/png', BinaryValue: 'AAEC' },
     'retry-count': { DataType: 'Number', StringValue: '-3.5' },
   };
   const { rows } = await pool.query(
