@@ -14,12 +14,14 @@ export interface LongPollOptions {
 /** Pauses begin short, so that a message that comes right after the first look is found soon. */
 const firstPauseMs = 20;
 const pauseGrowth = 1.6;
+const longestWaitMs = 20_000;
 
 export const defaultMaximumPauseMs = 500;
 
 /**
  * Receives until there is a message or the time is up, with jittered backoff. Polling finds what no commit announces,
- * such as expiring delays and visibility timeouts, and everything else while the watcher is down.
+ * such as expiring delays and visibility timeouts, and everything else while the watcher is down. The pool's shared
+ * checks take over when the backoff ends, or immediately if several queues are polled.
  */
 export async function pollUntilFound<Item>(
   look: () => Promise<Item[]>,
@@ -33,7 +35,7 @@ export async function pollUntilFound<Item>(
   const onAbort = (): void => endPause();
   signal?.addEventListener('abort', onAbort);
   try {
-    for (let pauseMs = firstPauseMs; ; pauseMs = Math.min(pauseMs * pauseGrowth, maximumPauseMs)) {
+    for (let pauseMs = firstPauseMs; ; pauseMs *= pauseGrowth) {
       // Created first, because a commit during the receive may be too late for its snapshot.
       const paused = new Promise<void>((resolve) => {
         endPause = resolve;
@@ -45,9 +47,15 @@ export async function pollUntilFound<Item>(
         return found ?? [];
       }
       waiters?.watch();
-      const timer = setTimeout(endPause, Math.min(pauseMs * (0.75 + Math.random() / 2), leftMs));
+      const leaveChecks =
+        pauseMs > maximumPauseMs || waiters?.hasSeveralQueues()
+          ? waiters?.idleChecks(Math.min(maximumPauseMs, longestWaitMs)).add(queueName, endPause)
+          : undefined;
+      const backoffMs = Math.min(pauseMs, maximumPauseMs) * (0.75 + Math.random() / 2);
+      const timer = setTimeout(endPause, leaveChecks ? leftMs : Math.min(backoffMs, leftMs));
       await paused;
       clearTimeout(timer);
+      leaveChecks?.();
       if (signal?.aborted) {
         return [];
       }

@@ -11,6 +11,7 @@ begin atomic
     ('receive_message', 'receive'),
     -- Private, but the library's long polls call them.
     ('_find_commits', 'receive'),
+    ('_find_idle_queues', 'receive'),
     ('_wait_for_commits', 'receive'),
     ('message_peek', 'peek'),
     ('search_messages', 'peek'),

@@ -25,7 +25,7 @@ export function fromSequelize<Transaction>(
       // Our SELECT statements write, so they must not go to a read replica.
       const options = { bind, transaction: current, type: 'SELECT', useMaster: true };
       // Sequelize prints every statement by default, and the commit watcher runs many per second.
-      const logging = text.includes('_find_commits') && { logging: false };
+      const logging = /_find_(commits|idle_queues)/.test(text) && { logging: false };
       return { rows: rowsOf(await sequelize.query(text, { ...options, ...logging } as never)) };
     },
   });

@@ -57,14 +57,14 @@ where pg_backend_pid()::text = $1`;
 /** Bypasses the application's type parsers. */
 const asText = { getTypeParser: () => String };
 
-async function withDeadline<Result>(work: Promise<Result>): Promise<Result> {
+export async function withDeadline<Result>(work: Promise<Result>): Promise<Result> {
   if (!(await endsWithin(work, responseTimeoutMs, { ref: false }))) {
     throw new TimeoutError(responseTimeoutMs);
   }
   return await work;
 }
 
-async function requireAvailable(executor: Executor): Promise<void> {
+export async function requireAvailable(executor: Executor): Promise<void> {
   if ((await withDeadline(callForRows(executor, availabilityStatement, []))).length === 0) {
     throw new Error('The function trunkline._find_commits is missing or not granted to this role.');
   }

@@ -22,7 +22,7 @@ const firstRetryMs = 1_000;
 const maxRetryMs = 32_000;
 
 /** The watcher outlives the call that starts it, so it must not inherit that call's ORM transaction or trace. */
-const rootContext = new AsyncResource('TrunklineCommitWatcher');
+export const rootContext = new AsyncResource('TrunklineCommitWatcher');
 
 /** Reports commits to waiting polls. It only makes them faster: they still poll, so a failure loses nothing. */
 export class CommitWatcher {

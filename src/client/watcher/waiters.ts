@@ -1,6 +1,10 @@
-import type { DatabaseLike } from '../database.ts';
+import { isPgPool, type Pool } from '../consumer/pg-connections.ts';
+import { type DatabaseLike, toConnection } from '../database.ts';
+import type { Executor } from '../executor.ts';
+import { driverPoolOf } from '../internals.ts';
 import type { ChangedQueue } from './commit-feed.ts';
 import type { CommitListener, CommitWatcher } from './commit-watcher.ts';
+import { IdleChecks } from './idle-checks.ts';
 import { watcherOf } from './watcher-of.ts';
 
 /** How long a queue stays watched after its last poll, since a consumer polls again when its handlers finish. */
@@ -11,7 +15,9 @@ const waitersByWatcher = new WeakMap<CommitWatcher, Waiters>();
 export function waitersOf(database: DatabaseLike): Waiters | undefined {
   const watcher = watcherOf(database);
   if (watcher !== undefined && !waitersByWatcher.has(watcher)) {
-    waitersByWatcher.set(watcher, new Waiters(watcher));
+    const pool = driverPoolOf(database);
+    const executor = isPgPool(pool) ? (pool as Pool & Executor) : toConnection(database);
+    waitersByWatcher.set(watcher, new Waiters(watcher, executor));
   }
   return watcher && waitersByWatcher.get(watcher);
 }
@@ -20,10 +26,13 @@ export function waitersOf(database: DatabaseLike): Waiters | undefined {
 export class Waiters implements CommitListener {
   readonly #watcher: CommitWatcher;
   readonly #queues = new Map<string | null, { wakes: Set<() => void>; expiry?: NodeJS.Timeout }>();
+  readonly #executor: Executor;
+  readonly #checksByInterval = new Map<number, IdleChecks>();
   #count = 0;
 
-  constructor(watcher: CommitWatcher) {
+  constructor(watcher: CommitWatcher, executor: Executor) {
     this.#watcher = watcher;
+    this.#executor = executor;
   }
 
   /** Registers a poll before its first receive. Returns a function to call when it ends. */
@@ -46,6 +55,17 @@ export class Waiters implements CommitListener {
   /** Called after an empty receive, so that working through a backlog needs no watcher. */
   watch(): void {
     this.#watcher.watch(this);
+  }
+
+  idleChecks(intervalMs: number): IdleChecks {
+    const checks =
+      this.#checksByInterval.get(intervalMs) ?? new IdleChecks(this.#executor, intervalMs);
+    this.#checksByInterval.set(intervalMs, checks);
+    return checks;
+  }
+
+  hasSeveralQueues(): boolean {
+    return this.#queues.size > 1;
   }
 
   isWaiting(): boolean {

@@ -62,6 +62,7 @@ const messageFunctions = [
   '_body_json',
   '_failure_reason',
   '_find_commits',
+  '_find_idle_queues',
   '_last_error',
   '_may_peek',
   '_peek_messages',
