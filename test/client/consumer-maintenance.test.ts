@@ -42,6 +42,18 @@ it('runs no maintenance when it is turned off', async () => {
   expect(runMaintenance).not.toHaveBeenCalled();
 });
 
+it('leaves maintenance to one consumer of a pool, until that one stops', async () => {
+  const first = await consumeOne();
+  await trunkline.createQueue({ queueName: 'second' });
+  await trunkline.sendMessage({ queueName: 'second', messageBody: 'message' });
+  const source = new DatabaseSource(trunkline, 'second');
+  const maintain = vi.spyOn(source, 'maintain');
+  await startConsumer({ source, handler: async () => {} }).saw('deleted message');
+  expect(maintain).not.toHaveBeenCalled();
+  await first.consumer.stop();
+  await expect.poll(() => maintain).toHaveBeenCalled();
+});
+
 it.each([
   { lacks: 'the function', statement: 'select trunkline.no_such_function()' },
   {

@@ -12,8 +12,30 @@ const unavailableIntervalMs = 300_000;
 /** SQLSTATEs undefined_function (an older schema) and insufficient_privilege, however an ORM wraps them. */
 const unavailable = /'(42883|42501)'/;
 
-/** Runs the source's maintenance periodically until the signal aborts. Never rejects. */
+const maintainedPools = new WeakSet<object>();
+
+/** Runs maintenance until the signal aborts, whenever no other consumer of the pool does. Never rejects. */
 export async function maintainUntilStopped(
+  source: Pick<MessageSource, 'maintain'> & { transactions?: object },
+  calls: Calls,
+  signal: AbortSignal,
+  onError: (error: unknown) => void,
+): Promise<void> {
+  // The sources of a pool share its transaction permits.
+  const pool = source.transactions ?? source;
+  while (maintainedPools.has(pool)) {
+    await pause(intervalMs, signal);
+    if (signal.aborted) {
+      return;
+    }
+  }
+  maintainedPools.add(pool);
+  await maintainPeriodically(source, calls, signal, onError).finally(() =>
+    maintainedPools.delete(pool),
+  );
+}
+
+async function maintainPeriodically(
   source: Pick<MessageSource, 'maintain'>,
   calls: Calls,
   signal: AbortSignal,
