@@ -230,7 +230,8 @@ export const repairRequest = Type.Object({
   filter: Type.Record(Type.String(), Type.String()),
   /** The destination of a redrive. Defaults to each message's source. */
   to: Type.Optional(Type.String({ maxLength: 80 })),
-  isDryRun: Type.Boolean({ default: true }),
+  /** With the type `boolean`, Fastify would coerce null to false and make the changes. */
+  isDryRun: Type.Unsafe<boolean>({ enum: [true, false], default: true }),
   /** `next` of the previous step, or `start` of a dry run's first step. */
   position: Type.Optional(repairPosition),
 });

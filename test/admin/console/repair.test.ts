@@ -66,6 +66,8 @@ it('rejects bad input and changes nothing', async () => {
     { filter: { txet: 'misspelled' } },
     { filter: { text: '' } },
     { filter: { state: 'archived' } },
+    { isDryRun: null },
+    { isDryRun: 0 },
     { to: queue },
     { to: 'nowhere' },
     { to: '\0' },
