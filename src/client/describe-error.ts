@@ -13,7 +13,8 @@ export function describeError(thrown: unknown): string {
 
 function describe(thrown: unknown, depth: number): string {
   try {
-    const { name, message, code, cause } = Object(thrown);
+    const firstError: unknown = thrown instanceof AggregateError ? thrown.errors[0] : undefined;
+    const { name, message, code, cause = firstError } = Object(thrown);
     if (typeof message !== 'string') {
       // Nested values stay hidden: a thrown HTTP response has credentials in its headers.
       return (

@@ -80,6 +80,10 @@ it('describes anything that can be thrown', () => {
       Object.assign(new AggregateError([]), { code: 'ECONNREFUSED' }),
       'AggregateError: ECONNREFUSED',
     ],
+    [
+      new AggregateError([new Error('timeout')], 'Failed'),
+      'AggregateError: Failed\nCaused by: timeout',
+    ],
     [circular, `loop${'\nCaused by: loop'.repeat(3)}`],
     [proxy, 'The handler threw a value that cannot be read.'],
     ['a'.repeat(1_000_000), 'a'.repeat(2_048)],

@@ -32,6 +32,10 @@ as $$
 declare
   v_line text collate "C" := split_part(ltrim(p_error, e' \t\r\n'), e'\n', 1);
 begin
+  -- The first line of indented JSON, such as a validation error, says nothing.
+  if right(rtrim(v_line, e' \r'), 1) in ('[', '{') then
+    v_line := ltrim(regexp_replace(p_error collate "C", '\s+', ' ', 'g'));
+  end if;
   if v_line like '%-____-%' then
     v_line := regexp_replace(v_line, '[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}', '#', 'gi');
   end if;

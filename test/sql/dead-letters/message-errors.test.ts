@@ -116,6 +116,8 @@ it.each([
   ['S3 returned HTTP 503 for 503', 'S3 returned HTTP 503 for #'],
   ['Request failed with status code 404', 'Request failed with status code 404'],
   ['\n Größe 12\r\n  at file.js:1', 'Größe #'],
+  ['ZodError: [\n  {\n    "minimum": 5\n  }\n]', 'ZodError: [ { "minimum": # } ]'],
+  ['{\r\n  "error": "declined"\r\n}', '{ "error": "declined" }'],
   [' \n', null],
 ])('derives the reason of %j', async (error, reason) => {
   const { rows } = await pool.query('select trunkline._failure_reason($1) as reason', [error]);
