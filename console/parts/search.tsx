@@ -5,7 +5,7 @@ import type { Steps } from '../search.ts';
 import { useShortcut } from './shortcuts.tsx';
 
 const kinds = [
-  { name: 'text', label: 'Text', hint: 'Text in the body, message ID or group' },
+  { name: 'text', label: 'Text', hint: 'Body text, message ID or group' },
   { name: 'attribute', label: 'Attribute', hint: 'name or name=value' },
   { name: 'id', label: 'ID', hint: 'Message ID or sequence number' },
   { name: 'group', label: 'Group', hint: 'Message group ID' },

@@ -1,4 +1,4 @@
-import type { Pool } from 'pg';
+import { DatabaseError, type Pool } from 'pg';
 import { SecretCipher } from '../access/secret-cipher.ts';
 import { type Config, type GivenConfig, readConfig } from '../config/config.ts';
 import {
@@ -137,15 +137,19 @@ export async function withDatabases<Result>(
 export async function withLocatedQueue<Result>(
   name: string,
   work: (queue: LocatedQueue, databases: Databases) => Promise<Result>,
+  options?: { onlyReads: boolean },
 ): Promise<Result> {
-  return await withQueueDatabase(name, (home) =>
-    withAllDatabases(home, async (all, accountId) => {
-      const queue = await all.findQueue({ accountId, name });
-      if (queue === undefined) {
-        throw queueDoesNotExist();
-      }
-      return await work(queue, all);
-    }),
+  return await withQueueDatabase(
+    name,
+    (home) =>
+      withAllDatabases(home, async (all, accountId) => {
+        const queue = await all.findQueue({ accountId, name });
+        if (queue === undefined) {
+          throw queueDoesNotExist();
+        }
+        return await work(queue, all);
+      }),
+    options,
   );
 }
 
@@ -178,13 +182,23 @@ export function withSchema<Result>(
 ): Work<Result> {
   return async (database) => {
     const { config: given, name, pool } = database;
-    const reason = await findDatabaseProblem(pool, { ...options, urlSetting: urlSettingOf(given) });
+    const reason = await findDatabaseProblem(pool, {
+      ...options,
+      urlSetting: urlSettingOf(given),
+    }).catch(explainDeniedRole);
     if (reason !== undefined) {
       throw new CommandError(name === undefined ? reason : `${reason} (Database: ${name})`);
     }
     const config = { ...given, ...(await readStoredSettings(pool, given)) };
     return await work({ ...database, config, given });
   };
+}
+
+function explainDeniedRole(error: unknown): string {
+  if (error instanceof DatabaseError && error.code === '42501') {
+    return `Commands must connect as the role that owns the schema, as the server does. Other roles can use SQL or the library.\nPostgreSQL says: ${error.message}`;
+  }
+  throw error;
 }
 
 function rethrow(error: unknown): never {

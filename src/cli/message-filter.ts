@@ -1,5 +1,6 @@
 import type { InferredOptionTypes } from 'yargs';
 import { filterStates, type MessageFilter } from '../client/message-search.ts';
+import { CommandError } from './command-error.ts';
 
 const string = { type: 'string', requiresArg: true } as const;
 
@@ -15,6 +16,11 @@ export const filterOptions = {
 } as const;
 
 export function filterOf(options: InferredOptionTypes<typeof filterOptions>): MessageFilter {
+  for (const [name, value] of Object.entries(options)) {
+    if (name in filterOptions && Array.isArray(value)) {
+      throw new CommandError(`--${name} can be given only once.`);
+    }
+  }
   const { search, attribute, id, group, state, source, reason } = options;
   return { text: search, attribute, id, group, state, source, reason };
 }

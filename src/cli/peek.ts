@@ -2,9 +2,14 @@ import type { Pool } from 'pg';
 import type { Argv } from 'yargs';
 import { duration } from '../admin/duration.ts';
 import { toConnection } from '../client/database.ts';
-import type { DescribedMessage, MessageFilter } from '../client/message-search.ts';
+import {
+  type DescribedMessage,
+  type MessageFilter,
+  searchesArchive,
+} from '../client/message-search.ts';
 import { isSearch, searchInSteps } from '../client/search-steps.ts';
-import { withQueueDatabase } from './command-database.ts';
+import { warnOfOtherArchives } from './archive-notice.ts';
+import { withLocatedQueue, withQueueDatabase } from './command-database.ts';
 import { filterOf, filterOptions } from './message-filter.ts';
 import { queueName, wholeNumber } from './options.ts';
 import { clearProgress, remark, report, showProgress, table } from './output.ts';
@@ -44,6 +49,15 @@ export function peekCommand(parser: Argv<{ json: boolean }>) {
         { onlyReads: true },
       );
       report(json, messages, messages.length > 0 ? toTable(messages) : 'No messages found.');
+      if (searchesArchive(peek.filter)) {
+        await withLocatedQueue(queue, warnOfOtherArchives, { onlyReads: true });
+      } else if (messages.length === 0 && isSearch(peek.filter) && !json) {
+        remark(
+          options.reason === undefined
+            ? 'If the queue has a dead-letter queue or an archive (--state archived), search those too.'
+            : '--reason must match a whole reason or error. `trunkline peek --json` shows both.',
+        );
+      }
     },
   );
 }

@@ -2,6 +2,7 @@ import type { Argv } from 'yargs';
 import { describeDryRun, describeRepair, noCounts } from '../admin/repair/repair-counts.ts';
 import { type RepairRequest, runRepairStep } from '../admin/repair/repair-step.ts';
 import type { MessageFilter } from '../client/message-search.ts';
+import { warnOfOtherArchives } from './archive-notice.ts';
 import { withLocatedQueue } from './command-database.ts';
 import { CommandError } from './command-error.ts';
 import { confirm } from './confirm.ts';
@@ -53,6 +54,9 @@ export async function repairMatches(
       showProgress(`Counting: ${found.matched}`);
     }
     clearProgress();
+    if (action === 'replay') {
+      await warnOfOtherArchives(queue, databases);
+    }
     if (dryRun || found.matched === 0) {
       report(json, found, describeDryRun(found));
       return;

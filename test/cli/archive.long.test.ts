@@ -38,6 +38,12 @@ it('configures, searches and replays the archive of a queue that has moved', {
   expect((await run('peek', '--state', 'archived', '--search', '1234')).output).toMatch(
     /archived at.*\n.*discarded.*order 1234\n$/,
   );
+  for (const command of ['peek', 'replay']) {
+    expect
+      .soft((await run(command, '--state', 'expired')).errors)
+      .toMatch(/^Not searched: 3 .* main/);
+  }
+  expect.soft((await run('peek', '--search', '1234')).errors).toContain('--state archived');
   expect((await run('replay', '--search', 'order', '--yes')).output).toBe(
     '1,500 messages replayed.\n',
   );

@@ -63,7 +63,7 @@ it('says what a role without rights lacks', async () => {
   url.searchParams.set('options', '-c role=trunkline_report');
   const words = ['peek', 'orders'];
   expect((await runCommand(compiled, words, { DATABASE_URL: url.href })).errors).toMatch(
-    /refuses the server.*\n.*permission denied/,
+    /role that owns the schema.*\n.*permission denied/,
   );
 });
 
@@ -74,6 +74,7 @@ it.each([
   [['send', 'http://127.0.0.1/0/orders', 'x'], /Give the name of the queue alone: orders/],
   [['send', 'orders', 'x', '--attribute', 'colour'], /name=value/],
   [['send', 'orders', 'x', '--delay', '901'], /901/],
+  [['peek', 'orders', '--search', 'a', '--search', 'b'], /^--search can be given only once/],
   [['redrive', 'orders'], /Dead Letter Queue/],
   [['purge'], /Not enough non-option arguments/],
 ])('explains what is wrong with %j', async (words, explanation) => {

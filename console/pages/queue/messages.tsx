@@ -1,6 +1,6 @@
 import { useEffect, useState } from 'preact/hooks';
 import type { ArchiveStatus, Message, Messages } from '../../../src/admin/console/shapes.ts';
-import { useFilters } from '../../addresses.ts';
+import { queueAddress, useFilters } from '../../addresses.ts';
 import { apiPath, withQuery } from '../../api.ts';
 import { useLive } from '../../live.ts';
 import { SearchProgress } from '../../parts/search.tsx';
@@ -61,9 +61,8 @@ export function MessagesTab({ queue, archive }: TabProps & { archive?: ArchiveSt
   );
   const open = listed ?? found.data?.messages[0];
   const isFiltered = Object.values(conditions).some(Boolean);
-  const isSearch = archive
-    ? isFiltered
-    : Object.values({ ...filter, state: undefined }).some(Boolean);
+  const inAnyState = { ...conditions, state: undefined };
+  const isSearch = archive ? isFiltered : Object.values(inAnyState).some(Boolean);
   return (
     <>
       <MessageFilters isArchive={archive !== undefined} isNewestFirst={isNewestFirst}>
@@ -103,6 +102,19 @@ export function MessagesTab({ queue, archive }: TabProps & { archive?: ArchiveSt
               : `The ${archive ? 'archive' : 'queue'} has no messages`
           }
         >
+          {isSearch && !archive && (
+            <p>
+              {queue.deadLetterQueue !== null && (
+                <>
+                  <a href={queueAddress(queue.deadLetterQueue, 'messages', inAnyState)}>
+                    Search dead letters
+                  </a>
+                  {' · '}
+                </>
+              )}
+              <a href={queueAddress(queue.name, 'archive', inAnyState)}>Search the archive</a>
+            </p>
+          )}
           {isFiltered && (
             <button type="button" onClick={() => setFilters(filterOf({}))}>
               Show all messages

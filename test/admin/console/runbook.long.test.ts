@@ -70,6 +70,9 @@ it.runIf(hasBrowser)(
     await search('100123');
     await see('Searched 199,000 messages, found 1.');
     await see('{"order": 100123, "note": "<b>gift</b>"}');
+    await search(': 123,');
+    await page.getByRole('link', { name: 'Search dead letters' }).click();
+    await see('Searched 1,000 messages, found 1.');
 
     // 2. Why are they failing?
     await openTab('Dead letters');
@@ -106,10 +109,11 @@ it.runIf(hasBrowser)(
         `select trunkline.delete_message_batch('orders', array(select receipt_handle from trunkline.receive_message('orders', 1000)))`,
       );
     }
-    await openTab('Archive');
+    await openTab('Messages');
+    await search('100123');
+    await page.getByRole('link', { name: 'Search the archive' }).click();
     await see('199,750 archived messages');
     await see('Processing p99');
-    await search('100123');
     await see('Searched 199,750 messages, found 1.');
     await page.getByRole('link', { name: '{"order": 100123, "note": "<b>gift</b>"}' }).click();
     await page.getByRole('listitem').filter({ hasText: 'Deleted' }).waitFor();
