@@ -38,7 +38,6 @@ end;
 create or replace function trunkline._deliver(
   p_topic trunkline.topics,
   p_notifications trunkline.notification[],
-  p_subscriptions trunkline.subscriptions[],
   p_may_drop boolean,
   p_has_keys boolean,
   p_base_url text,
@@ -50,6 +49,8 @@ language plpgsql
 set search_path = pg_catalog, pg_temp
 as $$
 declare
+  v_subscriptions trunkline.subscriptions[];
+  v_account_authority text;
   v_has_filters boolean;
   v_needs_envelopes boolean;
   v_documents jsonb;
@@ -58,14 +59,23 @@ declare
   v_failures trunkline.delivery_failures[];
   v_ignored record;
 begin
-  select bool_or(filter is not null), bool_or(not is_raw) into v_has_filters, v_needs_envelopes
-  from unnest(p_subscriptions);
+  -- Read once, so that a concurrent change cannot need a filter document or an envelope that was not prepared.
+  select array_agg(subscription), bool_or(filter is not null), bool_or(not is_raw), max(nullif(authority, 'owner'))
+  into v_subscriptions, v_has_filters, v_needs_envelopes, v_account_authority
+  from trunkline.subscriptions as subscription
+  where topic_id = p_topic.id;
+  -- Usually one administrator made all subscriptions, and one check of its grants is enough.
+  if v_account_authority is not null
+    and not trunkline._has_authority(v_account_authority, p_topic.account_id, '*', p_has_keys)
+  then
+    v_account_authority := null;
+  end if;
   for v_number in 1..cardinality(p_notifications) loop
     v_all_numbers[v_number] := v_number;
     v_needs_envelopes := v_needs_envelopes or p_notifications[v_number].raw_failure is not null;
   end loop;
   if v_has_filters then
-    v_documents := trunkline._filter_documents(p_notifications, p_subscriptions);
+    v_documents := trunkline._filter_documents(p_notifications, v_subscriptions);
   end if;
   if v_needs_envelopes then
     p_notifications := trunkline._with_envelopes(p_topic, p_notifications, p_base_url, p_now);
@@ -88,12 +98,16 @@ begin
           when subscription.filter is null then v_all_numbers
           else array(select jsonb_path_query(v_documents, subscription.filter)::integer)
         end) as number
-      from unnest(p_subscriptions) as subscription
+      from unnest(v_subscriptions) as subscription
       left join lateral (
         select
           queue.id,
           queue.maximum_message_size_bytes as size_limit,
-          trunkline._queue_refusal(queue, p_topic, subscription.authority, p_has_keys) as refusal
+          case
+            when (subscription.authority, queue.account_id) = (v_account_authority, p_topic.account_id)
+              and queue.policy is null then null
+            else trunkline._queue_refusal(queue, p_topic, subscription.authority, p_has_keys)
+          end as refusal
         from trunkline.queues as queue
         where queue.account_id = subscription.queue_account_id and queue.name = subscription.queue_name
         offset 0

@@ -24,7 +24,7 @@ declare
   v_arn constant text := trunkline._topic_arn(p_topic.account_id, p_topic.name);
   v_url constant text := rtrim(coalesce(p_base_url, v_no_url), '/') || '/?Action=Unsubscribe&SubscriptionArn=' || v_arn;
   v_shared constant text := concat(
-    trunkline._envelope_member('Timestamp', to_char(p_now at time zone 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.MS"Z"')),
+    trunkline._envelope_member('Timestamp', trunkline._iso_time(p_now)),
     case when not p_topic.is_fifo then
       trunkline._envelope_member('SignatureVersion', coalesce(p_topic.attributes ->> 'SignatureVersion', '1'))
         || trunkline._envelope_member('Signature', 'UNSIGNED')

@@ -76,7 +76,6 @@ declare
       unnest(p_deduplication_ids), unnest(p_trace_headers), unnest(p_structures)
     )
   );
-  v_unchanged record;
   v_delivered record;
 begin
   if p_topic.is_fifo then
@@ -92,15 +91,10 @@ begin
     return;
   end if;
 
-  v_unchanged := trunkline._deliver_unchanged(p_topic, v_notifications, p_has_keys);
-  queue_ids := v_unchanged.queue_ids;
-  if v_unchanged.remaining is not null then
-    v_delivered := trunkline._deliver(
-      p_topic, v_notifications, v_unchanged.remaining, p_is_autocommit, p_has_keys, p_base_url,
-      coalesce(p_now, clock_timestamp())
-    );
-    failures := v_delivered.failures;
-    queue_ids := queue_ids || v_delivered.queue_ids;
-  end if;
+  v_delivered := trunkline._deliver(
+    p_topic, v_notifications, p_is_autocommit, p_has_keys, p_base_url, coalesce(p_now, clock_timestamp())
+  );
+  failures := v_delivered.failures;
+  queue_ids := v_delivered.queue_ids;
 end
 $$;

@@ -9,6 +9,9 @@ stable
 set search_path = pg_catalog, pg_temp
 as $$
 declare
+  v_region constant text := (select settings.region from trunkline.settings);
+  v_queue_arn constant text := trunkline._queue_arn(p_queue.account_id, p_queue.name, v_region);
+  v_topic_arn constant text := format('arn:aws:sns:%s:%s:%s', v_region, p_topic.account_id, p_topic.name);
   v_policy jsonb;
   v_statements jsonb;
   v_request jsonb;
@@ -22,14 +25,21 @@ begin
   v_statements := jsonb_path_query_array(v_policy, '$.Statement[*]');
   if v_statements = '[]' then
     return 'Deny';
+  -- Most subscribed queues have just this statement, and evaluating it would cost more than the delivery.
+  elsif jsonb_typeof(v_statements -> 0) = 'object' and v_statements #- '{0,Sid}' = format(
+    '[{"Effect": "Allow", "Principal": {"Service": "sns.amazonaws.com"}, "Action": "sqs:SendMessage", "Resource": %s,'
+    '"Condition": {"ArnEquals": {"aws:SourceArn": %s}}}]',
+    to_json(v_queue_arn), to_json(v_topic_arn)
+  )::jsonb then
+    return 'Allow';
   end if;
   -- Condition keys are looked up in lower case, so they cannot refer to the capitalized members.
   select jsonb_build_object(
-    'Resource', trunkline._queue_arn(p_queue.account_id, p_queue.name, settings.region),
+    'Resource', v_queue_arn,
     'Tags', coalesce(p_queue.home_columns -> 'tags', p_queue.tags),
     'AllowsAnyRegion', not settings.is_region_explicit,
     'AllowsVariables', v_policy @> '{"Version": "2012-10-17"}',
-    'aws:sourcearn', format('arn:aws:sns:%s:%s:%s', settings.region, p_topic.account_id, p_topic.name),
+    'aws:sourcearn', v_topic_arn,
     'aws:sourceaccount', p_topic.account_id,
     'aws:sourceowner', p_topic.account_id,
     'aws:resourceaccount', p_queue.account_id,

@@ -172,3 +172,15 @@ describe("A queue's consent", () => {
     expect(await bodies(pool, queue)).toEqual(['open']);
   });
 });
+
+it("extends an administrator's authority neither to other subscriptions nor past a Deny", async () => {
+  const topic = await createTopic(pool);
+  const own = await subscribeNewQueue(await openSessionAs(database, 'trunkline_admin'), topic);
+  const other = await createQueue(pool);
+  await subscribeOverHttp(topic, other, 'policy');
+  await expectDenied(topic);
+  await setPolicy(other, topic);
+  await publish(pool, topic, 'allowed');
+  await setPolicy(own, topic, 'Deny');
+  await expectDenied(topic);
+});

@@ -59,7 +59,27 @@ it.each<[object, string | null]>([
   ).toBe(effect);
 });
 
-it.each(['not JSON', '{}', '{"Statement": [1]}'])(
+it('tells the usual policy from similar ones', async () => {
+  const usual = {
+    Sid: 'topic',
+    Effect: 'Allow',
+    Principal: { Service: 'sns.amazonaws.com' },
+    Action: 'sqs:SendMessage',
+    Resource: queueArn,
+    ...when('ArnEquals', 'aws:SourceArn', topicArn),
+  };
+  expect(await effectOf(policyOf(usual))).toBe('Allow');
+  expect(await effectOf(policyOf(usual, { ...usual, Effect: 'Deny' }))).toBe('Deny');
+  for (const change of [
+    { Resource: `${queueArn}2` },
+    when('ArnEquals', 'aws:SourceArn', `${topicArn}2`),
+    { Condition: { ...usual.Condition, Bool: { 'aws:SecureTransport': false } } },
+  ]) {
+    expect(await effectOf(policyOf({ ...usual, ...change }))).toBeNull();
+  }
+});
+
+it.each(['not JSON', '{}', '{"Statement": [1]}', '{"Statement": [[1]]}'])(
   'denies under the invalid policy %s',
   async (policy) => {
     expect(await effectOf(policy)).toBe('Deny');
