@@ -43,16 +43,46 @@ begin
         select object.id, object.name, present.privilege, v_role.role_id = any (object.grantees) as was_granted
         from json_to_recordset(v_before) as object (id oid, name text, grantees oid[])
         join present using (name)
+      ),
+      -- Newer functions that can do the work of an older one.
+      equivalent (old_name, new_names) as (
+        values
+          ('send_message', '{publish,publish_batch,redrive_messages,replay_messages}'::text[]),
+          ('delete_message', '{discard_messages,redrive_messages}'),
+          ('grant_queues', '{grant_topics}')
       )
       select present.clause
       from present
       where present.id not in (select id from former)
-        -- A new object must not be a way around a revoked function of the same name, or a wholly revoked privilege.
-        and (select bool_and(was_granted) from former where former.name = present.name) is not false
+        -- A new object must not be a way around a revoked function, or a wholly revoked privilege.
+        and (
+          select bool_and(was_granted)
+          from former
+          where former.name = present.name
+            or former.name in (select old_name from equivalent where present.name = any (new_names))
+        ) is not false
         and (select bool_or(was_granted) from former where former.privilege = present.privilege) is not false
     loop
       execute format('grant %s to %I', v_clause, v_role.role_name);
     end loop;
+  end loop;
+
+  -- A view calls functions as its reader, who may have direct grants. A new call must not lock that reader out.
+  for v_clause in
+    with called as (
+      select rule.ev_class as view_id, routine.clause, former.grantees
+      from trunkline._grantable_objects() as routine
+      join pg_depend as dependency on dependency.refclassid = 'pg_proc'::regclass and dependency.refobjid = routine.id
+      join pg_rewrite as rule on dependency.classid = 'pg_rewrite'::regclass and rule.oid = dependency.objid
+      left join json_to_recordset(v_before) as former (id oid, grantees oid[]) on former.id = routine.id
+    )
+    select distinct format('%s to %I', added.clause, reader.rolname)
+    from called as added
+    join called as kept using (view_id)
+    join pg_roles as reader on reader.oid = any (kept.grantees)
+    where added.grantees is null and has_any_column_privilege(reader.oid, view_id, 'select')
+  loop
+    execute 'grant ' || v_clause;
   end loop;
 
   delete from trunkline.initialized_roles;

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { migrate } from '../../../src/postgres/migrate/migrate.ts';
 import { useDatabase } from '../../support/database.ts';
+import { openSessionAs } from '../../support/sessions.ts';
 import { makeRelease } from '../../upgrades/made-up-release.ts';
 import { temporaryRole } from './temporary-role.ts';
 
@@ -34,6 +35,35 @@ it('restores a privilege only when that privilege is granted again', async () =>
   expect(await usableBy(role)).not.toContain('purge_queue');
   await pool.query(`select trunkline.grant_queues('${role}', 'a', '{manage}')`);
   expect(await usableBy(role)).toContain('purge_queue');
+});
+
+it('gives no role a way around a revoked function, and keeps views readable', async () => {
+  const [reader, outsider] = [await temporaryRole(pool), await temporaryRole(pool)];
+  const [restricted, unrestricted] = [await temporaryRole(pool), await temporaryRole(pool)];
+  const added = ['discard_messages', 'redrive_messages', 'replay_messages', 'publish_batch'];
+  await pool.query(`
+    select trunkline.grant_queues(role, '*', '{send,receive}'), trunkline.grant_topics(role)
+    from unnest('{${restricted},${unrestricted}}'::text[]) as role;
+    revoke execute on function trunkline.delete_message from ${restricted};
+    do $$ begin
+      execute (
+        select format('revoke execute on function %s from ${restricted}', string_agg(oid::regprocedure::text, ','))
+        from pg_proc where proname in ('send_message', 'send_message_batch')
+      );
+    end $$;
+    grant usage on schema trunkline to ${reader}, ${outsider};
+    grant select on trunkline.queue_backlog to ${reader};
+    grant execute on all functions in schema trunkline to ${reader};
+    ${[...added, '_report_stuck_group'].map((name) => `alter function trunkline.${name} rename to old_${name};`).join('')}
+    delete from trunkline.installed_files;
+  `);
+  await migrate(database.url);
+
+  const session = await openSessionAs(database, reader);
+  expect.soft((await usableBy(restricted)).filter((name) => added.includes(name))).toEqual([]);
+  expect(await usableBy(unrestricted)).toEqual(expect.arrayContaining(added));
+  expect(await usableBy(outsider)).toEqual(['trunkline']);
+  expect((await session.query('select * from trunkline.queue_backlog')).rows).toEqual([]);
 });
 
 it('keeps privileges revoked through a restart and an upgrade, and grants new functions', async () => {
