@@ -1,6 +1,7 @@
 import { call } from './call.ts';
 import type { TransactionLike } from './database.ts';
 import type { Executor } from './executor.ts';
+import { toMessageIdsJson } from './message-ids.ts';
 import { requireBetween } from './number-range.ts';
 import { type QueueAttributes, toAttributesJson } from './queue-attributes.ts';
 import type {
@@ -111,7 +112,7 @@ export abstract class QueueAdministration {
       new_message_id: string | null;
     }>(this.executor(transaction), statements.replayMessages, [
       queueName,
-      JSON.stringify(messageIds),
+      toMessageIdsJson(messageIds),
     ]);
     return rows.map((row) => ({
       messageId: row.message_id,

@@ -18,6 +18,7 @@ import type { Connection, Executor } from './executor.ts';
 import { isAutocommit } from './internals.ts';
 import { defaultMaximumPauseMs, pollUntilFound } from './long-poll.ts';
 import { type Message, type ReceivedRow, toMessage } from './message.ts';
+import { toMessageIdsJson } from './message-ids.ts';
 import { type StoredMessage, toStoredMessage } from './message-search.ts';
 import { type SentRow, toSendParameters, toSentMessage } from './message-to-send.ts';
 import { requireBetween, requireFinite } from './number-range.ts';
@@ -335,11 +336,4 @@ export class Trunkline<Database extends DatabaseLike = DatabaseLike> extends Top
   protected override executor(transaction: TransactionLike | undefined): Executor {
     return transaction === undefined ? this.#connection : toExecutor(transaction);
   }
-}
-
-function toMessageIdsJson(messageIds: readonly string[]): string {
-  if (!Array.isArray(messageIds)) {
-    throw new TrunklineError('InvalidParameterValue', 'messageIds must be an array.');
-  }
-  return JSON.stringify(messageIds);
 }

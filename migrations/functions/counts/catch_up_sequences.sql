@@ -37,6 +37,7 @@ begin
   v_messages_last_id := greatest(
     v_horizon.messages_last_id,
     (select max(message.id) from trunkline.messages as message),
+    (select max(entry.id) from trunkline.archive_entries as entry),
     (select max(known.head_id) from trunkline.message_groups as known),
     (select max(known.id) from trunkline.deduplications as known)
   );

@@ -87,7 +87,7 @@ begin
   end if;
   select coalesce(left(id, 100), 'null') into v_invalid
   from unnest(p_message_ids::text[]) as id
-  where (id ~* '^[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$') is not true
+  where trunkline._parse_message_id(id) is null
   limit 1;
   if found then
     raise exception 'Value % for parameter MessageIds is invalid. Reason: A message ID is a UUID.', v_invalid

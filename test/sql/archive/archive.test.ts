@@ -326,3 +326,21 @@ it('is trimmed by a server', async () => {
   onTestFinished(() => server.close());
   await expect.poll(storedRows).toBe(0);
 });
+
+it('rejects a replay without an array of IDs', async () => {
+  const request = { queueName: await archivedQueue(), messageIds: undefined as never };
+  await expect(trunkline.replayMessages(request)).rejects.toThrow('messageIds must be an array');
+});
+
+it('replays the right message after a copy that left the sequences behind', async () => {
+  const queueName = await archivedQueue();
+  const messageIds = await sendAll(queueName, 'before');
+  await discard(queueName, messageIds);
+  await pool.query(`
+    select setval('trunkline.queues_id_seq', 1, false), setval('trunkline.messages_id_seq', last_value, false)
+    from trunkline.messages_id_seq;
+    select trunkline._catch_up_sequences()`);
+  await discard(queueName, await sendAll(queueName, 'after'));
+  await trunkline.replayMessages({ queueName, messageIds });
+  expect(await receiveOne(pool, queueName)).toMatchObject({ body: 'before' });
+});

@@ -31,13 +31,13 @@ beforeAll(async () => {
     begin
       if pg_current_xact_id_if_assigned() is null or exists (
         select from jsonb_each_text(to_jsonb(new))
-        where key in ('visible_at', 'emptied_at') and value ~ '[.][0-9]{5}1'
+        where key in ('visible_at', 'emptied_at', 'archived_at') and value ~ '[.][0-9]{5}1'
       ) then
         raise exception 'A write to % breaks the rule.', tg_table_name;
       end if;
       return new;
     end $$;
-    ${['messages', 'message_groups', 'count_deltas']
+    ${['messages', 'message_groups', 'count_deltas', 'archive_entries']
       .map(
         (table) => `create trigger check_rule before insert or update on trunkline.${table}
         for each row execute function public.check_rule()`,
@@ -118,6 +118,7 @@ describe.each(['standard', 'FIFO'])('Writers to a %s queue follow the rule', (ty
     await call('pause_queue($1)', queue);
     await call('resume_queue($1)', queue);
     const { message_id, receipt_handle } = onlyItem(await receive(queue));
+    await call(`record_message_error($1, $2, 'failed')`, queue, receipt_handle);
     await call(`dead_letter_message($1, $2, 'invalid')`, queue, receipt_handle);
     await call('redrive_messages($1, $2)', dead, [message_id]);
     const redriven = onlyItem(await receive(queue));
@@ -136,6 +137,7 @@ describe.each(['standard', 'FIFO'])('Writers to a %s queue follow the rule', (ty
 
   it('when they expire messages', async () => {
     const { queue } = await createWithMessage();
+    await call('set_archive_retention($1, 3600)', queue);
     await pool.query(
       `update trunkline.messages set sent_at = sent_at - interval '30 days'
       where queue_id = (select id from trunkline.queues where name = $1)`,
