@@ -20,6 +20,7 @@ import {
 import { statisticsService } from '../../src/engine/maintenance/statistics.ts';
 import plugin from '../../src/plugin/fastify.ts';
 import { StatementRunner } from '../../src/postgres/statements/statement.ts';
+import { openClients } from '../api/sns/clients.ts';
 import { useDatabase } from '../support/database.ts';
 import { untilStatementsWait } from '../support/locks.ts';
 import { openServer } from '../support/server.ts';
@@ -123,7 +124,29 @@ describe.each(rounds)('Round %# of unusual settings', (round) => {
     const app = fastify();
     await app.register(plugin, { pool: openPool(), prefix: '/sqs' });
     onTestFinished(() => app.close());
-    await useOverHttp(`${await app.listen({ port: 0 })}/sqs`, newName());
+    const url = `${await app.listen({ port: 0 })}/sqs`;
+    await useOverHttp(url, newName());
+
+    const { sns, createTopic, createQueue, subscribe } = openClients(url);
+    const [TopicArn, queue] = [await createTopic(), await createQueue()];
+    await subscribe(TopicArn, queue.arn, { RawMessageDelivery: 'false' });
+    await sns.publishBatch({
+      TopicArn,
+      PublishBatchRequestEntries: [
+        { Id: 'a', Message: 'a', Subject: 'first' },
+        { Id: 'b', Message: 'b' },
+      ],
+    });
+    const subjects = (await queue.bodies()).map((body = '') => JSON.parse(body).Subject);
+    expect(subjects.sort()).toEqual(['first', undefined]);
+  });
+
+  it('changes no failure reason or search cursor', async () => {
+    const { rows } = await openPool().query(
+      `select trunkline._failure_reason('No order 17 for ada@example.com in ' || gen_random_uuid()) as reason,
+        trunkline._search_range(null, '[1,20)')::text as range`,
+    );
+    expect(rows).toEqual([{ reason: 'No order # for # in #', range: '[1,20)' }]);
   });
 
   it('changes no result of the library', async () => {

@@ -34,20 +34,20 @@ declare
 begin
   -- The first line of indented JSON, such as a validation error, says nothing.
   if right(rtrim(v_line, e' \r'), 1) in ('[', '{') then
-    v_line := ltrim(regexp_replace(p_error collate "C", '\s+', ' ', 'g'));
+    v_line := ltrim(regexp_replace(p_error collate "C", $re$\s+$re$, ' ', 'g'));
   end if;
   if v_line like '%-____-%' then
-    v_line := regexp_replace(v_line, '[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}', '#', 'gi');
+    v_line := regexp_replace(v_line, $re$[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$re$, '#', 'gi');
   end if;
   if v_line like '%@%' then
-    v_line := regexp_replace(v_line, '[\w.+-]+@[\w.-]*\w', '#', 'g');
+    v_line := regexp_replace(v_line, $re$[\w.+-]+@[\w.-]*\w$re$, '#', 'g');
   end if;
   v_line := regexp_replace(
     v_line,
     -- Status codes stay, since 404 and 503 are different problems.
     case when lower(v_line) like any ('{%http%,%stat%}') then '(?<!(?:http|status(?: ?code)?|sqlstate)[ :=]+)' else '' end
       -- 17, 2.5s, a3f9 and cus_N3x, but not S3 or utf8.
-      || '\m(?:\w*[\d_]\w*)?\d\w*(?:[.,]\d\w*)*',
+      || $re$\m(?:\w*[\d_]\w*)?\d\w*(?:[.,]\d\w*)*$re$,
     '#',
     'gi'
   );

@@ -32,7 +32,7 @@ stable
 set search_path = pg_catalog, pg_temp
 as $$
 declare
-  v_bounds constant bigint[] := regexp_match(p_cursor, '^\[([0-9]{1,18}),([0-9]{1,18})\)$');
+  v_bounds constant bigint[] := regexp_match(p_cursor, '^[[]([0-9]{1,18}),([0-9]{1,18})[)]$');
   v_end bigint;
 begin
   if p_cursor is null then

@@ -86,8 +86,7 @@ export class Publisher {
   }
 }
 
-const columns = [
-  'body',
+const optionalColumns = [
   'subject',
   'attributes',
   'groupId',
@@ -96,22 +95,25 @@ const columns = [
   'structure',
 ] as const;
 
+/** Optional values travel as JSON, because a null array element becomes the string NULL where `array_nulls` is off. */
+const list = (parameter: number): string => `array(select json_array_elements_text($${parameter}))`;
+
 async function runPublish(
   { topic, hasKeys, baseUrl }: PublishTarget,
   messages: readonly MessageToPublish[],
 ): Promise<PublishedMessage[]> {
-  const arrays = columns.map((column) =>
+  const arrays = optionalColumns.map((column) =>
     messages.some((message) => message[column] !== undefined)
-      ? messages.map((message) => message[column])
+      ? JSON.stringify(messages.map((message) => message[column]))
       : null,
   );
   const rows = await topic.home.statements.run<PublishRow>(
     `select message_ids, sequence_numbers, failures, queue_ids
     from trunkline._publish(
-      trunkline._require_topic($1, $2), $3, $4, $5, $6, $7, $8, $9,
+      trunkline._require_topic($1, $2), $3, ${list(4)}, ${list(5)}::jsonb[], ${list(6)}, ${list(7)}, ${list(8)}, ${list(9)},
       p_is_autocommit => true, p_has_keys => $10, p_base_url => $11
     )`,
-    [topic.accountId, topic.name, ...arrays, hasKeys, baseUrl],
+    [topic.accountId, topic.name, messages.map(({ body }) => body), ...arrays, hasKeys, baseUrl],
   );
   for (const queueId of rows[0]?.queue_ids ?? []) {
     topic.home.wakePolls(queueId);
