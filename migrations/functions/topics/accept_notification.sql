@@ -74,7 +74,7 @@ begin
     if not trunkline._are_common_attributes(array[p_attributes]) then
       p_attributes := trunkline._accept_notification_attributes(p_attributes);
       v_attributes := p_attributes;
-      select 'too_many_attributes' into v_raw_failure from jsonb_object_keys(p_attributes) offset 10;
+      select 'too_many_attributes' into v_raw_failure from jsonb_object_keys(p_attributes) offset 10 limit 1;
     end if;
     v_size_bytes := v_size_bytes + coalesce(trunkline._message_attributes_size(p_attributes), 0);
   end if;

@@ -60,7 +60,7 @@ as $$
 declare
   v_dropped trunkline.delivery_failures;
 begin
-  select * into v_dropped from unnest(p_failures) where dead_letter_queue_name is null and not p_may_drop;
+  select * into v_dropped from unnest(p_failures) where dead_letter_queue_name is null and not p_may_drop limit 1;
   if found then
     raise exception 'The topic % cannot deliver to the queue %: %.',
       v_dropped.topic_name,

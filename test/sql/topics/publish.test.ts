@@ -343,3 +343,13 @@ describe('A failed delivery', () => {
     expect(rows).toEqual([{ count: '2' }, { count: '10000' }]);
   });
 });
+
+it('explains failed deliveries under plpgsql.extra_errors', async () => {
+  const session = await openSession(database);
+  await session.query(`set plpgsql.extra_errors = 'all'`);
+  const topic = await createTopic(pool);
+  await subscribeNewQueue(pool, topic);
+  await subscribeNewQueue(pool, topic);
+  const message_attributes = { ...Array(12).fill(text('x')) };
+  await expect(publish(session, topic, 'x', { message_attributes })).rejects.toThrow('at most 10');
+});
