@@ -93,6 +93,19 @@ export class Subject {
     this.#client?.destroy();
   }
 
+  /** Makes the visibility timeouts and delays of a queue's messages end now. */
+  async endTimeouts(queueUrl: string): Promise<void> {
+    for (const table of ['messages', 'message_groups']) {
+      await this.database.pool.query(
+        `update trunkline.${table} as hidden
+      set visible_at = clock_timestamp()
+      from trunkline.queues as queue
+      where queue.id = hidden.queue_id and queue.name = $1 and hidden.visible_at > clock_timestamp()`,
+        [queueName(queueUrl)],
+      );
+    }
+  }
+
   /** A new queue's URL. */
   async createQueue(
     attributes: Record<string, string> = {},

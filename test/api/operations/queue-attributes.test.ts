@@ -1,4 +1,3 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { QueueAttributeName } from '@aws-sdk/client-sqs';
 import { expect, it, vi } from 'vitest';
 import { describeOverBothProtocols, queueName, refusal } from '../../support/both-protocols.ts';
@@ -374,12 +373,12 @@ describeOverBothProtocols('Queue attributes', (sqs) => {
   });
 
   it('counts a message as visible again when its timeout or delay is over', async () => {
-    const url = await sqs.createQueue({ VisibilityTimeout: '1' });
+    const url = await sqs.createQueue({ VisibilityTimeout: '600' });
     await sqs.send(url, 'received');
     await sqs.receiveOne(url);
-    await sqs.send(url, 'delayed', { DelaySeconds: 1 });
+    await sqs.send(url, 'delayed', { DelaySeconds: 600 });
     expect(await sqs.counts(url)).toEqual({ visible: 0, inFlight: 1, delayed: 1 });
-    await sleep(1_050);
+    await sqs.endTimeouts(url);
     expect(await sqs.counts(url)).toEqual({ visible: 2, inFlight: 0, delayed: 0 });
   });
 });

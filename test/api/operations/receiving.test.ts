@@ -172,7 +172,7 @@ describeOverBothProtocols('Receiving', (sqs) => {
     await sqs.send(url, 'old');
     await sqs.age(url, '60 seconds');
     await sqs.send(url, 'young');
-    await sqs.age(url, '58 seconds');
+    await sqs.age(url, '30 seconds');
     const [message, ...others] = await sqs.receive(url, { MaxNumberOfMessages: 10 });
     expect(message?.Body).toBe('young');
     expect(others).toEqual([]);

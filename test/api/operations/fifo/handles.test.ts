@@ -2,7 +2,6 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import {
   describeOverBothProtocols,
-  queueName,
   refusal,
   type Subject,
 } from '../../../support/both-protocols.ts';
@@ -23,19 +22,6 @@ const notAHandle = (handle: string) => ({
   status: 404,
   message: `The input receipt handle "${handle}" is not a valid receipt handle.`,
 });
-
-/** Makes the visibility timeouts of a queue's messages end now. */
-async function endTimeouts(sqs: Subject, queueUrl: string): Promise<void> {
-  for (const table of ['messages', 'message_groups']) {
-    await sqs.database.pool.query(
-      `update trunkline.${table} as hidden
-      set visible_at = clock_timestamp()
-      from trunkline.queues as queue
-      where queue.id = hidden.queue_id and queue.name = $1 and hidden.visible_at > clock_timestamp()`,
-      [queueName(queueUrl)],
-    );
-  }
-}
 
 /** A queue with these messages of one group, and what a receive of them gave. */
 async function receivedQueue(sqs: Subject, names: readonly string[], limit = names.length) {
@@ -69,7 +55,7 @@ describeOverBothProtocols('Deleting from a FIFO queue', (sqs) => {
 
   it('refuses a delete by the handle of an earlier receive', async () => {
     const { url, first } = await receivedQueue(sqs, ['g-1']);
-    await endTimeouts(sqs, url);
+    await sqs.endTimeouts(url);
     const [again] = await take(sqs, url);
     expect(await refusal(sqs.delete(url, first))).toEqual(handleExpired(first.ReceiptHandle));
     expect(await sqs.counts(url)).toMatchObject({ inFlight: 1 });
@@ -219,7 +205,7 @@ describeOverBothProtocols('Changing visibility in a FIFO queue', (sqs) => {
     }
     await sqs.change(url, one, 0);
     await sqs.delete(url, two);
-    await endTimeouts(sqs, url);
+    await sqs.endTimeouts(url);
     for (const message of [one, two, three]) {
       for (const seconds of [0, 30]) {
         expect(await refusal(sqs.change(url, message, seconds))).toEqual(
@@ -232,7 +218,7 @@ describeOverBothProtocols('Changing visibility in a FIFO queue', (sqs) => {
 
   it('refuses a change by the handle of an earlier receive, and leaves the later one alone', async () => {
     const { url, first } = await receivedQueue(sqs, ['g-1']);
-    await endTimeouts(sqs, url);
+    await sqs.endTimeouts(url);
     await take(sqs, url);
     expect(await refusal(sqs.change(url, first, 0))).toEqual(notAvailable(first.ReceiptHandle));
     expect(await take(sqs, url)).toEqual([]);

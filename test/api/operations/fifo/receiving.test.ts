@@ -124,12 +124,13 @@ describeOverBothProtocols('Receiving from a FIFO queue', (sqs) => {
   });
 
   it('returns messages first and in order when their timeout is over', async () => {
-    const url = await createFifoQueue(sqs, { VisibilityTimeout: '1' });
+    const url = await createFifoQueue(sqs, { VisibilityTimeout: '600' });
     await postAll(sqs, url, ['g-1', 'g-2']);
     await take(sqs, url);
     await postAll(sqs, url, ['g-3']);
     expect(await take(sqs, url)).toEqual([]);
-    const again = await take(sqs, url, { WaitTimeSeconds: 5, AttributeNames: ['All'] });
+    await sqs.endTimeouts(url);
+    const again = await take(sqs, url, { AttributeNames: ['All'] });
     expect(bodies(again)).toEqual(['g-1', 'g-2', 'g-3']);
     expect(again.map(({ Attributes }) => Attributes?.ApproximateReceiveCount)).toEqual([
       ...['2', '2', '1'],

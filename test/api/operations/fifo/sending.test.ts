@@ -144,10 +144,11 @@ describeOverBothProtocols('Sending to a FIFO queue', (sqs) => {
   });
 
   it('delays by the delay of the queue, in order', async () => {
-    const url = await createFifoQueue(sqs, { DelaySeconds: '1' });
+    const url = await createFifoQueue(sqs, { DelaySeconds: '600' });
     await postAll(sqs, url, ['g-1', 'h-1', 'g-2']);
     expect(await take(sqs, url)).toEqual([]);
     expect(await sqs.counts(url)).toEqual({ visible: 0, inFlight: 0, delayed: 3 });
+    await sqs.endTimeouts(url);
     const seen: string[] = [];
     while (seen.length < 3) {
       const received = await take(sqs, url, { WaitTimeSeconds: 5 });
