@@ -104,7 +104,7 @@ async function fillSource(): Promise<Moved> {
 
 async function restore(client: Client, moved: Moved, hasSequences: boolean): Promise<void> {
   for (const [name, content] of moved.tables) {
-    await client.query(`truncate trunkline.${name}`);
+    await client.query(`delete from trunkline.${name}`);
     await client.query(
       `insert into trunkline.${name} select * from json_populate_recordset(null::trunkline.${name}, $1)`,
       [content],

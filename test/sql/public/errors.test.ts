@@ -231,6 +231,15 @@ const wrongCalls: Record<string, WrongCall[]> = {
     ['TQ013', { ...standard, label: null }],
     ['TQ012', { ...standard, label: 'a' }],
   ],
+  record_message_error: [
+    ...wrongHandles({ error: 'x' }),
+    ['TQ013', { ...standard, receipt_handle: deletedHandle, error: '' }],
+  ],
+  search_messages: [
+    ...wrongQueues(),
+    ['TQ012', { ...standard, max_number_of_messages: 0 }],
+    ['TQ012', { ...standard, cursor: 'x' }],
+  ],
   pause_queue: wrongQueues(),
   resume_queue: wrongQueues(),
   discard_messages: [

@@ -53,7 +53,8 @@ it('writes no literal that means something else where a backslash escapes', asyn
       .filter((file) => file.endsWith('.sql'))
       .map(async (file) => {
         const text = await readFile(resolve(migrations, file), 'utf8');
-        return /(?<!E)'[^'\n]*\\/.test(text) ? [file] : [];
+        const tokens = text.match(/--.*|\$re\$.*?\$re\$|\be'(?:\\.|[^'\\])*'|'[^']*'/gi) ?? [];
+        return tokens.some((token) => /^'.*\\/s.test(token)) ? [file] : [];
       }),
   );
   expect(dependent.flat()).toEqual([]);
