@@ -15,7 +15,7 @@ begin
   elsif jsonb_typeof(p_condition) <> 'object' then
     return format('exists(%s ? (@ == %s))', v_values, p_condition);
   end if;
-  select * into v_operator, v_operand from jsonb_each(p_condition);
+  select * into v_operator, v_operand from jsonb_each(p_condition) limit 1;
   if not found or p_condition - v_operator <> '{}' then
     perform trunkline._reject_filter('Only one key allowed in match expression');
   end if;
