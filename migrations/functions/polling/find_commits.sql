@@ -125,8 +125,8 @@ begin
       v_busy_seconds := v_busy_seconds + pg_catalog.date_part('epoch', pg_catalog.clock_timestamp() - v_started_at);
     end if;
     exit when pg_catalog.clock_timestamp() >= v_deadline;
-    -- Backs off as unrelated commits use up CPU time. pg_sleep rounds up to 4 ms.
-    perform pg_catalog.pg_sleep(least(greatest(0.0035, v_busy_seconds * 3), 0.025));
+    -- Backs off as unrelated commits use up CPU time. pg_sleep rounds up to 7 ms.
+    perform pg_catalog.pg_sleep(least(greatest(0.0065, v_busy_seconds * 3), 0.025));
   end loop;
 end
 $$;
