@@ -38,6 +38,8 @@ export const latency: Benchmark = {
     const [idle, poll] = [nobody(server.pid), longPoll(server, 'polled')];
     const [onPg, onKysely] = [consumer(url, 'pg'), consumer(url, 'kysely', 'Kysely')];
     run.progress('Idle costs');
+    // The server takes its first statistics of new queues within ten seconds.
+    await sleep(run.isQuick ? 0 : 11_000);
     const costs = await measureIdleCosts(
       'An idle database',
       client,
@@ -159,13 +161,15 @@ async function compareSenders(
   const connections = await Promise.all(
     Array.from({ length: senderCount }, () => openClient(url, run.closeAtEnd)),
   );
-  for (let round = 0; round <= run.rounds; round += 1) {
-    run.progress(`Round ${round} of ${run.rounds}: senders`);
+  // The expected difference is smaller than the noise of a few rounds.
+  const rounds = run.isQuick ? 1 : run.rounds * 4;
+  for (let round = 0; round <= rounds; round += 1) {
+    run.progress(`Round ${round} of ${rounds}: senders`);
     for (const { name, start } of round % 2 === 0 ? [waiter, idle] : [idle, waiter]) {
       const stop = await start(() => {});
       const { messagesPerSecond } = await runLoad({
         connections,
-        seconds: run.seconds * 0.3,
+        seconds: run.seconds * 0.2,
         step: (connection) => send(connection, 'busy').then(() => 1),
       });
       await stop();

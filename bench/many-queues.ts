@@ -135,7 +135,9 @@ function pollEveryQueue({ url, pid, queueUrls }: Site, name: string, startSecond
         connections.push(connection);
         while (!isStopped) {
           // Like an SDK, it retries after a pause when the server is too busy.
-          await connection.receive(queueUrl, 1, pollSeconds).catch(() => sleep(isStopped ? 0 : 1_000));
+          await connection
+            .receive(queueUrl, 1, pollSeconds)
+            .catch(() => sleep(isStopped ? 0 : 1_000));
         }
       });
       await sleep(startSeconds * 1_000);

@@ -2,7 +2,7 @@ import type { Client } from 'pg';
 import type { Benchmark } from './harness/benchmark.ts';
 import { Comparison } from './harness/comparison.ts';
 import { runLoad } from './harness/load.ts';
-import { messageBody, nextAttributes } from './harness/messages.ts';
+import { messageBody, nextAttributes, nextValues } from './harness/messages.ts';
 import { openClient } from './harness/postgres.ts';
 import { truncateMessages } from './harness/truncate-messages.ts';
 import { startTrunkline } from './harness/trunkline-server.ts';
@@ -78,7 +78,8 @@ export const topics: Benchmark = {
       for (const { comparison, row, column, text } of cases) {
         run.progress(`Round ${round} of ${run.rounds}: ${row}, ${column}`);
         const step = async (): Promise<number> => {
-          await client.query({ name: row + column, text, values: [messageBody, nextAttributes()] });
+          const attributes = column === 'pgmq' ? JSON.stringify(nextValues()) : nextAttributes();
+          await client.query({ name: row + column, text, values: [messageBody, attributes] });
           return 1;
         };
         await step();
