@@ -1,6 +1,8 @@
 -- Stores messages in a standard queue, except those whose id is null. Returns how many it stored.
 --
 -- A null delay means the queue's, and a null sender its account. A null array stands for an array of nulls.
+-- p_queue_ids names a queue for each message instead of p_queue. Then all messages need ids, delays and senders, and
+-- only p_queue's noisy groups are known.
 create or replace function trunkline._store_standard_messages(
   p_queue trunkline.queues,
   p_message_ids uuid[],
@@ -10,7 +12,8 @@ create or replace function trunkline._store_standard_messages(
   p_trace_headers text[],
   p_group_ids text[],
   p_sender_ids text[],
-  p_now timestamptz default null
+  p_now timestamptz default null,
+  p_queue_ids bigint[] default null
 )
 returns bigint
 language plpgsql
@@ -28,7 +31,12 @@ begin
   end if;
   -- The commit horizon requires this order: the transaction id, a write, the clock.
   v_transaction_id := pg_current_xact_id();
-  insert into trunkline.count_deltas (queue_id, added, removed) values (p_queue.id, v_count, 0);
+  if p_queue_ids is null then
+    insert into trunkline.count_deltas (queue_id, added, removed) values (p_queue.id, v_count, 0);
+  else
+    insert into trunkline.count_deltas (queue_id, added, removed)
+    select queue_id, count(*), 0 from unnest(p_queue_ids) as queue_id group by queue_id;
+  end if;
   v_now := coalesce(p_now, clock_timestamp());
 
   if p_queue.has_noisy_groups then
@@ -39,7 +47,7 @@ begin
     queue_id, id, visible_at, sent_at, message_id, sender_id, group_id, trace_header, attributes, is_preferred, body
   )
   select
-    p_queue.id,
+    coalesce(given.queue_id, p_queue.id),
     nextval('trunkline.messages_id_seq'),
     v_now + make_interval(secs => coalesce(given.delay_seconds, p_queue.delay_seconds)),
     v_now,
@@ -52,6 +60,7 @@ begin
     given.body
   from (
     select
+      unnest(p_queue_ids) as queue_id,
       unnest(p_message_ids) as message_id,
       unnest(p_bodies) as body,
       unnest(p_delays_seconds) as delay_seconds,

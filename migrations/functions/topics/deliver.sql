@@ -55,9 +55,10 @@ declare
   v_needs_envelopes boolean;
   v_documents jsonb;
   v_all_numbers integer[];
+  v_bytes bigint := 0;
   v_target record;
   v_failures trunkline.delivery_failures[];
-  v_ignored record;
+  v_ignored bigint;
 begin
   -- Read once, so that a concurrent change cannot need a filter document or an envelope that was not prepared.
   select array_agg(subscription), bool_or(filter is not null), bool_or(not is_raw), max(nullif(authority, 'owner'))
@@ -72,6 +73,7 @@ begin
   end if;
   for v_number in 1..cardinality(p_notifications) loop
     v_all_numbers[v_number] := v_number;
+    v_bytes := v_bytes + p_notifications[v_number].raw_size_bytes + 1024;
     v_needs_envelopes := v_needs_envelopes or p_notifications[v_number].raw_failure is not null;
   end loop;
   if v_has_filters then
@@ -81,11 +83,13 @@ begin
     p_notifications := trunkline._with_envelopes(p_topic, p_notifications, p_base_url, p_now);
   end if;
 
-  -- One row for each target queue, in lock order. `offset 0` keeps the planner from repeating a step's expressions.
+  -- One row for each FIFO or noisy queue, in lock order. Other queues share rows of about 16 MB, and so an INSERT.
+  -- `offset 0` keeps the planner from repeating a step's expressions.
   for v_target in
     with matched as (
       select
         subscription.id,
+        subscription.ordinality,
         subscription.queue_account_id,
         subscription.queue_name,
         subscription.is_raw,
@@ -98,7 +102,7 @@ begin
           when subscription.filter is null then v_all_numbers
           else array(select jsonb_path_query(v_documents, subscription.filter)::integer)
         end) as number
-      from unnest(v_subscriptions) as subscription
+      from unnest(v_subscriptions) with ordinality as subscription
       left join lateral (
         select
           queue.id,
@@ -127,7 +131,7 @@ begin
     ),
     routed as (
       select
-        id, queue_account_id, queue_name, dead_letter_queue_name, number, reason,
+        id, ordinality, queue_account_id, queue_name, dead_letter_queue_name, number, reason,
         -- If no queue can take the raw form, the dead-letter queue gets the envelope.
         is_raw and p_notifications[number].raw_failure is null as is_raw,
         case when reason is null then queue_id else trunkline._subscription_dead_letter_queue(
@@ -135,11 +139,31 @@ begin
           p_notifications[number], is_raw
         ) end as target_id
       from checked
-      order by target_id, number
+      offset 0
+    ),
+    batched as (
+      select routed.*, target.*
+      from routed
+      left join lateral (
+        select
+          queue.delay_seconds::bigint,
+          case
+            when queue.is_fifo or queue.has_noisy_groups then queue.id
+            else -1 - ordinality * v_bytes / 16000000
+          end as batch
+        from trunkline.queues as queue
+        where queue.id = target_id
+        offset 0
+      ) as target on true
+      order by batch, number
     )
-    -- The aggregates keep the order of `routed`.
+    -- The aggregates keep the order of `batched`.
     select
-      (select queue from trunkline.queues as queue where queue.id = target_id) as queue,
+      (select queue from trunkline.queues as queue where queue.id = batch) as queue,
+      array_agg(target_id) as queue_ids,
+      array_agg(delay_seconds) as delays_seconds,
+      array_agg(queue_account_id) as sender_ids,
+      array_agg(gen_random_uuid()) as message_ids,
       array_agg(case
         when is_raw then p_notifications[number].body
         else p_notifications[number].envelope_head || id || p_notifications[number].envelope_tail
@@ -155,22 +179,25 @@ begin
         p_now, p_topic.account_id, p_topic.name, id, queue_account_id, queue_name, p_notifications[number].message_id,
         reason, case when target_id is not null then dead_letter_queue_name end
       )::trunkline.delivery_failures) filter (where reason is not null) as failures
-    from routed
-    group by target_id
-    order by target_id
+    from batched
+    group by batch
+    order by batch
   loop
     v_failures := v_failures || v_target.failures;
     continue when v_target.bodies is null;
-    v_ignored := trunkline._store_messages(
-      v_target.queue,
-      v_target.bodies,
-      null,
-      v_target.attributes,
-      case when (v_target.queue).is_fifo = p_topic.is_fifo then v_target.group_ids end,
-      case when (v_target.queue).is_fifo then v_target.deduplication_ids end,
-      v_target.trace_headers
-    );
-    queue_ids := array_append(queue_ids, (v_target.queue).id);
+    if (v_target.queue).is_fifo then
+      perform trunkline._store_messages(
+        v_target.queue, v_target.bodies, null, v_target.attributes, v_target.group_ids, v_target.deduplication_ids,
+        v_target.trace_headers
+      );
+    else
+      v_ignored := trunkline._store_standard_messages(
+        v_target.queue, v_target.message_ids, v_target.bodies, v_target.delays_seconds, v_target.attributes,
+        v_target.trace_headers, case when not p_topic.is_fifo then v_target.group_ids end, v_target.sender_ids, null,
+        v_target.queue_ids
+      );
+    end if;
+    queue_ids := queue_ids || array(select distinct unnest(v_target.queue_ids));
   end loop;
 
   if v_failures is not null then

@@ -48,6 +48,50 @@ describe('publish', () => {
     }
   });
 
+  it.each([1, 200_000])(
+    'applies the settings of each queue to a batch with bodies of %i bytes',
+    async (bytes) => {
+      const topic = await createTopic(pool);
+      const subscribe = () => subscribeNewQueue(pool, topic);
+      const queues = [await subscribe(), await subscribe(), await subscribe(), await subscribe()];
+      const [, delayed, noisy] = queues;
+      await call(pool, 'set_queue_attributes', {
+        queue_name: delayed,
+        attributes: { DelaySeconds: '600' },
+      });
+      await pool.query(
+        `with queue as (update trunkline.queues set has_noisy_groups = true where name = $1 returning id)
+      insert into trunkline.noisy_groups select id, 'loud', now() from queue`,
+        [noisy],
+      );
+      await pool.query(`select trunkline.publish_batch($1, array_fill(repeat('x', $2), '{30}'))`, [
+        topic,
+        bytes,
+      ]);
+      const { rows } = await pool.query(
+        `select
+        (select sum(added)::integer from trunkline.count_deltas where queue_id = queue.id) as counted,
+        count(*)::integer as stored,
+        bool_and(visible_at > now()) as delayed,
+        bool_and(is_preferred is true) as preferred
+      from trunkline.queues as queue
+      join trunkline.messages on queue_id = queue.id
+      where name = any ($1)
+      group by queue.id
+      order by queue.id`,
+        [queues],
+      );
+      expect(rows).toEqual(
+        queues.map((name) => ({
+          counted: 30,
+          stored: 30,
+          delayed: name === delayed,
+          preferred: name === noisy,
+        })),
+      );
+    },
+  );
+
   it('gives each raw copy of a batch its own ID and attributes', async () => {
     const topic = await createTopic(pool);
     const queues = [await subscribeNewQueue(pool, topic), await subscribeNewQueue(pool, topic)];
