@@ -19,7 +19,7 @@ export async function runDrains<Connection>(
 ): Promise<Pick<Throughput, 'messagesPerSecond'>> {
   const backlog = isQuick
     ? { maxMessages: 2_000, seconds: 0.2 }
-    : { maxMessages: 20_000, seconds: 5 };
+    : { maxMessages: 10_000, seconds: 1 };
   let messages = 0;
   let drainSeconds = 0;
   while (drainSeconds < seconds) {
