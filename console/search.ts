@@ -41,7 +41,7 @@ export function useSteps<Step extends Position>(
 ): Steps<Step> {
   const [stored, store] = useState<State<Step> & { path: string }>({ ...initial, path });
   const state: State<Step> = stored.path === path ? stored : initial;
-  const running = useRef<AbortController>();
+  const running = useRef<AbortController | undefined>(undefined);
 
   const run = async (earlier: readonly Step[]): Promise<void> => {
     running.current?.abort();

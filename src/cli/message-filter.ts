@@ -1,5 +1,6 @@
 import type { InferredOptionTypes } from 'yargs';
-import { filterStates, type MessageFilter } from '../client/message-search.ts';
+import type { MessageFilter } from '../client/message-search.ts';
+import { filterStates } from '../client/message-states.ts';
 import { CommandError } from './command-error.ts';
 
 const string = { type: 'string', requiresArg: true } as const;

@@ -3,10 +3,7 @@ import {
   type MessageAttributeValues,
   type StoredAttributes,
 } from './message-attributes.ts';
-
-export const backlogStates = ['visible', 'in_flight', 'delayed'] as const;
-export const outcomes = ['deleted', 'discarded', 'expired'] as const;
-export const filterStates = [...backlogStates, 'archived', ...outcomes] as const;
+import { type backlogStates, outcomes } from './message-states.ts';
 
 export function searchesArchive({ state }: MessageFilter): boolean {
   return state === 'archived' || outcomes.some((outcome) => outcome === state);

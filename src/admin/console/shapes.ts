@@ -1,5 +1,5 @@
 import Type, { type Static, type TSchema } from 'typebox';
-import { backlogStates, filterStates, outcomes } from '../../client/message-search.ts';
+import { backlogStates, filterStates, outcomes } from '../../client/message-states.ts';
 
 /**
  * What the console's API under `/console/api` accepts and returns. The server checks requests by these shapes and
