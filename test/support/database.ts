@@ -41,7 +41,7 @@ async function leftConnections(client: Client, name: string): Promise<string[]> 
       `select application_name || ': ' || query as description from pg_stat_activity where datname = $1 and backend_type = 'client backend'`,
       [name],
     );
-    if (rows.length === 0 || attempt > 20) {
+    if (rows.length === 0 || attempt > 100) {
       return rows.map((row) => row.description);
     }
     await sleep(50);

@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto';
+import type { Background } from '../background.ts';
 import type { Connection, Executor } from '../executor.ts';
 import { runInTransaction } from '../transaction.ts';
 import { TimeoutError } from './calls.ts';
@@ -22,6 +23,7 @@ where application_name = $1::text and state = 'active' and query !~* '^rollback'
 export class AdapterConnections implements Connections {
   readonly permits = new Semaphore(0);
   readonly #database: Executor | Connection<unknown>;
+  readonly #background: Background;
   #open = 0;
   /** The most transactions that were ever open at once: a lower bound on the size of the pool. */
   #peak = 0;
@@ -29,8 +31,9 @@ export class AdapterConnections implements Connections {
   #probeAtMs = 0;
   #probeIntervalMs = firstProbeIntervalMs;
 
-  constructor(database: Executor | Connection<unknown>) {
+  constructor(database: Executor | Connection<unknown>, background: Background) {
     this.#database = database;
+    this.#background = background;
   }
 
   get isSingle(): boolean {
@@ -47,7 +50,7 @@ export class AdapterConnections implements Connections {
       await endsWithin(this.permits.changed(signal), untilProbeMs);
       return;
     }
-    this.#probing ??= this.#probe(this.permits.limit + wanted + 1).finally(() => {
+    this.#probing ??= this.#probe(this.permits.limit + wanted + 1, signal).finally(() => {
       this.#probing = undefined;
     });
     await abortable(this.#probing, signal);
@@ -60,7 +63,11 @@ export class AdapterConnections implements Connections {
   ): Promise<void> {
     const name = `trunkline-consumer-${randomBytes(8).toString('hex')}`;
     // The rollback queues behind a running statement. If canceling fails, it follows when that statement ends.
-    const cancel = (): void => void this.#database.query(cancelStatement, [name]).catch(() => {});
+    const cancel = (): void =>
+      void this.#background
+        .tracked(this.#database)
+        .query(cancelStatement, [name])
+        .catch(() => {});
     try {
       await this.#counted(database, async (transaction, executor) => {
         signal.throwIfAborted();
@@ -75,23 +82,29 @@ export class AdapterConnections implements Connections {
   }
 
   /** Finds out whether the pool has `size` connections, by opening empty transactions until one has to wait. */
-  async #probe(size: number): Promise<void> {
+  async #probe(size: number, signal: AbortSignal): Promise<void> {
     const held = new Semaphore(0);
     try {
       while (this.#peak < size) {
+        signal.throwIfAborted();
         const opened = new Promise<void>((resolve, reject) => {
-          this.#counted(this.#database, async () => {
+          const transaction = this.#counted(this.#database, async () => {
             resolve();
             await held.acquire();
-          }).catch(reject);
+          });
+          this.#background.track(transaction).catch(reject);
         });
         const isFirstProbe = this.permits.limit === 0;
         const timeoutMs = (isFirstProbe && firstConnectionsMs[this.#open]) || nextConnectionMs;
-        if (!(await endsWithin(opened, timeoutMs))) {
+        if (!(await endsWithin(abortable(opened, signal), timeoutMs))) {
           throw new TimeoutError(timeoutMs);
         }
       }
     } catch (error) {
+      if (signal.aborted) {
+        // Other consumers that were waiting for this probe start their own.
+        return;
+      }
       if (this.#peak === 0) {
         throw error;
       }

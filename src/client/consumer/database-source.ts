@@ -1,4 +1,5 @@
 import { inspect } from 'node:util';
+import { backgroundOf } from '../background.ts';
 import { type DatabaseLike, databaseOf, type TransactionOf, toConnection } from '../database.ts';
 import { ReceiptHandleExpiredError, TrunklineError } from '../error.ts';
 import type { Executor } from '../executor.ts';
@@ -25,7 +26,7 @@ function connectionsOf(database: DatabaseLike): Connections {
     connectionsByPool.get(poolOf(database)) ??
     (isPgPool(database)
       ? new PgConnections(database)
-      : new AdapterConnections(toConnection(database)));
+      : new AdapterConnections(toConnection(database), backgroundOf(database)));
   connectionsByPool.set(poolOf(database), connections);
   return connections;
 }
@@ -159,6 +160,10 @@ export class DatabaseSource<Database extends DatabaseLike>
 
   async maintain(request: MaintenanceRequest, options?: CallOptions): Promise<void> {
     await this.#trunkline.runMaintenance({ ...request, onlyIfDue: true }, this.#executor(options));
+  }
+
+  async settle(): Promise<void> {
+    await backgroundOf(databaseOf(this.#trunkline)).settle();
   }
 
   #executor(options: CallOptions | undefined): Executor | undefined {

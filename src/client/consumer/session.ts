@@ -12,8 +12,8 @@ import { Semaphore } from './semaphore.ts';
 import type { MinimalSource, TransactionPermits } from './source.ts';
 import { endsWithin, pauseAfterFailure } from './waits.ts';
 
-/** How long a stop waits for the messages of abandoned handlers to be released. */
-const releaseTimeoutMs = 1_000;
+/** How long a stop waits for the messages of abandoned handlers to be released, and for background statements. */
+const cleanupTimeoutMs = 1_000;
 
 /** A consumer from one start to the next stop. Decides when to receive, and when each message gets its turn. */
 export class Session<Transaction> {
@@ -28,6 +28,7 @@ export class Session<Transaction> {
   readonly #groups = new Map<string, Promise<void>>();
   readonly #stopping = new AbortController();
   readonly #receiving: Promise<void>;
+  readonly #maintaining: Promise<void> | undefined;
   readonly #isFifo: boolean;
 
   constructor(
@@ -46,8 +47,11 @@ export class Session<Transaction> {
     this.#isFifo = options.source.queueName?.endsWith('.fifo') === true;
     this.#receiving = this.#receiveUntilStopped();
     if (settings.maintenance) {
-      void maintainUntilStopped(this.#source, this.#calls, this.#stopping.signal, (error) =>
-        reportFailure(events, error, 'maintenance'),
+      this.#maintaining = maintainUntilStopped(
+        this.#source,
+        this.#calls,
+        this.#stopping.signal,
+        (error) => reportFailure(events, error, 'maintenance'),
       );
     }
   }
@@ -57,13 +61,18 @@ export class Session<Transaction> {
     this.#stopping.abort();
     const drained = this.#drain();
     let abandoned = 0;
+    let released: Promise<unknown> | undefined;
     if (!(await endsWithin(drained, timeoutMs))) {
       this.#processor.abort();
       if (!(await endsWithin(drained, abortGraceMs))) {
         abandoned = this.#processor.runningHandlers;
-        await endsWithin(this.#processor.abandon(), releaseTimeoutMs);
+        released = this.#processor.abandon();
       }
     }
+    await endsWithin(
+      Promise.allSettled([released, this.#maintaining, this.#source.settle?.()]),
+      cleanupTimeoutMs,
+    );
     this.#calls.close();
     // Lets the canceled calls report their errors before `stopped` is emitted.
     await setImmediate();

@@ -48,6 +48,8 @@ export interface MessageSource {
   recordError?(message: Message, error: unknown, options?: CallOptions): Promise<boolean>;
   /** Runs any background work that is due. A consumer calls it every few seconds. */
   maintain?(request: MaintenanceRequest, options?: CallOptions): Promise<void>;
+  /** Waits for calls that the source started on its own. A consumer calls it as it stops. */
+  settle?(): Promise<void>;
 }
 
 /** What a consumer requires of a source. Without `deadLetter`, a `DeadLetterError` is an ordinary failure. */

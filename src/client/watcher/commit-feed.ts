@@ -86,14 +86,18 @@ async function readCommits(
 /** For the pool of an ORM, which may have no connection to spare. */
 export class SharedFeed implements CommitFeed {
   readonly #executor: Executor;
+  #isAvailable = false;
 
   constructor(executor: Executor) {
     this.#executor = executor;
   }
 
   async read(cursor: string | null, ignoredIds: readonly string[]): Promise<Commits> {
-    if (cursor === null) {
+    if (!this.#isAvailable) {
       await requireAvailable(this.#executor);
+      this.#isAvailable = true;
+      // One statement per read: by now the last poll may have ended, and the pool with it.
+      return { cursor, queues: [], pauseMs: 0 };
     }
     return await readCommits(this.#executor, polling, cursor, ignoredIds);
   }

@@ -57,6 +57,10 @@ export class IdleChecks {
       if (!this.#isAvailable) {
         await requireAvailable(this.#executor);
         this.#isAvailable = true;
+        // By now the last poll may have ended, and the pool with it.
+        if (this.#polls.size === 0) {
+          return [];
+        }
       }
       const rows = await withDeadline(
         callForRows<{ name: string }>(this.#executor, statement, [JSON.stringify([...queueNames])]),

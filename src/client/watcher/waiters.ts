@@ -1,3 +1,4 @@
+import { backgroundOf } from '../background.ts';
 import { isPgPool, type Pool } from '../consumer/pg-connections.ts';
 import { type DatabaseLike, toConnection } from '../database.ts';
 import type { Executor } from '../executor.ts';
@@ -17,7 +18,7 @@ export function waitersOf(database: DatabaseLike): Waiters | undefined {
   if (watcher !== undefined && !waitersByWatcher.has(watcher)) {
     const pool = driverPoolOf(database);
     const executor = isPgPool(pool) ? (pool as Pool & Executor) : toConnection(database);
-    waitersByWatcher.set(watcher, new Waiters(watcher, executor));
+    waitersByWatcher.set(watcher, new Waiters(watcher, backgroundOf(database).tracked(executor)));
   }
   return watcher && waitersByWatcher.get(watcher);
 }

@@ -1,3 +1,4 @@
+import { backgroundOf } from '../background.ts';
 import { isPgPool, overflowFor, type Pool } from '../consumer/pg-connections.ts';
 import { type DatabaseLike, toConnection } from '../database.ts';
 import { driverPoolOf, poolOf } from '../internals.ts';
@@ -16,7 +17,11 @@ export function watcherOf(database: DatabaseLike): CommitWatcher | undefined {
   const pool = isPgPool(driverPool) ? driverPool : poolOf(database);
   const watcher =
     watchers.get(pool) ??
-    new CommitWatcher(isPgPool(pool) ? feedBeside(pool) : new SharedFeed(connection));
+    new CommitWatcher(
+      isPgPool(pool)
+        ? feedBeside(pool)
+        : new SharedFeed(backgroundOf(database).tracked(connection)),
+    );
   watchers.set(pool, watcher);
   return watcher;
 }
