@@ -111,6 +111,7 @@ declare
   v_found record;
   v_started_at timestamptz;
   v_busy_seconds double precision := 0;
+  v_ignored boolean;
 begin
   loop
     -- The snapshot changes whenever a writing transaction ends, and reading it touches no table.
@@ -125,8 +126,9 @@ begin
       v_busy_seconds := v_busy_seconds + pg_catalog.date_part('epoch', pg_catalog.clock_timestamp() - v_started_at);
     end if;
     exit when pg_catalog.clock_timestamp() >= v_deadline;
-    -- Backs off as unrelated commits use up CPU time. pg_sleep rounds up to 7 ms.
-    perform pg_catalog.pg_sleep(least(greatest(0.0065, v_busy_seconds * 3), 0.025));
+    -- Backs off as unrelated commits use up CPU time. pg_sleep rounds up to 5 ms. `perform` would start the executor,
+    -- which doubles the cost of waiting.
+    v_ignored := pg_catalog.pg_sleep(least(greatest(0.0045, v_busy_seconds * 3), 0.025)) is null;
   end loop;
 end
 $$;
