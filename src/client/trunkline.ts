@@ -2,10 +2,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { limits } from '../sqs/limits.ts';
 import { withoutForbiddenCharacters } from '../sqs/text.ts';
 import { call, callForRows, optionalText } from './call.ts';
+import { isPgPool } from './consumer/pg-connections.ts';
 import {
   type DatabaseLike,
   databaseKey,
-  databaseOf,
   type TransactionLike,
   type TransactionOf,
   toConnection,
@@ -15,6 +15,7 @@ import { withSentDigests } from './deprecated-digests.ts';
 import { describeError } from './describe-error.ts';
 import { TrunklineError } from './error.ts';
 import type { Connection, Executor } from './executor.ts';
+import type { PgPool } from './executors/pg.ts';
 import { isAutocommit } from './internals.ts';
 import { defaultMaximumPauseMs, pollUntilFound } from './long-poll.ts';
 import { type Message, type ReceivedRow, toMessage } from './message.ts';
@@ -56,6 +57,8 @@ export interface TrunklineOptions {
   maximumPauseMs?: number;
   /** Whether commits wake waiting receives, which takes one extra connection per `pg` pool; true by default. */
   watchCommits?: boolean;
+  /** A `pg` Pool for the same database and role. Wakes receives sooner if an ORM hides its pool, or a pooler is used. */
+  watcherPool?: PgPool | undefined;
   /** `openTelemetry` of `trunkline/opentelemetry`; none by default. */
   tracing?: Tracing | undefined;
 }
@@ -70,7 +73,7 @@ export interface TrunklineOptions {
 export class Trunkline<Database extends DatabaseLike = DatabaseLike> extends Topics {
   readonly #connection: Executor | Connection<unknown>;
   readonly #maximumPauseMs: number;
-  readonly #watchesCommits: boolean;
+  readonly #watched: DatabaseLike | undefined;
   readonly #tracing: Tracing | undefined;
 
   /** @param database a pg Pool, a Kysely instance, or what an adapter made. The caller ends it. */
@@ -79,7 +82,11 @@ export class Trunkline<Database extends DatabaseLike = DatabaseLike> extends Top
     this.#connection = toConnection(database);
     Object.defineProperty(this, databaseKey, { value: database });
     this.#maximumPauseMs = options.maximumPauseMs ?? defaultMaximumPauseMs;
-    this.#watchesCommits = options.watchCommits ?? true;
+    const { watcherPool } = options;
+    if (watcherPool !== undefined && !isPgPool(Object(watcherPool))) {
+      throw new TypeError('watcherPool must be a pg Pool.');
+    }
+    this.#watched = (options.watchCommits ?? true) ? (watcherPool ?? database) : undefined;
     this.#tracing = options.tracing;
   }
 
@@ -145,7 +152,7 @@ export class Trunkline<Database extends DatabaseLike = DatabaseLike> extends Top
       waitTimeSeconds > 0
         ? pollUntilFound(look, {
             queueName: request.queueName,
-            waiters: this.#watchesCommits ? waitersOf(databaseOf(this)) : undefined,
+            waiters: this.#watched && waitersOf(this.#watched),
             waitTimeSeconds,
             maximumPauseMs,
             signal,

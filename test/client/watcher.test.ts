@@ -104,6 +104,22 @@ it("never blocks on a query builder's pool", async () => {
   expect(statements.join()).not.toContain('_wait_for_commits');
 });
 
+it('blocks beside a watcherPool, leaving its only connection free', async () => {
+  const pool = openPool();
+  const db = new Kysely<object>({ dialect: new PostgresDialect({ pool }) });
+  const polled = poll(new Trunkline(db, { ...options, watcherPool: pool }));
+  await expect.poll(watcherPids).toHaveLength(1);
+  expect(pool.idleCount).toBe(1);
+  await send();
+  expect(await polled).toHaveLength(1);
+});
+
+it('rejects a watcherPool that is not a pg Pool', () => {
+  expect(() => new Trunkline(database.pool, { watcherPool: database.url as never })).toThrow(
+    'watcherPool must be a pg Pool.',
+  );
+});
+
 it('catches up after losing its connection', async () => {
   const polled = poll(new Trunkline(openPool(), options));
   await expect.poll(watcherPids).toHaveLength(1);
