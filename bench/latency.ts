@@ -54,6 +54,7 @@ export const latency: Benchmark = {
       { ...poll, send: () => send(client, 'polled') },
       { ...onPg, send: () => send(client, 'pg') },
       { ...onKysely, send: () => send(client, 'kysely') },
+      { ...consumer(url, 'kysely', 'Kysely with watcherPool'), send: () => send(client, 'kysely') },
       ...(hasGraphile ? [graphileWorker(client, url)] : []),
       {
         ...longPoll(server, 'local'),
@@ -83,7 +84,7 @@ function notifyAndReceive(sender: Client, listener: Client): Path {
     name: 'NOTIFY and a receive',
     send: () => send(sender, 'notified', `, pg_notify('bench', '')`),
     async start(onMessage) {
-      listener.on('notification', async () => {
+      listener.removeAllListeners('notification').on('notification', async () => {
         await listener.query({
           name: 'receive',
           text: `select * from trunkline.receive_message('notified')`,
@@ -113,41 +114,45 @@ function graphileWorker(sender: Client, url: string): Path {
   };
 }
 
-/** One path runs at a time, so that no waiter competes with another. The first is the baseline. */
+/** The paths take turns, so that no waiter competes with another and all see the same drift. The first is the baseline. */
 async function measureLatencies(run: Run, paths: readonly Path[]): Promise<Table> {
-  const [warmUps, samples] = run.isQuick ? [1, 2] : [10, 100];
-  const rows = [];
-  let baselineMs: number | undefined;
-  for (const path of paths) {
-    run.progress(`Latency: ${path.name}`);
-    const arrivals = new EventEmitter();
-    const stop = await path.start(() => void arrivals.emit('message', performance.now()));
-    const latenciesMs: number[] = [];
-    while (latenciesMs.length < warmUps + samples) {
-      // Sends at a random phase of the waiter's checks.
-      await sleep(25 + Math.random() * 40);
-      const [[arrivedAtMs], committedAtMs] = await Promise.all([
-        once(arrivals, 'message', { signal: AbortSignal.timeout(30_000) }),
-        path.send().then(() => performance.now()),
-      ]);
-      // The message can overtake the response to its send.
-      latenciesMs.push(Math.max(arrivedAtMs - committedAtMs, 0));
+  const [warmUps, samples] = run.isQuick ? [1, 2] : [10, 50];
+  const results = paths.map((path) => ({ path, latenciesMs: [] as number[] }));
+  for (let round = 1; round <= run.rounds; round += 1) {
+    for (const { path, latenciesMs } of results) {
+      run.progress(`Round ${round} of ${run.rounds}: ${path.name}`);
+      latenciesMs.push(...(await sampleLatencies(path, warmUps + samples)).slice(warmUps));
     }
-    await stop();
-    const measured = latenciesMs.slice(warmUps);
-    baselineMs ??= median(measured);
-    rows.push([
-      path.name,
-      median(measured),
-      percentile(measured, 0.95),
-      median(measured) / baselineMs,
-    ]);
   }
+  const baselineMs = median(results[0]?.latenciesMs ?? []);
   return {
-    caption: `Milliseconds from a commit to a waiting receiver, ${samples} samples`,
+    caption: `Milliseconds from a commit to a waiting receiver, ${samples * run.rounds} samples`,
     columns: ['', 'p50', 'p95', 'p50 ratio to NOTIFY'],
-    rows,
+    rows: results.map(({ path, latenciesMs }) => [
+      path.name,
+      median(latenciesMs),
+      percentile(latenciesMs, 0.95),
+      median(latenciesMs) / baselineMs,
+    ]),
   };
+}
+
+async function sampleLatencies(path: Path, count: number): Promise<number[]> {
+  const arrivals = new EventEmitter();
+  const stop = await path.start(() => void arrivals.emit('message', performance.now()));
+  const latenciesMs: number[] = [];
+  while (latenciesMs.length < count) {
+    // Sends at a random phase of the waiter's checks.
+    await sleep(25 + Math.random() * 60);
+    const [[arrivedAtMs], committedAtMs] = await Promise.all([
+      once(arrivals, 'message', { signal: AbortSignal.timeout(30_000) }),
+      path.send().then(() => performance.now()),
+    ]);
+    // The message can overtake the response to its send.
+    latenciesMs.push(Math.max(arrivedAtMs - committedAtMs, 0));
+  }
+  await stop();
+  return latenciesMs;
 }
 
 /** The waiter polls another queue, so that the cost of watching is not mixed with that of consuming. */

@@ -44,7 +44,7 @@ export function longPoll({ url, pid }: { url: string; pid: number }, queueName: 
 export function consumer(
   connectionString: string,
   queueName: string,
-  driver: 'pg' | 'Kysely' = 'pg',
+  driver: 'pg' | 'Kysely' | 'Kysely with watcherPool' = 'pg',
 ): Waiter {
   return {
     name: `Consumer on ${driver}`,
@@ -53,7 +53,8 @@ export function consumer(
       const pool = new Pool({ connectionString });
       const database =
         driver === 'pg' ? pool : new Kysely({ dialect: new PostgresDialect({ pool }) });
-      const source = new DatabaseSource(new Trunkline<DatabaseLike>(database), queueName);
+      const options = driver === 'Kysely with watcherPool' ? { watcherPool: pool } : {};
+      const source = new DatabaseSource(new Trunkline<DatabaseLike>(database, options), queueName);
       const started = new Consumer({ source, handler: async () => onMessage() });
       started.start();
       return async () => {
