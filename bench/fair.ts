@@ -27,7 +27,7 @@ interface Figures {
 
 /** How long the messages of a tenant wait beside the backlog of another. */
 export const fair: Benchmark = {
-  seconds: 60,
+  seconds: 15,
   quickSeconds: 1,
   async run(run) {
     const backlog = run.isQuick ? 20_000 : 500_000;

@@ -28,7 +28,7 @@ const filters: Record<string, (number: number) => object> = {
 
 /** Fan-out against separate sends and pgmq, and the cost of filters as subscriptions grow. */
 export const topics: Benchmark = {
-  seconds: 2,
+  seconds: 1,
   quickSeconds: 0.1,
   async run(run) {
     const databaseUrl = await run.postgres.createDatabase('topics');

@@ -17,7 +17,7 @@ interface Prepared {
 
 /** Whether a send and a receive cost the same, however much is stored, hidden or blocked. */
 export const growth: Benchmark = {
-  seconds: 2,
+  seconds: 0.5,
   quickSeconds: 0.1,
   async run(run) {
     const all: Prepared[] = [];

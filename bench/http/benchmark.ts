@@ -33,7 +33,7 @@ const sendersOnly: readonly string[] = [bareFastify, batchedInserts];
 
 /** Every request over HTTP: one message and ten at a time, with few and with many connections. */
 export const http: Benchmark = {
-  seconds: 3,
+  seconds: 0.5,
   quickSeconds: 0.1,
   async run(run) {
     const databaseUrl = await run.postgres.createDatabase('http');

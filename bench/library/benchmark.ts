@@ -12,7 +12,7 @@ const warmUpCount = 1_000;
 
 /** The Consumer with a handler that does nothing, and bulk sends, against job queues in the same database. */
 export const library: Benchmark = {
-  seconds: 5,
+  seconds: 2,
   quickSeconds: 0.5,
   async run(run) {
     const peers = new Peers([ours]);
