@@ -66,7 +66,7 @@ export async function repairMatches(
       await confirm(
         {
           redrive: `Redrive them to ${to ?? 'their source queues'}?`,
-          discard: `Permanently delete them from ${queue.name}?`,
+          discard: `Delete them from ${queue.name}?`,
           replay: `Send them to ${queue.name} again?`,
         }[action],
       );

@@ -148,7 +148,7 @@ function RepairDialog({ queue, filter, action, onClose }: RepairDialogProps) {
         <p>
           {action === 'replay'
             ? 'Copies with new message IDs will be sent to'
-            : 'They will be permanently deleted from'}{' '}
+            : 'They will be deleted from'}{' '}
           <b>{queue.name}</b>.
         </p>
       )}
