@@ -114,7 +114,7 @@ function graphileWorker(sender: Client, url: string): Path {
   };
 }
 
-/** The paths take turns, so that no waiter competes with another and all see the same drift. The first is the baseline. */
+/** Paths take turns, so that no two waiters compete and all see the same drift. The first is the baseline. */
 async function measureLatencies(run: Run, paths: readonly Path[]): Promise<Table> {
   const [warmUps, samples] = run.isQuick ? [1, 2] : [10, 50];
   const results = paths.map((path) => ({ path, latenciesMs: [] as number[] }));

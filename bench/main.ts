@@ -103,6 +103,7 @@ async function measure(
   progress.show(`Benchmark ${name}`);
   const report = await benchmark.run({ ...run, seconds, closeAtEnd: own.closeAtEnd });
   await closeOwn();
+  await run.postgres.dropDatabases();
   progress.clear();
   for (const table of report.tables) {
     say(`${formatTable(table)}\n`);

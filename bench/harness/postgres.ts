@@ -2,7 +2,7 @@ import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Client } from 'pg';
 import { startEmbeddedPostgres } from '../../src/server/embedded/index.ts';
-import type { CloseAtEnd } from './closers.ts';
+import { type CloseAtEnd, createClosers } from './closers.ts';
 import { reasonOf, UsageError } from './options.ts';
 import { storesDirectory } from './paths.ts';
 import { startTrunkline } from './trunkline-server.ts';
@@ -15,6 +15,8 @@ export interface PostgresServer {
   isDurable: boolean;
   /** A new database with Trunkline's schema; answers its URL. */
   createDatabase(purpose: string): Promise<string>;
+  /** Drops those created so far, so that vacuuming them does not disturb the next benchmark. */
+  dropDatabases(): Promise<void>;
 }
 
 /** Stopped at the end of the run, also when that comes before it has started; nothing of it is left then. */
@@ -59,9 +61,9 @@ async function prepare(
       current_setting('fsync') = 'on' and current_setting('synchronous_commit') <> 'off' as is_durable`,
   );
 
-  async function create(purpose: string, source: string): Promise<string> {
+  async function create(purpose: string, source: string, dropAtEnd: CloseAtEnd): Promise<string> {
     const name = `trunkline_bench_${process.pid}_${purpose}`;
-    closeAtEnd(async () => {
+    dropAtEnd(async () => {
       await administration.query(`drop database if exists ${name} with (force)`);
     });
     await administration.query(`create database ${name} template ${source}`);
@@ -71,12 +73,25 @@ async function prepare(
   }
 
   // A server sets up the schema when it starts.
-  const server = await startTrunkline(await create('template', 'template0'), closeAtEnd);
+  const server = await startTrunkline(
+    await create('template', 'template0', closeAtEnd),
+    closeAtEnd,
+  );
   await server.stop();
+  const databases = createClosers();
+  async function dropDatabases(): Promise<void> {
+    const [failure] = await databases.closeAll();
+    if (failure !== undefined) {
+      throw failure;
+    }
+  }
+  closeAtEnd(dropDatabases);
   return {
     description: `${rows[0]?.version} (${origin})`,
     isDurable: rows[0]?.is_durable === true,
-    createDatabase: (purpose) => create(purpose, `trunkline_bench_${process.pid}_template`),
+    createDatabase: (purpose) =>
+      create(purpose, `trunkline_bench_${process.pid}_template`, databases.closeAtEnd),
+    dropDatabases,
   };
 }
 
