@@ -6,6 +6,7 @@ import { isPgPool } from './consumer/pg-connections.ts';
 import {
   type DatabaseLike,
   databaseKey,
+  databaseOf,
   type TransactionLike,
   type TransactionOf,
   toConnection,
@@ -57,7 +58,7 @@ export interface TrunklineOptions {
   maximumPauseMs?: number;
   /** Whether commits wake waiting receives, which takes one extra connection per `pg` pool; true by default. */
   watchCommits?: boolean;
-  /** A `pg` Pool for the same database and role. Wakes receives sooner if an ORM hides its pool, or a pooler is used. */
+  /** A direct `pg` Pool for the same database and role. Wakes receives sooner behind an ORM or a pooler. */
   watcherPool?: PgPool | undefined;
   /** `openTelemetry` of `trunkline/opentelemetry`; none by default. */
   tracing?: Tracing | undefined;
@@ -73,7 +74,8 @@ export interface TrunklineOptions {
 export class Trunkline<Database extends DatabaseLike = DatabaseLike> extends Topics {
   readonly #connection: Executor | Connection<unknown>;
   readonly #maximumPauseMs: number;
-  readonly #watched: DatabaseLike | undefined;
+  readonly #watchesCommits: boolean;
+  readonly #watcherPool: PgPool | undefined;
   readonly #tracing: Tracing | undefined;
 
   /** @param database a pg Pool, a Kysely instance, or what an adapter made. The caller ends it. */
@@ -86,7 +88,8 @@ export class Trunkline<Database extends DatabaseLike = DatabaseLike> extends Top
     if (watcherPool !== undefined && !isPgPool(Object(watcherPool))) {
       throw new TypeError('watcherPool must be a pg Pool.');
     }
-    this.#watched = (options.watchCommits ?? true) ? (watcherPool ?? database) : undefined;
+    this.#watcherPool = watcherPool;
+    this.#watchesCommits = options.watchCommits ?? true;
     this.#tracing = options.tracing;
   }
 
@@ -152,7 +155,9 @@ export class Trunkline<Database extends DatabaseLike = DatabaseLike> extends Top
       waitTimeSeconds > 0
         ? pollUntilFound(look, {
             queueName: request.queueName,
-            waiters: this.#watched && waitersOf(this.#watched),
+            waiters: this.#watchesCommits
+              ? waitersOf(databaseOf(this), this.#watcherPool)
+              : undefined,
             waitTimeSeconds,
             maximumPauseMs,
             signal,

@@ -20,6 +20,7 @@ import { makeRelease } from '../upgrades/made-up-release.ts';
 
 const { untilWaiting } = useWaitingPolls();
 const database = useDatabase();
+const otherDatabase = useDatabase();
 const sender = new Trunkline(database.pool);
 const options = { maximumPauseMs: 20 };
 let queueName: string;
@@ -110,6 +111,27 @@ it('blocks beside a watcherPool, leaving its only connection free', async () => 
   const polled = poll(new Trunkline(db, { ...options, watcherPool: pool }));
   await expect.poll(watcherPids).toHaveLength(1);
   expect(pool.idleCount).toBe(1);
+  await send();
+  expect(await polled).toHaveLength(1);
+});
+
+it('keeps polling its own database if watcherPool connects to another', async () => {
+  await new Trunkline(otherDatabase.pool).createQueue({ queueName });
+  const watcherPool = openPool({ connectionString: otherDatabase.url });
+  const pool = openPool();
+  const query = vi.spyOn(pool, 'query');
+  const polled = poll(new Trunkline(pool, { maximumPauseMs: 5, watcherPool }));
+  await expect.poll(() => String(query.mock.lastCall?.[0])).toContain('_find_idle_queues');
+  await send();
+  expect(await polled).toHaveLength(1);
+  expect(watcherPool.totalCount).toBe(0);
+});
+
+it('warns if watcherPool cannot connect', async () => {
+  const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
+  const watcherPool = openPool({ options: '-c role=no_such_role' });
+  const polled = poll(new Trunkline(openPool(), { maximumPauseMs: 5, watcherPool }));
+  await expect.poll(() => warn.mock.calls.join()).toMatch(/watcherPool.*no_such_role/);
   await send();
   expect(await polled).toHaveLength(1);
 });

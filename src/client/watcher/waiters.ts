@@ -1,37 +1,57 @@
 import { backgroundOf } from '../background.ts';
 import { isPgPool, type Pool } from '../consumer/pg-connections.ts';
 import { type DatabaseLike, toConnection } from '../database.ts';
+import { describeError } from '../describe-error.ts';
 import type { Executor } from '../executor.ts';
-import { driverPoolOf } from '../internals.ts';
 import type { ChangedQueue } from './commit-feed.ts';
 import type { CommitListener, CommitWatcher } from './commit-watcher.ts';
 import { IdleChecks } from './idle-checks.ts';
-import { watcherOf } from './watcher-of.ts';
+import { sharedPoolOf, watcherOf } from './watcher-of.ts';
 
 /** How long a queue stays watched after its last poll, since a consumer polls again when its handlers finish. */
 const rememberedForMs = 10_000;
 
-const waitersByWatcher = new WeakMap<CommitWatcher, Waiters>();
+const waitersByWatcher = new WeakMap<CommitWatcher, WeakMap<object, Waiters>>();
 
-export function waitersOf(database: DatabaseLike): Waiters | undefined {
-  const watcher = watcherOf(database);
-  if (watcher !== undefined && !waitersByWatcher.has(watcher)) {
-    const pool = driverPoolOf(database);
-    const executor = isPgPool(pool) ? (pool as Pool & Executor) : toConnection(database);
-    waitersByWatcher.set(watcher, new Waiters(watcher, backgroundOf(database).tracked(executor)));
+/** Idle checks always use `database`, so that a misconfigured `watcherPool` cannot hide messages. */
+export function waitersOf(database: DatabaseLike, watcherPool?: DatabaseLike): Waiters | undefined {
+  const watcher = watcherOf(watcherPool ?? database);
+  if (watcher === undefined) {
+    return undefined;
   }
-  return watcher && waitersByWatcher.get(watcher);
+  const byPool = waitersByWatcher.get(watcher) ?? new WeakMap<object, Waiters>();
+  waitersByWatcher.set(watcher, byPool);
+  const pool = sharedPoolOf(database);
+  if (!byPool.has(pool)) {
+    const executor = isPgPool(pool) ? (pool as Pool & Executor) : toConnection(database);
+    const tracked = backgroundOf(database).tracked(executor);
+    byPool.set(pool, new Waiters(watcher, tracked, watcherPool && warnOfWatcherPool));
+  }
+  return byPool.get(pool);
+}
+
+function warnOfWatcherPool(error: unknown): void {
+  process.emitWarning(
+    `The commit watcher cannot use watcherPool. Receives are slower until it reconnects. ${describeError(error)}`,
+    'Trunkline',
+  );
 }
 
 /** The library's long polls on one pool. A commit wakes its queue's oldest poll, which wakes the next as it ends. */
 export class Waiters implements CommitListener {
+  readonly onDown: (error: unknown) => void;
   readonly #watcher: CommitWatcher;
   readonly #queues = new Map<string | null, { wakes: Set<() => void>; expiry?: NodeJS.Timeout }>();
   readonly #executor: Executor;
   readonly #checksByInterval = new Map<number, IdleChecks>();
   #count = 0;
 
-  constructor(watcher: CommitWatcher, executor: Executor) {
+  constructor(
+    watcher: CommitWatcher,
+    executor: Executor,
+    onDown: (error: unknown) => void = () => {},
+  ) {
+    this.onDown = onDown;
     this.#watcher = watcher;
     this.#executor = executor;
   }
@@ -47,7 +67,7 @@ export class Waiters implements CommitListener {
       this.#count -= 1;
       queue.wakes.delete(wake);
       if (queue.wakes.size === 0) {
-        queue.expiry = setTimeout(() => this.#queues.delete(queueName), rememberedForMs).unref();
+        queue.expiry = setTimeout(() => this.#forget(queueName), rememberedForMs).unref();
       }
       this.onCommit({ name: queueName });
     };
@@ -80,5 +100,13 @@ export class Waiters implements CommitListener {
   onCommit({ name }: Pick<ChangedQueue, 'name'>): void {
     const [oldest] = this.#queues.get(name)?.wakes ?? [];
     oldest?.();
+  }
+
+  #forget(queueName: string): void {
+    this.#queues.delete(queueName);
+    // The watcher of a `watcherPool` can outlive this pool.
+    if (this.#queues.size === 0) {
+      this.#watcher.unwatch(this);
+    }
   }
 }

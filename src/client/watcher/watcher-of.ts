@@ -13,8 +13,7 @@ export function watcherOf(database: DatabaseLike): CommitWatcher | undefined {
   if (!('transaction' in connection)) {
     return undefined;
   }
-  const driverPool = driverPoolOf(database);
-  const pool = isPgPool(driverPool) ? driverPool : poolOf(database);
+  const pool = sharedPoolOf(database);
   const watcher =
     watchers.get(pool) ??
     new CommitWatcher(
@@ -24,6 +23,12 @@ export function watcherOf(database: DatabaseLike): CommitWatcher | undefined {
     );
   watchers.set(pool, watcher);
   return watcher;
+}
+
+/** The `pg` Pool underneath a database if it is exposed, otherwise the object that an adapter wraps. */
+export function sharedPoolOf(database: DatabaseLike): object {
+  const driverPool = driverPoolOf(database);
+  return isPgPool(driverPool) ? driverPool : poolOf(database);
 }
 
 function feedBeside(pool: Pool): CommitFeed {
