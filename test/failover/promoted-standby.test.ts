@@ -62,6 +62,8 @@ it('loses nothing acknowledged when the primary is killed and the standby promot
 
   process.kill(await readPostmasterPid(primary.path), 'SIGKILL');
   current.url = standby.connectionString;
+  // A quick promotion could otherwise end the outage before any request sees it.
+  await expect.poll(() => load.refusals.length).toBeGreaterThan(0);
   await query(standby.connectionString, 'select pg_promote()');
   await load.progress(100, 40_000);
   await load.stop();
