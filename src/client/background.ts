@@ -2,8 +2,8 @@ import type { Executor } from './executor.ts';
 import { poolOf } from './internals.ts';
 
 /**
- * Work on an application's pool that no caller waits for. It should end before the pool is closed: Prisma and MikroORM
- * reconnect for a late statement, and postgres.js for a queued one, which keeps the process alive.
+ * Work on an application's pool that no caller waits for. It should end before the pool is closed: Prisma reconnects
+ * for a late statement, and postgres.js for a queued one, which keeps the process alive.
  */
 export class Background {
   readonly #pending = new Set<Promise<unknown>>();
