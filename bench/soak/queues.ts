@@ -12,7 +12,6 @@ export const batchSize = 40;
 export const consumerName = 'soak consumer';
 
 const consumerConnections = 2;
-const receiveSize = 10;
 const pollIntervalMs = 25;
 const visibilityTimeout = 30;
 const groupCount = 100;
@@ -45,7 +44,7 @@ function trunkline(queueName: string, isFifo: boolean): Statements {
       isFifo ? bodies.map(() => randomUUID()) : null,
     ],
     receive: `select receipt_handle as handle, body, message_attributes
-      from trunkline.receive_message('${queueName}', ${receiveSize}, ${visibilityTimeout})`,
+      from trunkline.receive_message('${queueName}', ${batchSize}, ${visibilityTimeout})`,
     delete: `select trunkline.delete_message_batch('${queueName}', $1)`,
   };
 }
@@ -58,7 +57,7 @@ const statementsOf = {
     send: `select * from pgmq.send_batch('soak', $1::jsonb[], $2::jsonb[])`,
     toValues: (bodies) => [bodies, bodies.map(() => JSON.stringify(nextValues()))],
     receive: `select msg_id as handle, message::text as body, headers
-      from pgmq.read('soak', ${visibilityTimeout}, ${receiveSize})`,
+      from pgmq.read('soak', ${visibilityTimeout}, ${batchSize})`,
     delete: `select * from pgmq.delete('soak', $1::bigint[])`,
   },
 } satisfies Record<string, Statements>;
