@@ -56,3 +56,39 @@ it('reads no other group, whatever the statistics say', { timeout: 60_000 }, asy
   }
   expect(await receiveBodies(pool, queueId)).toEqual(['small']);
 });
+
+it.each([
+  ['before', 0],
+  ['during', 299],
+])(
+  'sends past no old version of a group, with statistics from %s an old snapshot',
+  { timeout: 60_000 },
+  async (name, versionsAnalyzed) => {
+    const queueName = `${name}.fifo`;
+    const [writer, report] = [await openSession(database), await openSession(database)];
+    await writer.query('alter table trunkline.message_groups set (autovacuum_enabled = false)');
+    await writer.query('truncate trunkline.messages, trunkline.message_groups');
+    await writer.query(`select trunkline.create_queue($1, '{"FifoQueue": "true"}')`, [queueName]);
+    const sendToGroups = `trunkline.send_message_batch(
+      $1, array_fill('body'::text, array[$2::integer]), null, null,
+      array(select number::text from generate_series(1, $2) as number),
+      array(select gen_random_uuid()::text from generate_series(1, $2))
+    )`;
+    await writer.query(`select from ${sendToGroups}`, [queueName, 100]);
+    await report.query('begin isolation level repeatable read');
+    await report.query('select from trunkline.queues');
+    for (let version = 0; version < 300; version += 1) {
+      if (version === versionsAnalyzed) {
+        await writer.query('analyze trunkline.message_groups');
+      }
+      await writer.query('update trunkline.message_groups set changed_at = clock_timestamp()');
+    }
+
+    const sender = await openSession(database);
+    // The first calls read the catalogs too.
+    await sender.query(`select from ${sendToGroups}`, [queueName, 10]);
+    const pages = await pagesOf(sender, sendToGroups, [queueName, 10]);
+    await report.query('rollback');
+    expect(pages).toBeLessThan(500);
+  },
+);
