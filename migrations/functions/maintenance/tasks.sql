@@ -140,6 +140,10 @@ begin
       has_more := v_count >= v_size;
       pause_ms := case when v_count > 0 then 10000 else pause_ms end;
   end case;
+  -- Under an old snapshot these two pass every dead row, so they keep to a small share of a core.
+  if p_name in ('expire messages', 'rescan low-water marks') and clock_timestamp() > v_now + interval '1 second' then
+    pause_ms := least(200000 * extract(epoch from clock_timestamp() - v_now), 600000);
+  end if;
   -- A short pause between batches leaves time for traffic.
   pause_ms := case when has_more then 20 else pause_ms end;
 end
