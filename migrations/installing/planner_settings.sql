@@ -17,7 +17,7 @@ declare
       _cancel_keyed_message _reap_message_keys _require_no_keys _store_keyed_message
       _reap_delivery_failures _report_reached_limit
       _claim_schedule_runs list_schedules
-      _number_messages _try_to_add_to_group
+      _count_hidden_messages _number_messages _try_to_add_to_group
       _count_by_source _count_retries _locate_messages _message_sources
       _message_low_water_mark _move_next_messages _next_transfer _oldest_message _open_message_groups _peek_ids
       _preferred_low_water_mark _queues_to_examine _queues_to_forward _reap_deduplications _reap_fifo_history

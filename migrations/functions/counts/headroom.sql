@@ -113,13 +113,19 @@ begin
 end
 $$;
 
--- Returns how many messages of a queue are in flight, hidden and retrying. Reads all of them. Becomes part of the
--- statement that calls it, whose function has to switch off sequential scans.
+-- Returns how many messages of a queue are in flight, hidden and retrying. Reads all of them.
+--
+-- It has its own planner settings. Wherever sorts are allowed, some statistics lead to the primary key instead, and so
+-- through the whole backlog and every dead row.
 create or replace function trunkline._count_hidden_messages(p_queue_id bigint, p_now timestamptz)
 returns table (in_flight bigint, hidden bigint, retrying bigint)
-language sql
+language plpgsql
 stable
-begin atomic
+rows 1
+set search_path = pg_catalog, pg_temp
+as $$
+begin
+  return query
   select
     count(*) filter (where message.receive_count > 0 or message.received_at is not null),
     count(*),
@@ -128,10 +134,11 @@ begin atomic
     select receive_count, received_at, receipt_nonce
     from trunkline.messages
     where queue_id = p_queue_id and visible_at > '-infinity' and visible_at > p_now
-    -- Only the index on visible_at has this order, so no other is read, whatever the statistics say.
+    -- Only the index on visible_at has this order.
     order by visible_at
   ) as message;
-end;
+end
+$$;
 
 -- Takes in-flight samples of queues with traffic, so that receives need not count: at most once a second for each
 -- queue, and less often where many messages are hidden, since it reads all of them.
