@@ -12,6 +12,7 @@ const releases = [
   { version: '0.1.0', commit: '837c1f8b3dd8386854e66ff46de040b016f94e7c' },
   { version: '0.2.0', commit: '99756644a8d1af06caa9b854243cb19cbe71f65a' },
   { version: '0.3.0', commit: '506a00f21ae60695a4346dc6d5a4160b9353a18e', hasTopics: true },
+  { version: '0.4.0', commit: '3aaa50ce70b29e9536fc1743aa50585c8de50990', hasTopics: true },
 ];
 const current = useCompiledServer();
 
