@@ -1,6 +1,7 @@
 import { open, readFile } from 'node:fs/promises';
 import { constants } from 'node:os';
 import { archive } from './archive.ts';
+import { batches } from './batches.ts';
 import { fair } from './fair.ts';
 import { growth } from './growth/benchmark.ts';
 import type { Benchmark, Report, Run } from './harness/benchmark.ts';
@@ -36,6 +37,7 @@ const benchmarks: Record<string, Benchmark> = {
   fifo,
   wal,
   library,
+  batches,
   topics,
   schedules,
   latency,

@@ -1,15 +1,19 @@
 /** The library: `import { Trunkline } from 'trunkline'`. It loads no server and no database driver. */
 
 export { type Backoff, exponentialBackoff } from './consumer/backoff.ts';
+export { fromLambda, type LambdaHandler } from './consumer/batches/lambda.ts';
 export { Consumer } from './consumer/consumer.ts';
 export { DatabaseSource } from './consumer/database-source.ts';
 export { HandlerAbortedError } from './consumer/delivery.ts';
 export type { ConsumerEvents, FailedCall } from './consumer/events.ts';
 export { DeadLetterError, RetryLaterError } from './consumer/handling.ts';
 export type {
+  BatchContext,
+  BatchHandler,
   ConsumerOptions,
   Handler,
   HandlerContext,
+  TransactionalBatchHandler,
   TransactionalHandler,
 } from './consumer/options.ts';
 export type {

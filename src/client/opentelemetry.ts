@@ -71,6 +71,15 @@ export const openTelemetry: Tracing = {
     };
     await inSpan('process', queueName, options, contextOf(message), work);
   },
+
+  async handleBatch(queueName, messages, work) {
+    const options = {
+      kind: SpanKind.CONSUMER,
+      links: messages.flatMap((message) => linkTo(message, message.messageId) ?? []),
+      attributes: { 'messaging.batch.message_count': messages.length },
+    };
+    await inSpan('process', queueName, options, ROOT_CONTEXT, work);
+  },
 };
 
 interface CarriesContext {

@@ -12,4 +12,10 @@ export interface Tracing {
   receive(queueName: string, work: () => Promise<Message[]>): Promise<Message[]>;
   /** Runs the handling of a message, in the trace of its sender. */
   handle(queueName: string, message: Message, work: () => Promise<void>): Promise<void>;
+  /** Runs a call of a batch handler, in a trace of its own with links to the senders. */
+  handleBatch?(
+    queueName: string,
+    messages: readonly Message[],
+    work: () => Promise<void>,
+  ): Promise<void>;
 }

@@ -115,6 +115,24 @@ it.each(sources)(
   },
 );
 
+it('A batch is handled in one span, which links to all senders', async () => {
+  const queueName = 'batched';
+  await trunkline.createQueue({ queueName });
+  await trunkline.sendMessageBatch({
+    queueName,
+    entries: [{ messageBody: 'x' }, { messageBody: 'y' }],
+  });
+  startConsumer({
+    source: new DatabaseSource(trunkline, queueName),
+    tracing,
+    batchHandler: async () => {},
+  });
+  const handled = await ended('process batched');
+  const { spanId } = (await ended('send batched')).spanContext();
+  expect(linkedIds(handled)).toEqual([spanId, spanId]);
+  expect(handled.attributes['messaging.batch.message_count']).toBe(2);
+});
+
 it('A send over HTTP is in the trace of its client, and so is the handling', async () => {
   const client = openClient();
   const { QueueUrl } = await client.createQueue({ QueueName: 'from-client' });

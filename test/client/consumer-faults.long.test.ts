@@ -3,6 +3,7 @@ import fc from 'fast-check';
 import { Pool, type PoolClient } from 'pg';
 import { beforeAll, expect, it } from 'vitest';
 import {
+  type BatchContext,
   Consumer,
   DatabaseSource,
   type Message,
@@ -46,7 +47,7 @@ function injector(salt: number, kinds: Fault[] = faults): Fault {
 }
 
 function withFaults<Source extends MessageSource>(source: Source, salt: number): Source {
-  const names = ['receive', 'delete', 'changeVisibility', 'deleteWith', 'fail', 'release'];
+  const names = ['receive', 'delete', 'changeVisibility', 'deleteAllWith', 'fail', 'release'];
   for (const [index, name] of names.entries()) {
     const method: unknown = Reflect.get(source, name);
     const inject = injector(salt + index);
@@ -63,7 +64,7 @@ beforeAll(async () => {
   await database.pool.query('create table effects (id serial, queue text, name text)');
 });
 
-const cases = ['SQL', 'HTTP', 'transactions'].flatMap((over, index) => [
+const cases = ['SQL', 'HTTP', 'transactions', 'batched transactions'].flatMap((over, index) => [
   { over, type: 'standard', salt: index * 20 },
   { over, type: 'FIFO', salt: index * 20 + 10 },
 ]);
@@ -103,12 +104,23 @@ it.concurrent.for(cases)(
       inject(() =>
         client.query('insert into effects (queue, name) values ($1, $2)', [queueName, body]),
       );
+    const transactionalBatchHandler = async (
+      messages: Message[],
+      client: PoolClient,
+      { fail: failMessage }: BatchContext,
+    ): Promise<void> => {
+      for (const message of messages) {
+        await transactionalHandler(message, client).catch((error) => failMessage(message, error));
+      }
+    };
     const errors = new Set<string>();
     const consumers = numbered(2).map(() =>
       new Consumer<PoolClient>(
         over === 'transactions'
           ? { ...options, source, transactionalHandler }
-          : { ...options, source: plainSource, handler },
+          : over === 'batched transactions'
+            ? { ...options, source, transactionalBatchHandler, batchSize: 3 }
+            : { ...options, source: plainSource, handler },
       ).on('error', (error) => errors.add((error as Error).name)),
     );
     onTestFinished(async () => {
@@ -122,7 +134,7 @@ it.concurrent.for(cases)(
     await expect
       .poll(() => counts(queueName), { timeout: 80_000, interval: 250 })
       .toEqual({ visible: 0, inFlight: 0 });
-    if (over === 'transactions') {
+    if (over.endsWith('transactions')) {
       const { rows } = await database.pool.query(
         'select name from effects where queue = $1 order by id',
         [queueName],

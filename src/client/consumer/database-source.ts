@@ -189,8 +189,16 @@ export class DatabaseSource<Database extends DatabaseLike>
     return outcomes;
   }
 
-  async deleteWith(
+  deleteWith(
     message: Message,
+    work: (transaction: TransactionOf<Database>) => Promise<void>,
+    options?: CallOptions,
+  ): Promise<void> {
+    return this.deleteAllWith([message], work, options);
+  }
+
+  async deleteAllWith(
+    messages: readonly Message[],
     work: (transaction: TransactionOf<Database>) => Promise<void>,
     { signal }: CallOptions = new AbortController(),
   ): Promise<void> {
@@ -199,10 +207,10 @@ export class DatabaseSource<Database extends DatabaseLike>
       this.#connections.isSingle || !defaultsToReadCommitted(databaseOf(this.#trunkline));
     const isDeletedFirst = needsLock && this.#canDeleteFirst;
     try {
-      await this.#transact(message, work, signal, { isDeletedFirst });
+      await this.#transact(messages, work, signal, { isDeletedFirst });
     } catch (error) {
       if (error instanceof HeartbeatConflict) {
-        return await this.#transact(message, work, signal, {
+        return await this.#transact(messages, work, signal, {
           isDeletedFirst: true,
           level: error.level,
         });
@@ -210,7 +218,7 @@ export class DatabaseSource<Database extends DatabaseLike>
       // SET TRANSACTION must precede every query. Each ORM wraps the error differently, but all quote the command.
       if (isDeletedFirst && inspect(error, { depth: 5 }).includes('SET TRANSACTION')) {
         this.#canDeleteFirst = false;
-        return await this.deleteWith(message, work, { signal });
+        return await this.deleteAllWith(messages, work, { signal });
       }
       throw error;
     }
@@ -230,38 +238,43 @@ export class DatabaseSource<Database extends DatabaseLike>
   }
 
   async #transact(
-    message: Message,
+    messages: readonly Message[],
     work: (transaction: TransactionOf<Database>) => Promise<void>,
     signal: AbortSignal,
     { isDeletedFirst, level }: { isDeletedFirst: boolean; level?: string },
   ): Promise<void> {
-    const request = { queueName: this.queueName, receiptHandle: message.receiptHandle };
+    const { queueName } = this;
+    const receiptHandles = messages.map(({ receiptHandle }) => receiptHandle);
     try {
       const committed = this.#connections.transaction(
         async (transaction, executor, withCommit) => {
-          this.#extended.delete(message);
+          for (const message of messages) {
+            this.#extended.delete(message);
+          }
           if (level !== undefined) {
             await executor.query(`set transaction isolation level ${level}`, []);
           }
           if (isDeletedFirst) {
             signal.throwIfAborted();
             // Before the delete, so that no heartbeat starts that would wait for its lock.
-            this.#locked.add(message);
-            await this.#trunkline.deleteMessage(request, executor);
+            for (const message of messages) {
+              this.#locked.add(message);
+            }
+            await this.#trunkline.deleteMessageBatch({ queueName, receiptHandles }, executor);
           }
           // The type follows from the argument of Trunkline's constructor.
           await work(transaction as TransactionOf<Database>);
           if (isDeletedFirst) {
             return;
           }
-          if (this.#extended.has(message)) {
+          if (messages.some((message) => this.#extended.has(message))) {
             await requireReadCommitted(executor);
           }
-          const { queueName, receiptHandle } = request;
-          if (withCommit !== undefined && needsNoEscaping.test(queueName + receiptHandle)) {
-            withCommit(`select trunkline.delete_message('${queueName}', '${receiptHandle}')`);
+          const [handle, another] = receiptHandles;
+          if (withCommit && handle && !another && needsNoEscaping.test(queueName + handle)) {
+            withCommit(`select trunkline.delete_message('${queueName}', '${handle}')`);
           } else {
-            await this.#trunkline.deleteMessage(request, executor);
+            await this.#trunkline.deleteMessageBatch({ queueName, receiptHandles }, executor);
           }
         },
         signal,
@@ -272,7 +285,9 @@ export class DatabaseSource<Database extends DatabaseLike>
       // The delete that went with the commit fails with the driver's own error.
       throw Object(error).severity === undefined ? error : toTrunklineError(error);
     } finally {
-      this.#locked.delete(message);
+      for (const message of messages) {
+        this.#locked.delete(message);
+      }
     }
   }
 

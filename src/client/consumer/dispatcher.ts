@@ -12,7 +12,7 @@ export class Dispatcher {
   readonly #processor: Work;
   readonly #listener: DispatchListener;
   /** The most recent work on each FIFO message group. */
-  readonly #groups = new Map<string, Promise<void>>();
+  readonly #groups = new Map<string | undefined, Promise<void>>();
   #unsettled = 0;
   #isBufferClosed = false;
 
@@ -33,7 +33,7 @@ export class Dispatcher {
   /** The first `withSlot` deliveries never wait in the buffer. */
   dispatch(deliveries: readonly Delivery[], withSlot: number): void {
     for (const sequence of toSequences(deliveries.slice(0, withSlot))) {
-      this.#start(sequence);
+      this.start(sequence);
     }
     this.buffer.add(deliveries.slice(withSlot));
     this.startBuffered();
@@ -46,7 +46,7 @@ export class Dispatcher {
     while (this.buffer.length > 0 && this.#slots.free > 0) {
       const delivery = this.buffer.take();
       if (delivery !== undefined) {
-        this.#start([delivery]);
+        this.start([delivery]);
       }
     }
   }
@@ -57,7 +57,8 @@ export class Dispatcher {
     this.buffer.clear();
   }
 
-  #start(sequence: Delivery[]): void {
+  /** Gives the deliveries one slot, as soon as there is one. */
+  start(sequence: Delivery[]): void {
     void this.#track(this.#work(sequence));
   }
 
@@ -82,22 +83,28 @@ export class Dispatcher {
         this.#listener.onSlotFreed();
       }
     };
-    await this.#inGroupOrder(sequence[0]?.fifoGroup, () => this.#processor.process(sequence, free));
+    await this.#inGroupOrder(sequence, () => this.#processor.process(sequence, free));
     free();
   }
 
   /** A group can be received again while the handler of a lost message is still running. */
-  #inGroupOrder(group: string | undefined, process: () => Promise<void>): Promise<void> {
-    if (group === undefined) {
+  #inGroupOrder(sequence: Delivery[], process: () => Promise<void>): Promise<void> {
+    if (sequence[0]?.fifoGroup === undefined) {
       return process();
     }
-    const work: Promise<void> = Promise.resolve(this.#groups.get(group)).then(async () => {
+    const groups = sequence.map(({ fifoGroup }) => fifoGroup);
+    const earlier = groups.map((group) => this.#groups.get(group));
+    const work: Promise<void> = Promise.all(earlier).then(async () => {
       await process();
-      if (this.#groups.get(group) === work) {
-        this.#groups.delete(group);
+      for (const group of groups) {
+        if (this.#groups.get(group) === work) {
+          this.#groups.delete(group);
+        }
       }
     });
-    this.#groups.set(group, work);
+    for (const group of groups) {
+      this.#groups.set(group, work);
+    }
     return work;
   }
 }

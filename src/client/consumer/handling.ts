@@ -2,20 +2,37 @@ import { ReceiptHandleExpiredError } from '../error.ts';
 import { requireBetween } from '../number-range.ts';
 import { abortable, pauseAfterFailure, TimeoutError } from '../waits.ts';
 import { type Delivery, HandlerAbortedError, highestLimitSeconds } from './delivery.ts';
-import type {
-  ConsumerOptions,
-  ConsumerSettings,
-  HandlerContext,
-  TransactionalHandler,
-} from './options.ts';
-import type { MinimalTransactionalSource } from './source.ts';
+import type { ConsumerSettings, HandlerContext, MessageOptions } from './options.ts';
+import type { CallOptions } from './source.ts';
 
 /** How long a handler has to finish after its signal aborts, before it is abandoned. */
 export const abortGraceMs = 1_000;
 
-interface Hooks {
+export interface Hooks {
   beforeDelete(delivery: Delivery): void;
+  /** The handler of a batch failed, and may be called with this message again. */
+  afterFailure(delivery: Delivery): void;
   onTransactionError(error: unknown): void;
+}
+
+/** What a handler is called for: a delivery, or a batch of them. */
+export type Task = Pick<
+  Delivery,
+  | 'stage'
+  | 'signal'
+  | 'abortReason'
+  | 'onAbandon'
+  | 'onStart'
+  | 'throwIfAborted'
+  | 'abort'
+  | 'abandon'
+>;
+
+interface TransactionSteps<Transaction> {
+  deleteWith(work: (transaction: Transaction) => Promise<void>, call: CallOptions): Promise<void>;
+  handle(transaction: Transaction, context: HandlerContext): Promise<unknown>;
+  beforeDelete(): void;
+  onError(error: unknown): void;
 }
 
 /** How a consumer handles a message: with or without a transaction. */
@@ -60,21 +77,25 @@ export class HandlerFailure extends Error {
 }
 
 export function toHandling<Transaction>(
-  options: ConsumerOptions<Transaction>,
+  options: MessageOptions<Transaction>,
   settings: ConsumerSettings,
   hooks: Hooks,
 ): Handling {
   const { tracing, source, handler, transactionalHandler } = options;
   const run = (delivery: Delivery): Promise<void> =>
     transactionalHandler === undefined
-      ? new Promise((resolve, reject) => {
-          delivery.onAbandon = reject;
-          callHandler(delivery, settings, (context) => handler(delivery.message, context)).then(
-            resolve,
-            reject,
-          );
-        })
-      : inTransaction(delivery, source, transactionalHandler, settings, hooks);
+      ? withoutTransaction(delivery, settings, (context) => handler(delivery.message, context))
+      : inTransaction<Transaction>(
+          delivery,
+          {
+            deleteWith: (work, call) => source.deleteWith(delivery.message, work, call),
+            handle: (transaction, context) =>
+              transactionalHandler(delivery.message, transaction, context),
+            beforeDelete: () => hooks.beforeDelete(delivery),
+            onError: hooks.onTransactionError,
+          },
+          settings,
+        );
   return {
     isTransactional: transactionalHandler !== undefined,
     run: (delivery) =>
@@ -83,12 +104,23 @@ export function toHandling<Transaction>(
   };
 }
 
+export function withoutTransaction(
+  task: Task,
+  settings: ConsumerSettings,
+  handler: (context: HandlerContext) => Promise<unknown>,
+): Promise<void> {
+  return new Promise((resolve, reject) => {
+    task.onAbandon = reject;
+    callHandler(task, settings, handler).then(resolve, reject);
+  });
+}
+
 async function callHandler(
-  delivery: Delivery,
+  task: Task,
   { handlerTimeoutMs }: ConsumerSettings,
   handler: (context: HandlerContext) => Promise<unknown>,
 ): Promise<void> {
-  delivery.throwIfAborted();
+  task.throwIfAborted();
   let failure: HandlerFailure | undefined;
   let timer: NodeJS.Timeout | undefined;
   if (Number.isFinite(handlerTimeoutMs)) {
@@ -96,18 +128,18 @@ async function callHandler(
     timer = setTimeout(() => {
       // Even if the handler now resolves, it may have skipped work because of the signal.
       failure = new HandlerFailure(new HandlerAbortedError('handler timed out'));
-      timer = setTimeout(() => delivery.abandon(), abortGraceMs);
-      delivery.abort('handler timed out');
+      timer = setTimeout(() => task.abandon(), abortGraceMs);
+      task.abort('handler timed out');
     }, handlerTimeoutMs).unref();
   }
-  delivery.stage = 'running';
-  delivery.onStart?.();
+  task.stage = 'running';
+  task.onStart?.();
   try {
-    await handler(new Context(delivery));
+    await handler(new Context(task));
   } catch (error) {
     failure ??= new HandlerFailure(error);
   }
-  delivery.stage = 'finished';
+  task.stage = 'finished';
   clearTimeout(timer);
   if (failure !== undefined) {
     throw failure;
@@ -115,20 +147,17 @@ async function callHandler(
 }
 
 /** Retries until a transaction begins: failing the message instead would use up a receive without handling it. */
-async function inTransaction<Transaction>(
-  delivery: Delivery,
-  source: MinimalTransactionalSource<Transaction>,
-  handler: TransactionalHandler<Transaction>,
+export async function inTransaction<Transaction>(
+  task: Task,
+  steps: TransactionSteps<Transaction>,
   settings: ConsumerSettings,
-  hooks: Hooks,
 ): Promise<void> {
-  const { message } = delivery;
   const { requestTimeoutMs } = settings;
   for (let failures = 0; ; failures += 1) {
-    delivery.throwIfAborted();
+    task.throwIfAborted();
     const controller = new AbortController();
     const { signal } = controller;
-    delivery.onAbandon = (reason) => controller.abort(reason);
+    task.onAbandon = (reason) => controller.abort(reason);
     // The deadline covers the statements before the handler, and again those after it.
     const startDeadline = (): NodeJS.Timeout =>
       setTimeout(() => controller.abort(new TimeoutError(requestTimeoutMs)), requestTimeoutMs);
@@ -137,22 +166,22 @@ async function inTransaction<Transaction>(
       signal.throwIfAborted();
       clearTimeout(deadline);
       try {
-        await callHandler(delivery, settings, (context) => handler(message, transaction, context));
+        await callHandler(task, settings, (context) => steps.handle(transaction, context));
       } finally {
         deadline = startDeadline().unref();
       }
       signal.throwIfAborted();
-      hooks.beforeDelete(delivery);
+      steps.beforeDelete();
     };
     try {
-      return await abortable(source.deleteWith(message, work, { signal }), signal);
+      return await abortable(steps.deleteWith(work, { signal }), signal);
     } catch (error) {
       const isRetried =
-        delivery.stage === 'waiting' &&
-        delivery.abortReason === undefined &&
+        task.stage === 'waiting' &&
+        task.abortReason === undefined &&
         !(error instanceof ReceiptHandleExpiredError);
       if (isRetried || error instanceof TimeoutError) {
-        hooks.onTransactionError(error);
+        steps.onError(error);
       }
       if (!isRetried) {
         throw error;
@@ -160,19 +189,19 @@ async function inTransaction<Transaction>(
     } finally {
       clearTimeout(deadline);
     }
-    await pauseAfterFailure(failures, delivery.signal);
+    await pauseAfterFailure(failures, task.signal);
   }
 }
 
 /** What a handler gets beside the message. The signal is made when the handler asks for it. */
 class Context implements HandlerContext {
-  readonly #delivery: Delivery;
+  readonly #task: Task;
 
-  constructor(delivery: Delivery) {
-    this.#delivery = delivery;
+  constructor(task: Task) {
+    this.#task = task;
   }
 
   get signal(): AbortSignal {
-    return this.#delivery.signal;
+    return this.#task.signal;
   }
 }

@@ -3,7 +3,7 @@ import type { Message } from '../message.ts';
 import { requireBetween } from '../number-range.ts';
 import type { Tracing } from '../tracing.ts';
 import { type Backoff, exponentialBackoff } from './backoff.ts';
-import type { MinimalSource, MinimalTransactionalSource } from './source.ts';
+import type { MinimalSource, MinimalTransactionalSource, TransactionalSource } from './source.ts';
 
 export interface HandlerContext {
   /**
@@ -23,11 +23,36 @@ export type TransactionalHandler<Transaction> = (
   context: HandlerContext,
 ) => Promise<unknown>;
 
+export interface BatchContext extends HandlerContext {
+  /** Fails one message, as if its own handler had thrown the error. In a FIFO queue, it holds back its group. */
+  fail(message: Message, error?: unknown): void;
+  /** Whether an earlier message of its FIFO group has failed. Skip it then, because it will be delivered again. */
+  isHeldBack(message: Message): boolean;
+  queueName: string;
+  /** `handlerTimeoutMs`, or Infinity. */
+  timeoutMs: number;
+}
+
+/** Handles messages together. When it resolves, those that have neither failed nor been held back are deleted. */
+export type BatchHandler = (messages: Message[], context: BatchContext) => Promise<void>;
+
+/** A {@link BatchHandler} in a transaction. If a message fails, it is rolled back and called with the others. */
+export type TransactionalBatchHandler<Transaction> = (
+  messages: Message[],
+  transaction: Transaction,
+  context: BatchContext,
+) => Promise<void>;
+
 interface Settings {
-  /** Messages at work at the same time, at most; on a FIFO queue, message groups. 10 by default. */
+  /** Handlers that run at the same time, at most. 10 by default. */
   concurrency?: number;
-  /** Messages in one receive, at most. By default it adapts to the handlers; setting it turns the buffer off. */
+  /**
+   * Messages in one receive, at most. By default it adapts to the handlers; setting it turns the buffer off.
+   * With a batch handler, the most messages in a batch; 10 by default.
+   */
   batchSize?: number;
+  /** How long a batch waits for more messages after its first; 0 by default, which makes each receive a batch. */
+  batchWaitMs?: number;
   /** For how long a message is hidden at a time, in seconds; 30 by default. */
   visibilityTimeout?: number;
   /** How often the visibility timeout of a message at work is renewed; a third of it by default. */
@@ -55,21 +80,53 @@ interface TracingOptions {
   tracing?: Tracing | undefined;
 }
 
-interface HandlerOptions extends Settings, TracingOptions {
+const handlerNames = [
+  'handler',
+  'transactionalHandler',
+  'batchHandler',
+  'transactionalBatchHandler',
+] as const;
+
+type HandlerName = (typeof handlerNames)[number];
+
+/** The options that go with one kind of handler. */
+type Beside<Name extends HandlerName> = Settings &
+  TracingOptions &
+  Partial<Record<Exclude<HandlerName, Name>, never>>;
+
+interface HandlerOptions extends Beside<'handler'> {
   source: MinimalSource;
   handler: Handler;
-  transactionalHandler?: never;
 }
 
-interface TransactionalOptions<Transaction> extends Settings, TracingOptions {
+interface TransactionalOptions<Transaction> extends Beside<'transactionalHandler'> {
   source: MinimalTransactionalSource<Transaction>;
   transactionalHandler: TransactionalHandler<Transaction>;
-  handler?: never;
 }
 
+interface PlainBatchOptions extends Beside<'batchHandler'> {
+  source: MinimalSource;
+  batchHandler: BatchHandler;
+}
+
+interface TransactionalBatchOptions<Transaction> extends Beside<'transactionalBatchHandler'> {
+  source: MinimalTransactionalSource<Transaction> &
+    Required<Pick<TransactionalSource<Transaction>, 'deleteAllWith'>>;
+  transactionalBatchHandler: TransactionalBatchHandler<Transaction>;
+}
+
+export type MessageOptions<Transaction> = HandlerOptions | TransactionalOptions<Transaction>;
+export type BatchOptions<Transaction> = PlainBatchOptions | TransactionalBatchOptions<Transaction>;
+
 export type ConsumerOptions<Transaction = never> =
-  | HandlerOptions
-  | TransactionalOptions<Transaction>;
+  | MessageOptions<Transaction>
+  | BatchOptions<Transaction>;
+
+export function isBatched<Transaction>(
+  options: ConsumerOptions<Transaction>,
+): options is BatchOptions<Transaction> {
+  return options.batchHandler !== undefined || options.transactionalBatchHandler !== undefined;
+}
 
 export type ConsumerSettings = Required<Settings> & {
   /** Whether receives may grow beyond `batchSize`, and beyond the free slots. */
@@ -77,20 +134,16 @@ export type ConsumerSettings = Required<Settings> & {
 };
 
 const dayMs = 86_400_000;
+/** As many messages as one statement deletes. */
+const maxBatchSize = 1_000;
+const maxBatchWaitMs = 300_000;
 
 /**
  * @throws {RangeError} naming the option that is out of its range
  * @throws {TypeError} without a handler that the source supports
  */
 export function toSettings<Transaction>(options: ConsumerOptions<Transaction>): ConsumerSettings {
-  if (typeof (options.transactionalHandler ?? options.handler) !== 'function') {
-    throw new TypeError('A Consumer needs a handler or a transactionalHandler function.');
-  }
-  if (options.transactionalHandler !== undefined && options.source.deleteWith === undefined) {
-    throw new TypeError(
-      'A transactionalHandler needs a source with transactions, such as DatabaseSource.',
-    );
-  }
+  requireHandler(options);
   const handlerTimeoutMs = options.handlerTimeoutMs ?? Number.POSITIVE_INFINITY;
   if (handlerTimeoutMs !== Number.POSITIVE_INFINITY) {
     requireBetween('handlerTimeoutMs', handlerTimeoutMs, 1, dayMs);
@@ -104,7 +157,13 @@ export function toSettings<Transaction>(options: ConsumerOptions<Transaction>): 
   const visibilityTimeoutMs = visibilityTimeout * 1000;
   return {
     concurrency: requireBetween('concurrency', options.concurrency ?? 10, 1, 100_000),
-    batchSize: requireBetween('batchSize', options.batchSize ?? 10, 1, options.source.receiveLimit),
+    batchSize: requireBetween(
+      'batchSize',
+      options.batchSize ?? 10,
+      1,
+      isBatched(options) ? maxBatchSize : options.source.receiveLimit,
+    ),
+    batchWaitMs: requireBetween('batchWaitMs', options.batchWaitMs ?? 0, 0, maxBatchWaitMs),
     isAdaptive: options.batchSize === undefined,
     visibilityTimeout,
     // More than half of it would leave no second try when a heartbeat fails.
@@ -133,4 +192,21 @@ export function toSettings<Transaction>(options: ConsumerOptions<Transaction>): 
     recordErrors: options.recordErrors ?? true,
     stopOnSignals: options.stopOnSignals ?? [],
   };
+}
+
+function requireHandler<Transaction>(options: ConsumerOptions<Transaction>): void {
+  const given = handlerNames.filter((name) => options[name] !== undefined);
+  const name = given.at(-1);
+  if (name === undefined || typeof options[name] !== 'function') {
+    throw new TypeError(
+      'A Consumer needs a handler or a transactionalHandler function, or a batchHandler or transactionalBatchHandler.',
+    );
+  }
+  if (isBatched(options) && given.length > 1) {
+    throw new TypeError(`A Consumer takes one handler, but got ${given.join(' and ')}.`);
+  }
+  const method = isBatched(options) ? 'deleteAllWith' : 'deleteWith';
+  if (name.startsWith('transactional') && Reflect.get(options.source, method) === undefined) {
+    throw new TypeError(`A ${name} needs a source with transactions, such as DatabaseSource.`);
+  }
 }

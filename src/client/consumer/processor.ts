@@ -2,6 +2,7 @@ import type { EventEmitter } from 'node:events';
 import { ReceiptHandleExpiredError } from '../error.ts';
 import type { Message } from '../message.ts';
 import { backoffSeconds } from './backoff.ts';
+import { BatchHandling } from './batches/handling.ts';
 import type { Calls } from './calls.ts';
 import type { Deletions } from './deletions.ts';
 import { Delivery } from './delivery.ts';
@@ -10,11 +11,12 @@ import {
   DeadLetterError,
   HandlerFailure,
   type Handling,
+  type Hooks,
   RetryLaterError,
   toHandling,
 } from './handling.ts';
 import { Heartbeat } from './heartbeat.ts';
-import type { ConsumerOptions, ConsumerSettings } from './options.ts';
+import { type ConsumerOptions, type ConsumerSettings, isBatched } from './options.ts';
 import type { FailureOutcome, MinimalSource } from './source.ts';
 
 const minHeartbeatTimeoutMs = 1_000;
@@ -25,7 +27,7 @@ export class Processor<Transaction> {
   readonly #settings: ConsumerSettings;
   readonly #events: EventEmitter<ConsumerEvents>;
   readonly #calls: Calls;
-  readonly #handling: Handling;
+  readonly #handling: Handling | BatchHandling<Transaction>;
   readonly #heartbeat: Heartbeat;
   readonly #deletions: Deletions;
   /** Deliveries that are being handled or waiting for their turn. */
@@ -49,11 +51,15 @@ export class Processor<Transaction> {
     this.#settings = settings;
     this.#events = events;
     this.#calls = calls;
-    this.#handling = toHandling(options, settings, {
+    const hooks: Hooks = {
       // The delete locks the message, and a heartbeat would block on it.
       beforeDelete: (delivery) => this.#heartbeat.remove(delivery),
+      afterFailure: (delivery) => this.#heartbeat.add(delivery),
       onTransactionError: (error) => reportFailure(events, error, 'transaction'),
-    });
+    };
+    this.#handling = isBatched(options)
+      ? new BatchHandling(options, settings, hooks)
+      : toHandling(options, settings, hooks);
     this.#heartbeat = new Heartbeat({
       source: {
         changeVisibility: (changes) =>
@@ -71,7 +77,9 @@ export class Processor<Transaction> {
   }
 
   get runningHandlers(): number {
-    return [...this.#unfinished].filter(({ stage }) => stage === 'running').length;
+    const running = [...this.#unfinished].filter(({ stage }) => stage === 'running');
+    // The deliveries of a batch share this callback.
+    return new Set(running.map(({ onAbandon }) => onAbandon)).size;
   }
 
   /** Keeps messages hidden until they have been processed. */
@@ -104,15 +112,19 @@ export class Processor<Transaction> {
   }
 
   /**
-   * Handles deliveries in order. If one stays in the queue, gives back those behind it. Never rejects.
+   * Handles deliveries in order, or as a batch. If one stays in the queue, gives back those behind it. Never rejects.
    *
    * @param onHandled may be called when all that remains is to wait for the delete
    */
   async process(sequence: readonly Delivery[], onHandled: () => void): Promise<void> {
+    const handling = this.#handling;
+    if (handling instanceof BatchHandling) {
+      return await this.#processBatch(handling, sequence);
+    }
     for (const [index, delivery] of sequence.entries()) {
       // Without an exchange, a receive that overtook the delete would find the message's group still blocked.
       const mayOverlap = delivery.fifoGroup === undefined || this.#source.canExchange === true;
-      const isGone = await this.#handle(delivery, mayOverlap ? onHandled : undefined);
+      const isGone = await this.#handle(handling, delivery, mayOverlap ? onHandled : undefined);
       this.#heartbeat.remove(delivery);
       if (!isGone) {
         await this.giveBack(
@@ -148,15 +160,50 @@ export class Processor<Transaction> {
     ]);
   }
 
-  /** Returns whether the message has left the queue. */
-  async #handle(delivery: Delivery, onHandled: (() => void) | undefined): Promise<boolean> {
+  async #processBatch(
+    handling: BatchHandling<Transaction>,
+    batch: readonly Delivery[],
+  ): Promise<void> {
     const startedAtMs = performance.now();
-    const { message } = delivery;
+    const failures = await handling.run(batch, async (handled) => {
+      await Promise.all(handled.map((delivery) => this.#succeed(delivery, startedAtMs)));
+      for (const delivery of handled) {
+        this.#heartbeat.remove(delivery);
+      }
+    });
+    // One at a time, so that a failed batch does not take every connection of the application's pool.
+    for (const [delivery, thrown] of failures.counted) {
+      if (this.#unfinished.delete(delivery)) {
+        await this.#fail(delivery, thrown);
+      }
+    }
+    await this.giveBack(batch.filter((delivery) => this.#unfinished.has(delivery)));
+    for (const delivery of batch) {
+      this.#heartbeat.remove(delivery);
+    }
+  }
+
+  /** Returns whether the message has left the queue. */
+  async #handle(
+    handling: Handling,
+    delivery: Delivery,
+    onHandled: (() => void) | undefined,
+  ): Promise<boolean> {
+    const startedAtMs = performance.now();
     try {
-      await this.#handling.run(delivery);
+      await handling.run(delivery);
     } catch (error) {
       return this.#unfinished.delete(delivery) && (await this.#fail(delivery, error));
     }
+    return await this.#succeed(delivery, startedAtMs, onHandled);
+  }
+
+  async #succeed(
+    delivery: Delivery,
+    startedAtMs: number,
+    onHandled?: () => void,
+  ): Promise<boolean> {
+    const { message } = delivery;
     if (!this.#unfinished.delete(delivery)) {
       return false;
     }

@@ -1,6 +1,7 @@
 import type { EventEmitter } from 'node:events';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { endsWithin, pauseAfterFailure } from '../waits.ts';
+import { Gatherer } from './batches/gatherer.ts';
 import { Calls } from './calls.ts';
 import { Deletions } from './deletions.ts';
 import type { Delivery } from './delivery.ts';
@@ -8,7 +9,7 @@ import { Dispatcher } from './dispatcher.ts';
 import { type ConsumerEvents, reportFailure } from './events.ts';
 import { abortGraceMs } from './handling.ts';
 import { maintainUntilStopped } from './maintenance.ts';
-import type { ConsumerOptions, ConsumerSettings } from './options.ts';
+import { type ConsumerOptions, type ConsumerSettings, isBatched } from './options.ts';
 import { ExchangePlanner, type Outcome, type Plan, type Planner, PollPlanner } from './plans.ts';
 import { Processor } from './processor.ts';
 import { Receiver } from './receiver.ts';
@@ -30,6 +31,7 @@ export class Session<Transaction> {
   readonly #calls: Calls;
   readonly #receiver: Receiver;
   readonly #planner: Planner;
+  readonly #gatherer: Gatherer | undefined;
   readonly #slots: Slots;
   readonly #dispatcher: Dispatcher;
   readonly #processor: Processor<Transaction>;
@@ -63,11 +65,15 @@ export class Session<Transaction> {
     this.#events = events;
     this.#calls = calls;
     this.#isFifo = source.queueName?.endsWith('.fifo') === true;
-    this.#canExchange = source.canExchange === true;
+    // An exchange returns only the first message of each FIFO group.
+    this.#canExchange = source.canExchange === true && !isBatched(options);
     this.#receiver = new Receiver(source, settings, events, calls, signal);
+    this.#gatherer = isBatched(options)
+      ? new Gatherer(settings, source.receiveLimit, (batch) => this.#startBatch(batch))
+      : undefined;
     this.#planner = this.#canExchange
       ? new ExchangePlanner(settings)
-      : new PollPlanner(source, settings, this.#isFifo);
+      : (this.#gatherer ?? new PollPlanner(source, settings, this.#isFifo));
     this.#deletions = new Deletions(
       {
         delete: (messages) =>
@@ -83,7 +89,9 @@ export class Session<Transaction> {
     this.#processor = new Processor(options, settings, events, calls, this.#deletions);
     this.#slots = new Slots(
       settings.concurrency,
-      options.transactionalHandler === undefined ? undefined : options.source.transactions,
+      options.transactionalHandler !== undefined || options.transactionalBatchHandler !== undefined
+        ? options.source.transactions
+        : undefined,
     );
     this.#dispatcher = new Dispatcher(this.#slots, this.#processor, {
       onSlotFreed: () => {
@@ -105,6 +113,7 @@ export class Session<Transaction> {
     this.#stopping.abort();
     this.#endWaits();
     this.#dispatcher.closeBuffer();
+    this.#gatherer?.close();
     const drained = new Promise<void>((resolve) => {
       this.#onDrained = resolve;
     });
@@ -154,7 +163,9 @@ export class Session<Transaction> {
   #nextPlan(): Plan | undefined {
     const { concurrency, isAdaptive } = this.#settings;
     // While deletes do not keep up, more messages would only fill the memory and be handled twice.
-    if (this.#stopping.signal.aborted || this.#holds > 0 || this.#deletions.flushed > concurrency) {
+    // A batch keeps its slot until it is deleted.
+    const isBehind = this.#gatherer === undefined && this.#deletions.flushed > concurrency;
+    if (this.#stopping.signal.aborted || this.#holds > 0 || isBehind) {
       return undefined;
     }
     const { buffer } = this.#dispatcher;
@@ -222,10 +233,22 @@ export class Session<Transaction> {
     freeSlots: number,
     waitUntil: ExchangeReport['waitUntil'] | undefined,
   ): void {
+    if (this.#gatherer !== undefined) {
+      this.#gatherer.add(deliveries);
+      return;
+    }
     if (waitUntil) {
       this.#hold(Promise.all(deliveries.map((delivery) => this.#until(delivery, waitUntil))));
     }
     this.#dispatcher.dispatch(deliveries, this.#canExchange ? freeSlots : deliveries.length);
+  }
+
+  #startBatch(batch: Delivery[]): void {
+    this.#dispatcher.start(batch);
+    // The long poll for this batch must not bring messages that would have no slot.
+    if (this.#slots.free <= 0) {
+      this.#endLosslessWaits();
+    }
   }
 
   async #until(delivery: Delivery, stage: 'started' | 'ended'): Promise<void> {
@@ -264,10 +287,14 @@ export class Session<Transaction> {
   #unblockGroup(): void {
     if (this.#isFifo) {
       this.#planner.onGroupUnblocked();
-      // Ending such a long poll loses nothing, since it only cuts short the pause between two statements.
-      if (this.#canExchange) {
-        this.#endWaits();
-      }
+      this.#endLosslessWaits();
+    }
+  }
+
+  #endLosslessWaits(): void {
+    // Ending such a long poll loses nothing, since it only cuts short the pause between two statements.
+    if (this.#source.canExchange === true) {
+      this.#endWaits();
     }
   }
 

@@ -123,6 +123,12 @@ export interface TransactionalSource<Transaction> extends MessageSource {
     work: (transaction: Transaction) => Promise<void>,
     options?: CallOptions,
   ): Promise<void>;
+  /** Like `deleteWith`, for all of the messages or none. A `transactionalBatchHandler` needs it. */
+  deleteAllWith?(
+    messages: readonly Message[],
+    work: (transaction: Transaction) => Promise<void>,
+    options?: CallOptions,
+  ): Promise<void>;
   /** Provided by `DatabaseSource`. Without it, only `concurrency` limits the number of open transactions. */
   readonly transactions?: TransactionPermits;
 }

@@ -24,6 +24,10 @@ export interface Definition<Kind extends 'queue' | 'topic', Input = never, Outpu
   readonly handler: <Rest extends unknown[], Result>(
     handle: (message: TypedMessage<Output>, ...rest: Rest) => Result,
   ) => (message: Message, ...rest: Rest) => Promise<Awaited<Result>>;
+  /** Wraps a plain or transactional batch handler in the same way. */
+  readonly batchHandler: <Rest extends unknown[]>(
+    handle: (messages: TypedMessage<Output>[], ...rest: Rest) => Promise<void>,
+  ) => (messages: Message[], ...rest: Rest) => Promise<void>;
 }
 
 export type QueueDefinition<Input = never, Output = unknown> = Definition<'queue', Input, Output>;
@@ -97,6 +101,10 @@ function define<Kind extends 'queue' | 'topic', Input, Output>(
     return body;
   }
 
+  async function withValue(message: Message): Promise<TypedMessage<Output>> {
+    return { ...message, value: await parse(message.body) };
+  }
+
   return {
     kind,
     name,
@@ -105,7 +113,12 @@ function define<Kind extends 'queue' | 'topic', Input, Output>(
     handler:
       (handle) =>
       async (message, ...rest): Promise<Awaited<ReturnType<typeof handle>>> =>
-        await handle({ ...message, value: await parse(message.body) }, ...rest),
+        await handle(await withValue(message), ...rest),
+    // After a DeadLetterError, the Consumer splits the batch until it has found the invalid message.
+    batchHandler:
+      (handle) =>
+      async (messages, ...rest): Promise<void> =>
+        await handle(await Promise.all(messages.map(withValue)), ...rest),
   };
 }
 

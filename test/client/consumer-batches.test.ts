@@ -1,0 +1,398 @@
+import { Pool, type PoolClient } from 'pg';
+import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { z } from 'zod';
+import {
+  type BatchContext,
+  Consumer,
+  DatabaseSource,
+  DeadLetterError,
+  defineQueue,
+  fromLambda,
+  type LambdaHandler,
+  type Message,
+  RetryLaterError,
+  Trunkline,
+} from '../../src/client/index.ts';
+import { gate, startConsumer } from '../support/consuming.ts';
+import { never, numbered, useConsumedQueues } from './consumed-queues.ts';
+
+const { database, trunkline, sources, ...queues } = useConsumedQueues();
+const { openQueue, openWithDeadLetterQueue, send, counts, untilEmpty } = queues;
+
+const bodiesOf = (messages: Message[]) => messages.map(({ body }) => body);
+const sourceOf = (queueName: string) => new DatabaseSource(trunkline, queueName);
+const anHour = () => 3_600;
+
+async function stored(queueName: string) {
+  const { rows } = await database.pool.query(
+    'select body, receive_count from trunkline.queue_messages where queue_name = $1',
+    [queueName],
+  );
+  return Object.fromEntries(rows.map((row) => [row.body, row.receive_count]));
+}
+
+describe.each(sources)('A batch handler over $name', ({ open }) => {
+  it('gets full batches without waiting, and the rest when the consumer stops', async () => {
+    const queueName = await openQueue();
+    await send(queueName, numbered(55));
+    const sizes: number[] = [];
+    let received = 0;
+    const { consumer } = startConsumer({
+      source: open(queueName),
+      batchSize: 25,
+      batchWaitMs: 300_000,
+      batchHandler: async (messages) => void sizes.push(messages.length),
+    });
+    consumer.on('received', (messages) => (received += messages.length));
+    await expect.poll(() => received).toBe(55);
+    expect(sizes).toEqual([25, 25]);
+    await consumer.stop({ timeoutMs: 20_000 });
+    expect(sizes).toEqual([25, 25, 5]);
+    expect(await counts(queueName)).toEqual({ visible: 0, inFlight: 0 });
+  });
+
+  it('fails only the messages that it names', async () => {
+    const queueName = await openQueue();
+    await send(queueName, ['good', 'bad', 'later']);
+    const { history } = startConsumer({
+      source: open(queueName),
+      backoff: anHour,
+      batchWaitMs: 50,
+      async batchHandler(messages, { fail }) {
+        for (const message of messages.filter(({ body }) => body !== 'good')) {
+          fail(message, message.body === 'bad' ? new Error('no') : new RetryLaterError(600));
+        }
+      },
+    });
+    await expect
+      .poll(() => history.toSorted())
+      .toEqual(['deleted good', 'failed bad', 'handled good', 'released later']);
+    expect(await counts(queueName)).toEqual({ visible: 0, inFlight: 2 });
+  });
+});
+
+describe('A batch handler', () => {
+  it('keeps messages hidden while they are gathered', async () => {
+    const queueName = await openQueue();
+    await send(queueName, ['first']);
+    const source = sourceOf(queueName);
+    const changeVisibility = source.changeVisibility.bind(source);
+    const extended = gate();
+    source.changeVisibility = (...values) => changeVisibility(...values).finally(extended.open);
+    const batches: string[][] = [];
+    const { saw } = startConsumer({
+      source,
+      batchSize: 2,
+      batchWaitMs: 300_000,
+      heartbeatIntervalMs: 100,
+      batchHandler: async (messages) => void batches.push(bodiesOf(messages)),
+    });
+    await extended.opened;
+    await send(queueName, ['second']);
+    await saw('deleted second');
+    expect(batches).toEqual([['first', 'second']]);
+  });
+
+  it('does not keep a retry waiting', async () => {
+    const queueName = await openQueue();
+    await send(queueName, ['again']);
+    await trunkline.receiveMessages({ queueName, visibilityTimeout: 0 });
+    const options = { batchWaitMs: 300_000, batchHandler: async () => {} };
+    const { history } = startConsumer({ source: sourceOf(queueName), ...options });
+    await expect.poll(() => history).toContain('deleted again');
+  });
+
+  it('leaves messages to others while it has no slot', async () => {
+    const queueName = await openQueue();
+    await send(queueName, ['first']);
+    const [started, release] = [gate(), gate()];
+    const { saw } = startConsumer({
+      source: sourceOf(queueName),
+      concurrency: 1,
+      batchWaitMs: 20,
+      waitTimeSeconds: 20,
+      async batchHandler() {
+        started.open();
+        await release.opened;
+      },
+    });
+    await started.opened;
+    await send(queueName, ['second']);
+    await startConsumer({ source: sourceOf(queueName), handler: async () => {} }).saw(
+      'deleted second',
+    );
+    release.open();
+    await saw('deleted first');
+  });
+
+  it('holds back the rest of a FIFO group without using its attempts', async () => {
+    const { queueName, deadLetterQueue } = await openWithDeadLetterQueue(2);
+    await send(queueName, ['a1', 'bad', 'a3', 'a4'], 'a');
+    await send(queueName, ['b1', 'b2'], 'b');
+    const handled: string[] = [];
+    startConsumer({
+      source: sourceOf(queueName),
+      async batchHandler(messages, { fail, isHeldBack }) {
+        for (const message of messages) {
+          if (message.body === 'bad') {
+            fail(message);
+          } else if (!isHeldBack(message)) {
+            handled.push(`${message.body}:${message.receiveCount}`);
+          }
+        }
+      },
+    });
+    await untilEmpty(queueName);
+    expect(handled).toEqual(['a1:1', 'b1:1', 'b2:1', 'a3:1', 'a4:1']);
+    expect(Object.keys(await stored(deadLetterQueue))).toEqual(['bad']);
+  });
+
+  it('fails only the first message of each FIFO group when it throws', async () => {
+    const queueName = await openQueue({ FifoQueue: true });
+    await send(queueName, ['a1', 'a2'], 'a');
+    await send(queueName, ['b1', 'b2'], 'b');
+    const { history } = startConsumer({
+      source: sourceOf(queueName),
+      backoff: anHour,
+      batchHandler: () => Promise.reject(new Error('outage')),
+    });
+    await expect
+      .poll(() => history)
+      .toEqual(['failed a1', 'failed b1', 'released a2', 'released b2']);
+    expect(await stored(queueName)).toEqual({ a1: 1, a2: 0, b1: 1, b2: 0 });
+  });
+
+  it('dead-letters only the invalid message of a typed batch', async () => {
+    const { queueName, deadLetterQueue } = await openWithDeadLetterQueue(1);
+    await send(queueName, ['1', '2', '"three"', '4', '5'], 'group');
+    const values: number[] = [];
+    startConsumer({
+      source: sourceOf(queueName),
+      batchHandler: defineQueue(queueName, { schema: z.number() }).batchHandler(
+        async (messages) => void values.push(...messages.map(({ value }) => value)),
+      ),
+    });
+    await untilEmpty(queueName);
+    expect(values).toEqual([1, 2, 4, 5]);
+    expect(Object.keys(await stored(deadLetterQueue))).toEqual(['"three"']);
+  });
+
+  it('is abandoned as one handler, and cannot fail a message afterwards', async () => {
+    const queueName = await openQueue();
+    await send(queueName, numbered(3));
+    const started = gate();
+    let call: [Message[], BatchContext] | undefined;
+    const { consumer, history } = startConsumer({
+      source: sourceOf(queueName),
+      batchHandler(...values) {
+        call = values;
+        started.open();
+        return never();
+      },
+    });
+    const stopped = new Promise((resolve) => consumer.once('stopped', resolve));
+    await started.opened;
+    await consumer.stop();
+    expect(await stopped).toEqual({ abandoned: 1 });
+    expect(call?.[1].signal.reason).toMatchObject({ reason: 'consumer stopped' });
+    call?.[1].fail(call[0][0] as Message);
+    await expect.poll(() => counts(queueName)).toEqual({ visible: 3, inFlight: 0 });
+    expect(history.filter((entry) => !entry.startsWith('released'))).toEqual([]);
+  });
+
+  it.each([
+    [{ handler: never }, 'takes one handler, but got handler and batchHandler'],
+    [{ batchSize: 1_001 }, 'batchSize'],
+    [{ batchWaitMs: -1 }, 'batchWaitMs'],
+    [{ batchHandler: undefined, transactionalBatchHandler: never }, 'needs a source with trans'],
+  ])('refuses %o', (options, message) => {
+    const source = queues.openOverHttp('queue');
+    expect(() => new Consumer({ source, batchHandler: never, ...options } as never)).toThrow(
+      message,
+    );
+  });
+});
+
+describe.each([
+  ['read committed', ''],
+  ['repeatable read', '-c default_transaction_isolation=repeatable\\ read'],
+])('A transactional batch handler under %s', (_, options) => {
+  beforeAll(async () => {
+    await database.pool.query(
+      'create table if not exists effects (id serial, queue text, number integer)',
+    );
+  });
+
+  function consume(
+    queueName: string,
+    after: (messages: Message[], context: BatchContext) => unknown = () => {},
+  ) {
+    const pool = new Pool({ connectionString: database.url, options });
+    onTestFinished(() => pool.end());
+    return startConsumer<PoolClient>({
+      source: new DatabaseSource(new Trunkline(pool), queueName),
+      backoff: anHour,
+      async transactionalBatchHandler(messages, transaction, context) {
+        await transaction.query(
+          'insert into effects (queue, number) select $1, unnest($2::text[])::integer',
+          [queueName, bodiesOf(messages)],
+        );
+        await after(messages, context);
+      },
+    });
+  }
+
+  async function effects(queueName: string): Promise<number[]> {
+    const { rows } = await database.pool.query(
+      'select number from effects where queue = $1 order by id',
+      [queueName],
+    );
+    return rows.map(({ number }) => number);
+  }
+
+  it('finds the message that breaks its statement, and commits the others once', async () => {
+    const { queueName, deadLetterQueue } = await openWithDeadLetterQueue(1);
+    await send(queueName, ['1', '2', '3', 'four', '5', '6'], 'group');
+    consume(queueName);
+    await untilEmpty(queueName);
+    expect(await effects(queueName)).toEqual([1, 2, 3, 5, 6]);
+    expect(Object.keys(await stored(deadLetterQueue))).toEqual(['four']);
+  });
+
+  it('commits no write for a message that fails or is held back', async () => {
+    const queueName = await openQueue({ FifoQueue: true });
+    await send(queueName, ['1', '2', '3'], 'a');
+    await send(queueName, ['4'], 'b');
+    const { saw } = consume(queueName, (messages, { fail }) => {
+      for (const message of messages.filter(({ body }) => body === '2')) {
+        fail(message);
+      }
+    });
+    await saw('released 3');
+    expect(await effects(queueName)).toEqual([1, 4]);
+    expect(await stored(queueName)).toEqual({ 2: 1, 3: 0 });
+  });
+
+  it('postpones the whole batch in one call for a RetryLaterError', async () => {
+    const queueName = await openQueue();
+    await send(queueName, ['1', '2']);
+    let calls = 0;
+    const { saw } = consume(queueName, () => {
+      calls += 1;
+      throw new RetryLaterError(600);
+    });
+    await Promise.all([saw('released 1'), saw('released 2')]);
+    expect([calls, await effects(queueName)]).toEqual([1, []]);
+    expect(await stored(queueName)).toEqual({ 1: 0, 2: 0 });
+  });
+
+  it.runIf(options === '')('commits nothing for a message that is no longer its own', async () => {
+    const queueName = await openQueue();
+    await send(queueName, ['1', '2', '3']);
+    const { saw } = consume(queueName, async (messages) => {
+      for (const { receiptHandle } of messages.filter(({ body }) => body === '2')) {
+        await trunkline.deleteMessageOrIgnore({ queueName, receiptHandle });
+      }
+    });
+    await saw('stale 2');
+    expect((await effects(queueName)).toSorted()).toEqual([1, 3]);
+  });
+
+  it('dead-letters the message that a DeadLetterError is about', async () => {
+    const { queueName, deadLetterQueue } = await openWithDeadLetterQueue(5);
+    await send(queueName, ['1', '2', '3'], 'group');
+    consume(queueName, (messages) => {
+      if (bodiesOf(messages).includes('2')) {
+        throw new DeadLetterError('no');
+      }
+    });
+    await untilEmpty(queueName);
+    expect(await effects(queueName)).toEqual([1, 3]);
+    expect(Object.keys(await stored(deadLetterQueue))).toEqual(['2']);
+  });
+});
+
+describe('fromLambda', () => {
+  async function run(handler: LambdaHandler): Promise<string[]> {
+    const queueName = await openQueue();
+    await send(queueName, ['a', 'b']);
+    const { history } = startConsumer({
+      source: sourceOf(queueName),
+      backoff: anHour,
+      batchHandler: fromLambda(handler),
+    });
+    const outcomes = () => history.filter((entry) => !entry.startsWith('handled')).toSorted();
+    await expect.poll(outcomes).toHaveLength(2);
+    return outcomes();
+  }
+
+  const failB = ({ Records }: Parameters<LambdaHandler>[0]) => ({
+    batchItemFailures: Records.filter(({ body }) => body === 'b').map(({ messageId }) => ({
+      itemIdentifier: messageId,
+    })),
+  });
+  const [none, one, both] = [
+    ['deleted a', 'deleted b'],
+    ['deleted a', 'failed b'],
+    ['failed a', 'failed b'],
+  ];
+
+  it.each<[string, LambdaHandler, string[]]>([
+    ['no response', async () => {}, none],
+    ['a null list', async () => ({ batchItemFailures: null }), none],
+    ['a listed message', async (event) => failB(event), one],
+    ['a callback', (event, _, callback) => setTimeout(callback, 5, null, failB(event)), one],
+    ['an error in a callback', (_, __, callback) => callback('no'), both],
+    ['a rejection', () => Promise.reject(new Error('no')), both],
+    ['an unknown ID', async () => ({ batchItemFailures: [{ itemIdentifier: 'other' }] }), both],
+    ['a wrong key', async () => ({ batchItemFailures: [{ id: 'b' }] }), both],
+  ])('understands %s', async (_, handler, expected) => {
+    expect(await run(handler)).toEqual(expected);
+  });
+
+  it('passes records and a context in the form of Lambda', async () => {
+    const queueName = await openQueue({ FifoQueue: true });
+    const sent = await trunkline.sendMessage({
+      queueName,
+      messageBody: 'body',
+      messageGroupId: 'group',
+      messageDeduplicationId: 'once',
+      messageAttributes: { n: 1, raw: { dataType: 'Binary', binaryValue: Uint8Array.of(1, 2) } },
+    });
+    const [event, context] = await new Promise<Parameters<LambdaHandler>>((resolve) => {
+      startConsumer({
+        source: sourceOf(queueName),
+        handlerTimeoutMs: 60_000,
+        batchHandler: fromLambda(async (...values) => resolve(values)),
+      });
+    });
+    const lists = { stringListValues: [], binaryListValues: [] };
+    expect(event.Records).toEqual([
+      {
+        messageId: sent.messageId,
+        receiptHandle: expect.any(String),
+        body: 'body',
+        attributes: {
+          ApproximateReceiveCount: '1',
+          SentTimestamp: expect.stringMatching(/^\d{13}$/),
+          SenderId: expect.any(String),
+          ApproximateFirstReceiveTimestamp: expect.stringMatching(/^\d{13}$/),
+          SequenceNumber: sent.sequenceNumber,
+          MessageGroupId: 'group',
+          MessageDeduplicationId: 'once',
+        },
+        messageAttributes: {
+          n: { dataType: 'Number', stringValue: '1', ...lists },
+          raw: { dataType: 'Binary', binaryValue: 'AQI=', ...lists },
+        },
+        md5OfBody: '841a2d689ad86bd1611447453c22c6fc',
+        md5OfMessageAttributes: sent.md5OfMessageAttributes,
+        eventSource: 'aws:sqs',
+        eventSourceARN: `arn:aws:sqs:us-east-1:000000000000:${queueName}`,
+        awsRegion: 'us-east-1',
+      },
+    ]);
+    expect(context.getRemainingTimeInMillis()).toBeGreaterThan(0);
+    expect(context.getRemainingTimeInMillis()).toBeLessThanOrEqual(60_000);
+  });
+});
