@@ -54,20 +54,30 @@ async function follow(heading: string, lastLine: string): Promise<string> {
   return project;
 }
 
-describe('The installation guide', { timeout }, () => {
-  it.each(['From a git URL', 'From a tarball'])(
-    'installs a working server: %s',
-    async (heading) => {
-      const project = await follow(heading, version);
-      const command = join(project, 'node_modules/.bin/trunkline');
-      const { url } = await startServerProcess(
-        { main: command, command },
-        { TRUNKLINE_DATA_DIR: join(project, 'data') },
-      );
-      await send(url, await createQueue(url, 'orders'), 'hello');
-      expect(await receive(url, 'orders')).toMatchObject([{ Body: 'hello' }]);
-    },
+async function expectWorkingServer(project: string): Promise<void> {
+  const command = join(project, 'node_modules/.bin/trunkline');
+  const { url } = await startServerProcess(
+    { main: command, command },
+    { TRUNKLINE_DATA_DIR: join(project, 'data') },
   );
+  await send(url, await createQueue(url, 'orders'), 'hello');
+  expect(await receive(url, 'orders')).toMatchObject([{ Body: 'hello' }]);
+}
+
+describe('The installation guide', { timeout }, () => {
+  it('installs a working server from a git URL', async () => {
+    await expectWorkingServer(await follow('From a git URL', version));
+  });
+
+  it("installs a working server from a tarball, against which the shop's tests pass", async () => {
+    const project = await follow('From a tarball', version);
+    await expectWorkingServer(project);
+    const shop = join(project, 'shop');
+    await cp(join(project, 'node_modules/trunkline/examples/shop'), shop, { recursive: true });
+    const commands = 'npm install --prefer-offline --no-audit && npm test';
+    const { stdout } = await run('sh', ['-c', commands], { cwd: shop, timeout });
+    expect(stdout).toMatch(/ pass 6\n. fail 0\n/);
+  });
 
   it('installs the library alone', async () => {
     await follow('The library alone', 'function');

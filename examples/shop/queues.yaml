@@ -1,0 +1,20 @@
+x-retries: &retries
+  RedrivePolicy: { deadLetterTargetArn: failed, maxReceiveCount: 5 }
+
+queues:
+  billing: { attributes: *retries }
+  mail: { attributes: *retries, limits: { maxPerSecond: 5 } }
+  totals: { attributes: *retries }
+  reports: { attributes: *retries }
+  failed: { attributes: { MessageRetentionPeriod: 1209600 } }
+
+topics:
+  order-placed:
+    subscriptions: [billing]
+
+schedules:
+  nightly-report:
+    queueName: reports
+    cron: "0 3 * * *"
+    timeZone: Europe/Berlin
+    messageBody: sales
