@@ -161,7 +161,7 @@ function Row({ queue, isNarrow, rowIndex }: RowProps) {
         {queue.database !== null && <span class="tag">{queue.database}</span>}
         {queue.pausedAt !== null && <span class="tag">paused</span>}
         {(queue.maxInFlight ?? queue.maxPerSecond) !== null && (
-          <span class="tag">{queue.limitedBy === null ? 'limited' : 'at its limit'}</span>
+          <span class="tag">{queue.limitedBy === null ? 'has a limit' : 'at its limit'}</span>
         )}
         {queue.stuckGroupId !== null && (
           <a

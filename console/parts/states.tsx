@@ -4,7 +4,8 @@ import type { ApiError } from '../api.ts';
 /** What to do about errors whose text does not say it. */
 const nextSteps: Record<string, string> = {
   NoAnswer: 'Check that Trunkline runs. Until then the page shows what it last knew.',
-  AccessDenied: 'Sign in with an access key whose policy allows it, or ask who manages the keys.',
+  AccessDenied:
+    'If this names a database role, grant it the privilege. Otherwise, sign in with an access key whose policy allows it.',
   QueueDoesNotExist: 'It may have been deleted. The list of queues has all that exist.',
 };
 

@@ -50,5 +50,6 @@ function toLimit(option: string, form: RegExp, expected: string) {
 }
 
 function describeLimits({ maxInFlight, maxPerSecond }: QueueLimits): string {
-  return `In flight:  ${maxInFlight ?? 'no limit'}\nPer second: ${maxPerSecond ?? 'no limit'}`;
+  const rate = maxPerSecond === null ? 'no limit' : Number(maxPerSecond.toPrecision(7));
+  return `In flight:  ${maxInFlight ?? 'no limit'}\nPer second: ${rate}`;
 }
