@@ -1,7 +1,7 @@
 /** The library: `import { Trunkline } from 'trunkline'`. It loads no server and no database driver. */
 
 export { type Backoff, exponentialBackoff } from './consumer/backoff.ts';
-export { fromLambda, type LambdaHandler } from './consumer/batches/lambda.ts';
+export { fromLambda, type LambdaHandler, type LambdaOptions } from './consumer/batches/lambda.ts';
 export { Consumer } from './consumer/consumer.ts';
 export { DatabaseSource } from './consumer/database-source.ts';
 export { HandlerAbortedError } from './consumer/delivery.ts';

@@ -177,6 +177,24 @@ describe('A batch handler', () => {
     expect(Object.keys(await stored(deadLetterQueue))).toEqual(['"three"']);
   });
 
+  it.each(['batchHandler', 'transactionalBatchHandler'])(
+    'keeps the valid messages of a typed %s together',
+    async (kind) => {
+      const queueName = await openQueue();
+      await send(queueName, ['1', 'two', '3', 'four', '5']);
+      const calls: number[][] = [];
+      const { saw } = startConsumer({
+        source: sourceOf(queueName),
+        backoff: anHour,
+        [kind]: defineQueue(queueName, { schema: z.number() }).batchHandler(
+          async (messages) => void calls.push(messages.map(({ value }) => value).toSorted()),
+        ),
+      } as never);
+      await Promise.all([saw('failed two'), saw('failed four')]);
+      expect(calls).toEqual([[1, 3, 5]]);
+    },
+  );
+
   it('is abandoned as one handler, and cannot fail a message afterwards', async () => {
     const queueName = await openQueue();
     await send(queueName, numbered(3));
@@ -257,6 +275,24 @@ describe.each([
     await untilEmpty(queueName);
     expect(await effects(queueName)).toEqual([1, 2, 3, 5, 6]);
     expect(Object.keys(await stored(deadLetterQueue))).toEqual(['four']);
+  });
+
+  it('does not fail a message for the SQL error of another', async () => {
+    const queueName = await openQueue();
+    await send(queueName, ['one', '2', '3']);
+    const { history } = startConsumer<PoolClient>({
+      source: sourceOf(queueName),
+      backoff: anHour,
+      async transactionalBatchHandler(messages, transaction, { fail }) {
+        for (const message of messages.toSorted((a, b) => b.body.length - a.body.length)) {
+          await transaction
+            .query('insert into effects (queue, number) values ($1, $2)', [queueName, message.body])
+            .catch((error) => fail(message, error));
+        }
+      },
+    });
+    await expect.poll(() => history).toContain('failed one');
+    expect((await effects(queueName)).toSorted()).toEqual([2, 3]);
   });
 
   it('commits no write for a message that fails or is held back', async () => {
@@ -348,6 +384,26 @@ describe('fromLambda', () => {
     ['a wrong key', async () => ({ batchItemFailures: [{ id: 'b' }] }), both],
   ])('understands %s', async (_, handler, expected) => {
     expect(await run(handler)).toEqual(expected);
+  });
+
+  it('never overlaps invocations, even for several consumers', async () => {
+    const queueNames = [await openQueue(), await openQueue()];
+    let [running, most] = [0, 0];
+    const handler = async () => {
+      running += 1;
+      most = Math.max(most, running);
+      await database.pool.query('select pg_sleep(0.02)');
+      running -= 1;
+    };
+    for (const queueName of queueNames) {
+      await send(queueName, numbered(6));
+    }
+    for (const queueName of queueNames) {
+      const batchHandler = fromLambda(handler);
+      startConsumer({ source: sourceOf(queueName), batchSize: 1, concurrency: 5, batchHandler });
+    }
+    await Promise.all(queueNames.map(untilEmpty));
+    expect(most).toBe(1);
   });
 
   it('passes records and a context in the form of Lambda', async () => {

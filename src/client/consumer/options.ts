@@ -34,7 +34,11 @@ export interface BatchContext extends HandlerContext {
 }
 
 /** Handles messages together. When it resolves, those that have neither failed nor been held back are deleted. */
-export type BatchHandler = (messages: Message[], context: BatchContext) => Promise<void>;
+export interface BatchHandler {
+  (messages: Message[], context: BatchContext): Promise<void>;
+  /** Caps the consumer's `concurrency`. */
+  maxConcurrency?: number;
+}
 
 /** A {@link BatchHandler} in a transaction. If a message fails, it is rolled back and called with the others. */
 export type TransactionalBatchHandler<Transaction> = (
@@ -156,7 +160,10 @@ export function toSettings<Transaction>(options: ConsumerOptions<Transaction>): 
   );
   const visibilityTimeoutMs = visibilityTimeout * 1000;
   return {
-    concurrency: requireBetween('concurrency', options.concurrency ?? 10, 1, 100_000),
+    concurrency: Math.min(
+      requireBetween('concurrency', options.concurrency ?? 10, 1, 100_000),
+      options.batchHandler?.maxConcurrency ?? Number.POSITIVE_INFINITY,
+    ),
     batchSize: requireBetween(
       'batchSize',
       options.batchSize ?? 10,

@@ -1,4 +1,5 @@
 import { DeadLetterError } from '../consumer/handling.ts';
+import type { BatchContext } from '../consumer/options.ts';
 import { TrunklineError } from '../error.ts';
 import type { Message } from '../message.ts';
 import { describeIssues, type StandardSchema, type Validation } from './standard-schema.ts';
@@ -102,6 +103,11 @@ function define<Kind extends 'queue' | 'topic', Input, Output>(
   }
 
   async function withValue(message: Message): Promise<TypedMessage<Output>> {
+    if (Array.isArray(message)) {
+      throw new TypeError(
+        "Wrap a batch handler in the definition's batchHandler, not its handler.",
+      );
+    }
     return { ...message, value: await parse(message.body) };
   }
 
@@ -114,11 +120,24 @@ function define<Kind extends 'queue' | 'topic', Input, Output>(
       (handle) =>
       async (message, ...rest): Promise<Awaited<ReturnType<typeof handle>>> =>
         await handle(await withValue(message), ...rest),
-    // After a DeadLetterError, the Consumer splits the batch until it has found the invalid message.
     batchHandler:
       (handle) =>
-      async (messages, ...rest): Promise<void> =>
-        await handle(await Promise.all(messages.map(withValue)), ...rest),
+      async (messages, ...rest): Promise<void> => {
+        const context = rest.at(-1) as BatchContext;
+        const typed = await Promise.all(
+          messages.map((message) =>
+            withValue(message).catch((error: unknown) => context.fail(message, error)),
+          ),
+        );
+        const valid = typed.filter(
+          (message): message is TypedMessage<Output> => !!message && !context.isHeldBack(message),
+        );
+        // After a failure, a transaction is rolled back and the handler called again anyway.
+        const isTransactional = rest.length > 1;
+        if (valid.length >= (isTransactional ? messages.length : 1)) {
+          await handle(valid, ...rest);
+        }
+      },
   };
 }
 

@@ -17,7 +17,7 @@ export class Gatherer implements Planner {
     receiveLimit: number,
     onBatch: (batch: Delivery[]) => void,
   ) {
-    this.#size = batchSize;
+    this.#size = Math.floor(batchSize);
     this.#waitMs = batchWaitMs;
     this.#receiveLimit = receiveLimit;
     this.#onBatch = onBatch;

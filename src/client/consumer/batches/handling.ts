@@ -1,3 +1,4 @@
+import { inspect } from 'node:util';
 import type { Message } from '../../message.ts';
 import { TimeoutError } from '../../waits.ts';
 import type { Delivery } from '../delivery.ts';
@@ -104,8 +105,14 @@ export class BatchHandling<Transaction> {
       queueName,
       timeoutMs: this.#settings.handlerTimeoutMs,
       fail(message, error = new Error('The batch handler failed the message.')) {
-        if (!isOver) {
-          failures.add(find(message), new HandlerFailure(error));
+        const delivery = find(message);
+        if (isOver && task.abortReason === undefined) {
+          process.emitWarning(
+            'fail() has no effect after its batch has ended.',
+            'TrunklineConsumer',
+          );
+        } else if (!isOver && !(transactionalBatchHandler && isAfterEarlierError(error))) {
+          failures.add(delivery, new HandlerFailure(error));
         }
       },
       isHeldBack: (message) => failures.isHeldBack(find(message)),
@@ -137,4 +144,9 @@ export class BatchHandling<Transaction> {
       isOver = true;
     }
   }
+}
+
+/** After one statement has failed, PostgreSQL refuses those of the other messages too, which is not their fault. */
+function isAfterEarlierError(error: unknown): boolean {
+  return inspect(error, { depth: 5 }).includes('25P02');
 }

@@ -2,7 +2,9 @@ import { randomUUID } from 'node:crypto';
 import { attributesMd5, textMd5 } from '../../../sqs/message-attributes.ts';
 import type { Message } from '../../message.ts';
 import { toStoredAttributes } from '../../message-attributes.ts';
+import { abortable } from '../../waits.ts';
 import type { BatchContext, BatchHandler } from '../options.ts';
+import { Semaphore } from '../semaphore.ts';
 
 /** Lambda's longest timeout, which a handler without `handlerTimeoutMs` always has left. */
 const longestTimeoutMs = 900_000;
@@ -63,19 +65,22 @@ export type LambdaHandler = (
   callback: Callback,
 ) => unknown;
 
-/**
- * Turns a Lambda function's SQS handler into a `batchHandler`, as if `ReportBatchItemFailures` were on.
- *
- * @param options.eventSourceArn by default, that of the queue in `us-east-1` and the account `000000000000`
- */
-export function fromLambda(
-  handler: LambdaHandler,
-  options: { eventSourceArn?: string | undefined } = {},
-): BatchHandler {
+export interface LambdaOptions {
+  /** By default, the queue's ARN in `us-east-1` and the account `000000000000`. */
+  eventSourceArn?: string | undefined;
+  /** Lets invocations overlap. In Lambda they never do, so a handler may keep a batch's state in its module. */
+  isConcurrent?: boolean | undefined;
+}
+
+/** One handler may serve several consumers. */
+const turns = new WeakMap<LambdaHandler, Semaphore>();
+
+/** Turns a Lambda function's SQS handler into a `batchHandler`, as if `ReportBatchItemFailures` were on. */
+export function fromLambda(handler: LambdaHandler, options: LambdaOptions = {}): BatchHandler {
   if (typeof handler !== 'function') {
     throw new TypeError('fromLambda needs the handler function of a Lambda.');
   }
-  return async (messages, context) => {
+  const invoke: BatchHandler = async (messages, context) => {
     const arn = options.eventSourceArn ?? `arn:aws:sqs:us-east-1:000000000000:${context.queueName}`;
     const event = { Records: messages.map((message) => toRecord(message, arn)) };
     const response = await new Promise((resolve, reject) => {
@@ -90,6 +95,22 @@ export function fromLambda(
       context.fail(message, new Error('The handler listed the message in batchItemFailures.'));
     }
   };
+  if (options.isConcurrent) {
+    return invoke;
+  }
+  const turn = turns.get(handler) ?? new Semaphore(1);
+  turns.set(handler, turn);
+  const invokeInTurn: BatchHandler = async (messages, context) => {
+    await turn.acquire();
+    try {
+      context.signal.throwIfAborted();
+      // An invocation that hangs must not keep its turn.
+      await abortable(invoke(messages, context), context.signal);
+    } finally {
+      turn.release();
+    }
+  };
+  return Object.assign(invokeInTurn, { maxConcurrency: 1 });
 }
 
 /** As in Lambda, a response that names anything but messages of the batch fails all of them. */
