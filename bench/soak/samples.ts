@@ -64,7 +64,7 @@ const captions: Record<Phase, string> = {
   recovery: 'At the end of the recovery',
 };
 
-/** A table for each phase, with the means of its last two samples. */
+/** A table for each phase, with the medians of its last samples: five minutes of a full snapshot, or else a minute. */
 export function summarize(samples: readonly Sample[]): Table[] {
   const names = Object.values(contenders).filter((name) =>
     samples.some(({ contender }) => contender === name),
@@ -72,7 +72,9 @@ export function summarize(samples: readonly Sample[]): Table[] {
   return Object.entries(captions).map(([phase, caption]) => {
     const ofPhase = samples.filter((sample) => sample.phase === phase);
     // A contender that failed earlier has no samples at these times.
-    const times = [...new Set(ofPhase.map(({ second }) => second))].slice(-2);
+    const times = [...new Set(ofPhase.map(({ second }) => second))].slice(
+      phase === 'held' ? -10 : -2,
+    );
     const last = ofPhase.filter(({ second }) => times.includes(second));
     return {
       caption,
