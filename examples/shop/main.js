@@ -5,7 +5,8 @@ import { createTables, payOrder, placeOrder, queuesFile, workers } from './shop.
 
 const url = process.env.DATABASE_URL;
 const [command, first, second] = process.argv.slice(2);
-if (!url || !['work', 'order', 'pay'].includes(command)) {
+const argumentCounts = { work: 0, order: 2, pay: 1 };
+if (!url || argumentCounts[command] !== process.argv.length - 3) {
   process.stderr.write('Usage: DATABASE_URL=… node main.js work | order EMAIL CENTS | pay ID\n');
   process.exit(2);
 }

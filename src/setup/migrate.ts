@@ -49,6 +49,9 @@ export async function migrate(
 ): Promise<void> {
   const { log = () => {}, ...settings }: MigrateOptions =
     typeof options === 'function' ? { log: options } : options;
+  if (typeof connectionString === 'object') {
+    throw new ConfigError('Invalid connection string: expected a string.');
+  }
   checkSettings(settings, settingValidators);
   await migrateSchema(connectionString, log, internal);
   if (Object.values(settings).some((value) => value !== undefined)) {
