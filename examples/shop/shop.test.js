@@ -45,7 +45,7 @@ test('the mailer keeps to its rate', async () => {
   await db.drain(mail);
   assert.ok(sent.length < 30);
   for (let burst = 1; burst < 6; burst += 1) {
-    await db.advanceTime(2);
+    await db.advanceTime(1);
     await db.drain(mail);
   }
   assert.equal(sent.length, 30);

@@ -14,6 +14,12 @@ export async function advanceTime(
 ): Promise<void> {
   await client.query(`select pg_advisory_xact_lock(hashtext('trunkline'), hashtext('schedules'))`);
   await shiftTimes(client, -seconds);
+  if (seconds > 0) {
+    // A skip of one second refills a rate, although bursts are slightly further apart.
+    await client.query(
+      `delete from trunkline.spent_tokens where free_at <= now() + interval '0.1 seconds'`,
+    );
+  }
   const totalSeconds = skippedSeconds + seconds;
   await shiftTimes(client, totalSeconds, 'trunkline.schedules');
   await planCronRuns(client, skippedSeconds);

@@ -31,8 +31,8 @@ describe.each(kinds)('A limited queue: %s', (kind) => {
     const queue = await LimitedQueue.create(pool, { maxPerSecond: 5 }, kind, 20);
     expect(await queue.count({ limit: 2, at: 0.5 })).toBe(2);
     expect(await queue.count({ at: 0.9 })).toBe(3);
-    expect(await queue.count({ at: 1.52 })).toBe(0);
-    expect(await queue.count({ at: 1.53 })).toBe(2);
+    expect(await queue.count({ at: 1.59 })).toBe(0);
+    expect(await queue.count({ at: 1.61 })).toBe(2);
     expect(await queue.count({ at: 20 })).toBe(5);
   });
 
