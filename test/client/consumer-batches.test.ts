@@ -295,6 +295,15 @@ describe.each([
     expect((await effects(queueName)).toSorted()).toEqual([2, 3]);
   });
 
+  it('fails a message whose own error only looks like that of another', async () => {
+    const queueName = await openQueue();
+    await send(queueName, ['1']);
+    const { history } = consume(queueName, ([message], { fail }) =>
+      fail(message as Message, new Error('No order 25P02')),
+    );
+    await expect.poll(() => history).toEqual(['failed 1']);
+  });
+
   it('commits no write for a message that fails or is held back', async () => {
     const queueName = await openQueue({ FifoQueue: true });
     await send(queueName, ['1', '2', '3'], 'a');

@@ -91,6 +91,8 @@ export class BatchHandling<Transaction> {
     // A typed handler gets copies of the messages.
     const byHandle = new Map(task.deliveries.map((each) => [each.message.receiptHandle, each]));
     let isOver = false;
+    // Once this is set, the messages without a failure are certain to be handled again.
+    let mustRollBack = false;
     const find = (message: Message): Delivery => {
       const delivery = byHandle.get(message?.receiptHandle);
       if (delivery === undefined) {
@@ -111,7 +113,8 @@ export class BatchHandling<Transaction> {
             'fail() has no effect after its batch has ended.',
             'TrunklineConsumer',
           );
-        } else if (!isOver && !(transactionalBatchHandler && isAfterEarlierError(error))) {
+        } else if (!isOver && !(mustRollBack && isAfterEarlierError(error))) {
+          mustRollBack = transactionalBatchHandler !== undefined;
           failures.add(delivery, new HandlerFailure(error));
         }
       },
@@ -129,7 +132,7 @@ export class BatchHandling<Transaction> {
               async handle(transaction, context) {
                 await transactionalBatchHandler([...messages], transaction, toContext(context));
                 // Nothing says which of the writes were for the messages that stay in the queue.
-                if (!task.deliveries.every((delivery) => failures.isOpen(delivery))) {
+                if (mustRollBack) {
                   throw new Error('A message failed, so the batch was rolled back.');
                 }
               },
