@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { useDatabase } from '../../support/database.ts';
+import { untilStatementsWait } from '../../support/locks.ts';
 import { createQueue, send } from '../../support/standard-calls.ts';
 import { onlyItem } from '../../support/values.ts';
 
@@ -33,4 +34,21 @@ async function pauseAfterBatchesOf(size: number): Promise<number> {
 it('advances the low-water marks more often when few statements carry many messages', async () => {
   expect(await pauseAfterBatchesOf(1)).toBe(2_000);
   expect(await pauseAfterBatchesOf(100)).toBe(300);
+});
+
+it('pauses in proportion after a slow rescan of the low-water marks', async () => {
+  const holder = await pool.connect();
+  try {
+    await holder.query(
+      `begin; select pg_advisory_xact_lock(hashtext('trunkline'), hashtext('advance commit horizon'))`,
+    );
+    const run = pool.query(
+      `select pause_ms from trunkline._run_maintenance_task('rescan low-water marks', null)`,
+    );
+    await untilStatementsWait(pool, 'rescan low-water marks');
+    await holder.query('select pg_sleep(1.1); commit');
+    expect(onlyItem((await run).rows).pause_ms).toBeGreaterThan(200_000);
+  } finally {
+    holder.release();
+  }
 });
