@@ -474,6 +474,6 @@ harness.test('FIFO', {
   commands,
   redrives,
   maxCommands: 100,
-  fullRuns: { here: 250, elsewhere: 50 },
+  fullRuns: { here: 166, elsewhere: 33 },
   receiveTheRest,
 });

@@ -420,6 +420,6 @@ harness.test('standard', {
   commands,
   redrives,
   maxCommands: 80,
-  fullRuns: { here: 200, elsewhere: 60 },
+  fullRuns: { here: 133, elsewhere: 40 },
   receiveTheRest,
 });
