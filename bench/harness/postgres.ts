@@ -64,7 +64,9 @@ async function prepare(
   async function create(purpose: string, source: string, dropAtEnd: CloseAtEnd): Promise<string> {
     const name = `trunkline_bench_${process.pid}_${purpose}`;
     dropAtEnd(async () => {
-      await administration.query(`drop database if exists ${name} with (force)`);
+      // An ended pool may still be closing its connections, and would throw if they were terminated. This waits for them.
+      const drop = `drop database if exists ${name}`;
+      await administration.query(drop).catch(() => administration.query(`${drop} with (force)`));
     });
     await administration.query(`create database ${name} template ${source}`);
     const url = new URL(serverUrl);
