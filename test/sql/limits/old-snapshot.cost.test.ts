@@ -18,7 +18,7 @@ it('reads no more pages for its limits after thousands of receives under an old 
   const session = await openSession(database);
   await session.query('set synchronous_commit = off');
   await session.query(
-    'set enable_seqscan = off; set enable_bitmapscan = off; set enable_sort = off',
+    'set jit = off; set enable_seqscan = off; set enable_bitmapscan = off; set enable_sort = off',
   );
 
   let at = 0;
