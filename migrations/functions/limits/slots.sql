@@ -62,8 +62,29 @@ as $$
 declare
   v_inherited bytea[];
   v_total integer := (p_queue).max_in_flight;
-  v_lanes integer;
+  v_lanes integer := least(v_total, trunkline._slot_lane_count());
+  v_first trunkline.open_lane := row(trunkline._lane_at(0, v_lanes), null, null, null, null);
+  v_spare constant integer := trunkline._lane_share(v_total, trunkline._slot_lane_count(), v_first.lane) - p_wanted;
 begin
+  -- Below the limit one lane is usually enough, and reading it alone takes half as long as starting the walk.
+  if v_spare >= 0 and p_except = '{}' and trunkline._is_lane_unlocked(trunkline._slot_lane_key(p_queue.id, v_first.lane))
+  then
+    select latest.version, holders.ids, holders.nonces
+    into v_first.version, v_first.ids, v_first.receipt_nonces
+    from trunkline._latest_slot_lane(p_queue.id, v_first.lane) as latest
+    cross join lateral (
+      select array_agg(holder.id) as ids, array_agg(holder.receipt_nonce) as nonces
+      from trunkline._slot_holders(latest) as holder
+    ) as holders
+    where not exists (select from trunkline.slot_lanes as listed where listed.queue_id = p_queue.id and listed.lane = -1);
+    if found and coalesce(cardinality(v_first.ids), 0) <= v_spare then
+      lanes := array[v_first];
+      free := p_wanted;
+      has_inherited := false;
+      return;
+    end if;
+  end if;
+
   has_inherited := exists (
     select from trunkline.slot_lanes as listed where listed.queue_id = (p_queue).id and listed.lane = -1
   );
@@ -75,8 +96,8 @@ begin
       where listed.queue_id = (p_queue).id and listed.lane = -1 and holder.visible_at > p_now
     );
     v_total := v_total - cardinality(v_inherited);
+    v_lanes := least(v_total, v_lanes);
   end if;
-  v_lanes := least(v_total, trunkline._slot_lane_count());
 
   with recursive walk (step, slots, found_lane) as (
     select 0, 0, null::trunkline.open_lane

@@ -124,6 +124,7 @@ declare
   v_tried integer[] := '{}';
   v_taken integer := 0;
   v_lane integer;
+  v_share integer;
   v_count integer;
 begin
   while p_lanes <> '{}' loop
@@ -131,6 +132,9 @@ begin
       -- The shared lock shows that nobody has uncommitted tokens from the previous period.
       continue when not pg_try_advisory_xact_lock_shared(trunkline._token_lane_key((p_queue).id, v_lane, v_period - 1));
       continue when not pg_try_advisory_xact_lock(trunkline._token_lane_key((p_queue).id, v_lane, v_period));
+      v_share := trunkline._lane_share(
+        trunkline._token_count((p_queue).max_per_second), trunkline._token_lane_count(), v_lane
+      );
       -- Under repeatable read, a row that the snapshot does not show has the next number, and raises 40001.
       if current_setting('transaction_isolation') <> 'read committed' then
         insert into trunkline.spent_tokens (queue_id, lane, period, number, tokens, free_at)
@@ -144,13 +148,10 @@ begin
         v_lane,
         v_period,
         spent.last_number + 1,
-        least(share.tokens - spent.tokens, p_wanted - v_taken),
+        least(v_share - spent.tokens, p_wanted - v_taken),
         p_now + make_interval(secs => trunkline._token_period_seconds((p_queue).max_per_second))
       from trunkline._spent_tokens((p_queue).id, v_lane, v_period, p_now) as spent
-      cross join trunkline._lane_share(
-        trunkline._token_count((p_queue).max_per_second), trunkline._token_lane_count(), v_lane
-      ) as share (tokens)
-      where spent.tokens < share.tokens
+      where spent.tokens < v_share
       on conflict do nothing
       returning tokens into v_count;
       v_taken := v_taken + coalesce(v_count, 0);

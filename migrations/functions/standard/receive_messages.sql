@@ -40,6 +40,7 @@ declare
   v_watched_until timestamptz;
   v_folded_through bigint;
   v_limit integer;
+  v_limited record;
   v_nonce_seed constant bytea := trunkline._receipt_nonce_seed();
 begin
   select
@@ -67,11 +68,12 @@ begin
   end if;
 
   if (p_queue).max_in_flight is not null or (p_queue).max_per_second is not null then
-    select claimed.tids, claimed.dead_letter_queue_id, claimed.received_at
-    into v_claimed, v_dead_letter_queue_id, p_now
-    from trunkline._claim_within_limits(
+    v_limited := trunkline._claim_within_limits(
       p_queue, v_limit, v_start, v_preferred_from, v_nonce_seed, v_now, p_now, p_free_slots
-    ) as claimed;
+    );
+    v_claimed := v_limited.tids;
+    v_dead_letter_queue_id := v_limited.dead_letter_queue_id;
+    p_now := v_limited.received_at;
   elsif (p_queue).has_noisy_groups then
     select claimed.tids, claimed.dead_letter_queue_id
     into v_claimed, v_dead_letter_queue_id

@@ -120,6 +120,24 @@ it('allows a rate below one a second', async () => {
   expect(await queue.count({ at: 10.03 })).toBe(1);
 });
 
+it('counts single receives exactly when each lane has several slots', async () => {
+  const queue = await LimitedQueue.create(pool, {}, 'standard', 500);
+  async function fill(at: number): Promise<string[]> {
+    const handles: string[] = [];
+    for (let attempt = 0; attempt < 140; attempt += 1) {
+      handles.push(...(await queue.receive({ limit: 1, at })));
+    }
+    return handles;
+  }
+  await queue.receive({ limit: 3 });
+  await queue.setLimits({ maxInFlight: 130 });
+  const handles = await fill(0);
+  expect(handles).toHaveLength(127);
+  await queue.delete(handles.slice(0, 100));
+  expect(await fill(1)).toHaveLength(100);
+  expect(await fill(40)).toHaveLength(130);
+});
+
 it('counts messages that were in flight when the limit was set or lowered', async () => {
   const queue = await LimitedQueue.create(pool, {});
   const first = await queue.receive({ limit: 3 });
