@@ -180,6 +180,19 @@ it('limits the bytes of a receive, however well they compress', async () => {
 });
 
 it.each([
+  { handlers: 10, handlerMs: 1, roundTripMs: 5, expected: 100 },
+  { handlers: 10, handlerMs: 10, roundTripMs: 5, expected: 32 },
+  { handlers: 1, handlerMs: 10, roundTripMs: 5, expected: 5 },
+  { handlers: 100, handlerMs: 1, roundTripMs: 5, expected: 500 },
+  { handlers: 10, handlerMs: 50, roundTripMs: 5, expected: 0 },
+])('buffers $expected messages for $handlers handlers of $handlerMs ms', (given) => {
+  const buffer = new MessageBuffer(() => {});
+  buffer.recordHandler(given.handlerMs);
+  buffer.recordRoundTrip(given.roundTripMs);
+  expect(buffer.target(given.handlers)).toBe(given.expected);
+});
+
+it.each([
   { what: 'slow handlers', options: {}, handlerMs: 60, messages: 6 },
   { what: 'an explicit batchSize', options: { batchSize: 5 }, handlerMs: 0, messages: 40 },
 ])('has no buffer with $what', async ({ options, handlerMs, messages }) => {

@@ -9,6 +9,8 @@ const maxWaitMs = 250;
 const slowHandlerMs = 50;
 /** One round trip's worth of messages is handled while the next is on its way. */
 const roundTripsAhead = 2;
+/** A receive costs as much as several transactions, so it fetches this many unless they would have to wait long. */
+const worthwhile = { count: 32, aheadMs: 50 };
 /** The weight of a new sample in a moving average. */
 const sampleWeight = 0.2;
 
@@ -45,8 +47,12 @@ export class MessageBuffer {
     if (handlerMs >= slowHandlerMs || this.#bytes >= maxBytes) {
       return 0;
     }
-    const aheadMs = Math.min(roundTripsAhead * this.roundTripMs, maxWaitMs / 2);
-    return Math.min(Math.floor((handlers * aheadMs) / Math.max(handlerMs, 0.001)), maxCount);
+    const perMs = handlers / Math.max(handlerMs, 0.001);
+    const count = Math.max(
+      perMs * Math.min(roundTripsAhead * this.roundTripMs, maxWaitMs / 2),
+      Math.min(perMs * worthwhile.aheadMs, worthwhile.count),
+    );
+    return Math.min(Math.floor(count), maxCount);
   }
 
   recordHandler(durationMs: number): void {
