@@ -3,6 +3,7 @@ import type { Benchmark, Run } from './harness/benchmark.ts';
 import { runLoad } from './harness/load.ts';
 import { messageBody, nextAttributes } from './harness/messages.ts';
 import { openClient } from './harness/postgres.ts';
+import { removeChecks } from './harness/remove-checks.ts';
 import { median } from './harness/statistics.ts';
 import { truncateMessages } from './harness/truncate-messages.ts';
 import { startTrunkline } from './harness/trunkline-server.ts';
@@ -62,22 +63,9 @@ async function open(run: Run, variant: (typeof variants)[number]): Promise<Clien
       'select trunkline.set_archive_retention(name, 3600) from trunkline.list_queues() as name',
     );
   } else if (variant === 'no archive code') {
-    await removeArchiveChecks(client);
+    await removeChecks(client, 'delete', 'archive_id');
   }
   return client;
-}
-
-/** Replaces each test for an archive in the delete functions with a constant. */
-async function removeArchiveChecks(client: Client): Promise<void> {
-  const { rows } = await client.query<{ text: string }>(
-    `select pg_get_functiondef(oid) as text from pg_proc where proname ~ 'delete' and prosrc ~ 'archive_id is'`,
-  );
-  if (rows.length === 0) {
-    throw new Error('No delete function tests archive_id.');
-  }
-  for (const { text } of rows) {
-    await client.query(text.replace(/(?:\(\w+\)|\w+)\.archive_id is /g, 'null is '));
-  }
 }
 
 async function drainRate(client: Client, queueName: string, batchSize: number): Promise<number> {

@@ -5,21 +5,25 @@ import type { Benchmark, Run } from './harness/benchmark.ts';
 import { Comparison } from './harness/comparison.ts';
 import { runLoad } from './harness/load.ts';
 import { openClient } from './harness/postgres.ts';
+import { removeChecks } from './harness/remove-checks.ts';
 import type { Table } from './harness/table.ts';
 import { startTrunkline } from './harness/trunkline-server.ts';
 
 const rate = 500;
 const consumers = 20;
 
-/** How much of its rate a saturated queue delivers, and what a limit costs while it is not reached. */
+/** How much of its rate a saturated queue delivers, and what limits cost while they are not reached or not set. */
 export const limits: Benchmark = {
   seconds: 10,
   quickSeconds: 1,
-  cells: ['saturated', 'unreached'],
+  cells: ['saturated', 'unreached', 'unlimited'],
   async run(run) {
     const isWanted = (cell: string) => run.only?.includes(cell) ?? true;
     const saturated = isWanted('saturated') ? [await measureSaturated(run)] : [];
-    const comparisons = isWanted('unreached') ? [await measureUnreached(run)] : [];
+    const comparisons = [
+      ...(isWanted('unreached') ? [await measureUnreached(run)] : []),
+      ...(isWanted('unlimited') ? [await measureUnlimited(run)] : []),
+    ];
     return { tables: [...saturated, ...comparisons.map((each) => each.table())], comparisons };
   },
 };
@@ -122,24 +126,60 @@ async function measureUnreached(run: Run): Promise<Comparison> {
     ['no limit'],
   );
   const cases = [
-    ['max_in_flight', 1_000, null],
+    ['max_in_flight 1,000', 1_000, null],
     ['max_per_second', null, 1_000_000],
+    ['no limit', null, null],
+    ['max_in_flight 100', 100, null],
     ['both', 1_000, 1_000_000],
   ] as const;
   for (let round = 1; round <= (run.isQuick ? 1 : run.rounds); round += 1) {
     for (const batchSize of run.isQuick ? [10] : [10, 1]) {
-      const count = run.isQuick ? 300 : 2_000 * batchSize;
-      for (const [name, maxInFlight, maxPerSecond] of cases) {
-        const task = `${name}, batches of ${batchSize}`;
-        run.progress(`Round ${round}: ${task}`);
-        for (const isLimited of [round % 2 === 0, round % 2 !== 0]) {
-          await fillStandard(client, count);
-          await (isLimited ? setLimits(maxInFlight, maxPerSecond) : setLimits(null, null));
-          const { messagesPerSecond } = await drain(batchSize, run.seconds, count);
-          comparison.record(task, isLimited ? 'limited' : 'no limit', messagesPerSecond);
+      run.progress(`Round ${round}: batches of ${batchSize}`);
+      const count = run.isQuick ? 300 : batchSize === 1 ? 2_000 : 10_000;
+      const rates = new Map<string, number>();
+      for (const [name, maxInFlight, maxPerSecond] of round % 2 ? cases : cases.toReversed()) {
+        await fillStandard(client, count);
+        await setLimits(maxInFlight, maxPerSecond);
+        rates.set(name, (await drain(batchSize, run.seconds, count)).messagesPerSecond);
+      }
+      for (const [name, limited] of rates) {
+        if (name !== 'no limit') {
+          const task = `${name}, batches of ${batchSize}`;
+          comparison.record(task, 'limited', limited);
+          comparison.record(task, 'no limit', rates.get('no limit') ?? Number.NaN);
         }
       }
     }
+  }
+  return comparison;
+}
+
+/** The two databases take many short turns, because the difference is smaller than the noise. */
+async function measureUnlimited(run: Run): Promise<Comparison> {
+  const queues = {
+    'no limit': await openQueue(run, 'unlimited'),
+    'no code for limits': await openQueue(run, 'without_limits'),
+  };
+  await removeChecks(
+    queues['no code for limits'].client,
+    'receive',
+    'max_in_flight|max_per_second',
+  );
+  const comparison = new Comparison(
+    'Messages received and deleted per second by four SQL connections, without limits',
+    'no limit',
+    ['no code for limits'],
+  );
+  for (const batchSize of run.isQuick ? [10] : [10, 1]) {
+    run.progress(`Without limits: batches of ${batchSize}`);
+    const deadlineMs = performance.now() + (run.isQuick ? 0 : 2_000 * run.seconds);
+    do {
+      for (const [name, { client, drain }] of Object.entries(queues)) {
+        await fillStandard(client, 100 * batchSize);
+        const { messagesPerSecond } = await drain(batchSize, run.seconds, 100 * batchSize);
+        comparison.record(`batches of ${batchSize}`, name, messagesPerSecond);
+      }
+    } while (performance.now() < deadlineMs);
   }
   return comparison;
 }
