@@ -1,11 +1,11 @@
 import { execFileSync } from 'node:child_process';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { version } from '../../src/config/package.ts';
 import { migrate } from '../../src/postgres/migrate/migrate.ts';
 import { startServerProcess, useCompiledServer } from '../support/compiled-server.ts';
 import { useDatabase } from '../support/database.ts';
 import { openSession } from '../support/sessions.ts';
-import { buildCommit, isInHistory } from './released-build.ts';
+import { buildCommit, isInHistory, type ReleasedBuild } from './released-build.ts';
 import { bySender, Traffic } from './traffic.ts';
 
 const releases = [
@@ -13,6 +13,7 @@ const releases = [
   { version: '0.2.0', commit: '99756644a8d1af06caa9b854243cb19cbe71f65a' },
   { version: '0.3.0', commit: '506a00f21ae60695a4346dc6d5a4160b9353a18e', hasTopics: true },
   { version: '0.4.0', commit: '3aaa50ce70b29e9536fc1743aa50585c8de50990', hasTopics: true },
+  { version: '0.5.0', commit: '6f0af00b5864fb29c2359d2facf681765bbf5119', hasTopics: true },
 ];
 const current = useCompiledServer();
 
@@ -27,6 +28,17 @@ describe.each(releases)('from $version', (previous) => {
     );
   }
 
+  let released: ReleasedBuild;
+  beforeAll(async () => {
+    let cleanUp = async () => {};
+    if (hasHistory) {
+      released = await buildCommit(previous.commit, (action) => {
+        cleanUp = action;
+      });
+    }
+    return cleanUp;
+  });
+
   async function readSchemaVersion(): Promise<string> {
     return (await database.pool.query('select version from trunkline.schema_version')).rows[0]
       .version;
@@ -36,7 +48,6 @@ describe.each(releases)('from $version', (previous) => {
     `keeps the server and library of ${previous.version} working during the upgrade`,
     { timeout: 300_000 },
     async () => {
-      const released = await buildCommit(previous.commit);
       const environment = { DATABASE_URL: database.url };
       const old = await startServerProcess(released, environment);
       expect(await readSchemaVersion()).toBe(previous.version);
@@ -74,8 +85,9 @@ describe.each(releases)('from $version', (previous) => {
   );
 
   it.runIf(hasHistory)('completes SQL calls that were waiting for the upgrade', async () => {
-    const { command } = await buildCommit(previous.commit);
-    execFileSync(process.execPath, [command, 'migrate'], { env: { DATABASE_URL: busy.url } });
+    execFileSync(process.execPath, [released.command, 'migrate'], {
+      env: { DATABASE_URL: busy.url },
+    });
     await busy.pool.query(
       `select trunkline.create_queue('jobs'), trunkline.create_queue('jobs.fifo', '{"FifoQueue": true}')`,
     );

@@ -21,11 +21,14 @@ export function isInHistory(commit: string): boolean {
   );
 }
 
-/** Bundles the server and the library of a commit for one test, against the dependencies installed now. */
+export type ReleasedBuild = CompiledServer & { library: typeof Library };
+
+/** Bundles the server and the library of a commit against the dependencies installed now, by default for one test. */
 export async function buildCommit(
   commit: string,
-): Promise<CompiledServer & { library: typeof Library }> {
-  const root = await temporaryDirectory();
+  afterwards?: Parameters<typeof temporaryDirectory>[0],
+): Promise<ReleasedBuild> {
+  const root = await temporaryDirectory(afterwards);
   const archive = join(root, 'sources.tar');
   const paths = ['src', 'migrations', 'package.json', 'tsconfig.json'];
   await run('git', ['archive', '--output', archive, commit, ...paths], { cwd: packageDirectory });
