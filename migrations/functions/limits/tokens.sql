@@ -10,13 +10,15 @@ parallel safe
 return greatest(floor(p_rate), 1)::integer;
 
 -- The margin covers the varying time from a receive to a provider, which would otherwise see two bursts in one second.
--- It is wider at the low rates of such providers, where a process's first request is a large part of a burst.
+-- It is wider at the low rates of such providers, where a process's first request is a large part of a burst. It is
+-- narrower at high rates, where consumers take a while to get through a burst anyway.
 create or replace function trunkline._token_period_seconds(p_rate double precision)
 returns double precision
 language sql
 immutable
 parallel safe
-return trunkline._token_count(p_rate) / p_rate + case when p_rate between 2 and 20 then 0.1 else 0.025 end;
+return trunkline._token_count(p_rate) / p_rate
+  + case when p_rate between 2 and 20 then 0.1 when p_rate > 100 then 0.01 else 0.025 end;
 
 -- Returns the number of the period that contains a time.
 create or replace function trunkline._token_period(p_rate double precision, p_now timestamptz)

@@ -113,6 +113,13 @@ describe.each(['repeatable read', 'serializable'] as const)('Under %s', (isolati
   });
 });
 
+it('loses only a hundredth of a high rate to the pause between bursts', async () => {
+  const queue = await LimitedQueue.create(pool, { maxPerSecond: 200 }, 'standard', 500);
+  expect(await queue.count({ limit: 500 })).toBe(200);
+  expect(await queue.count({ limit: 500, at: 1.009 })).toBe(0);
+  expect(await queue.count({ limit: 500, at: 1.011 })).toBe(200);
+});
+
 it('allows a rate below one a second', async () => {
   const queue = await LimitedQueue.create(pool, { maxPerSecond: 0.1 });
   expect(await queue.count()).toBe(1);
