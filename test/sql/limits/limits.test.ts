@@ -78,6 +78,16 @@ describe('An open transaction', () => {
     expect(await queue.count({ at: 31 })).toBe(1);
   });
 
+  it('does not wake long polls for a slot that it has taken', async () => {
+    const queue = await LimitedQueue.create(pool, { maxInFlight: 1 });
+    await queue.delete(await queue.receive());
+    const open = await openTransaction();
+    expect(await queue.count({ on: open.client })).toBe(1);
+    expect(await queue.dueInMs(0)).toBeNull();
+    await open.rollback();
+    expect(await queue.dueInMs(0)).toBeLessThan(0);
+  });
+
   it('does not delay a change of the limits', async () => {
     const queue = await LimitedQueue.create(pool, { maxInFlight: 2 });
     const open = await openTransaction();
