@@ -66,7 +66,7 @@ declare
   v_first trunkline.open_lane := row(trunkline._lane_at(0, v_lanes), null, null, null, null);
   v_spare constant integer := trunkline._lane_share(v_total, trunkline._slot_lane_count(), v_first.lane) - p_wanted;
 begin
-  -- Below the limit one lane is usually enough, and reading it alone takes half as long as starting the walk.
+  -- Below the limit one lane is usually enough, and reading it alone is faster than starting the walk.
   if v_spare >= 0 and p_except = '{}' and trunkline._is_lane_unlocked(trunkline._slot_lane_key(p_queue.id, v_first.lane))
   then
     select latest.version, holders.ids, holders.nonces
