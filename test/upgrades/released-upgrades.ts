@@ -23,6 +23,7 @@ export const releases: Released[] = [
   { version: '0.4.0', commit: '3aaa50ce70b29e9536fc1743aa50585c8de50990', hasTopics: true },
   { version: '0.5.0', commit: '6f0af00b5864fb29c2359d2facf681765bbf5119', hasTopics: true },
   { version: '0.5.1', commit: 'a432ec7dca551bfae3de26b2d85925e4dffa08e0', hasTopics: true },
+  { version: '0.6.0', commit: 'd344db711147d3b9a3e42963ac62b7c813532e93', hasTopics: true },
 ];
 
 /** Defines the tests of a rolling upgrade from a release, which is built from the git history. */
