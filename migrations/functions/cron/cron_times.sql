@@ -27,6 +27,7 @@ begin
   end if;
   for v_number in 1..v_count loop
     v_time := trunkline._next_cron_time(v_cron, v_time_zone, v_time);
+    exit when v_time is null;
     return next v_time;
   end loop;
 end

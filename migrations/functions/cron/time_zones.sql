@@ -28,7 +28,7 @@ begin
     and lower(p_time_zone collate "C") !~ '^(?:posix|right/|localtime|factory)|//|/$'
   then
     begin
-      if trunkline._local_time(p_time_zone, statement_timestamp()) is not null then
+      if trunkline._local_time(trunkline._installed_time_zone(p_time_zone), statement_timestamp()) is not null then
         return p_time_zone;
       end if;
     exception when invalid_parameter_value then

@@ -41,8 +41,7 @@ declare
 begin
   perform trunkline._authorize_schedule_target(v_schedule);
   if v_schedule.cron is not null and v_schedule.due_at between v_schedule.paused_at and clock_timestamp() then
-    v_schedule.due_at :=
-      trunkline._next_cron_time(trunkline._parse_cron(v_schedule.cron), v_schedule.time_zone, clock_timestamp());
+    v_schedule.due_at := trunkline._accept_cron(v_schedule.cron, v_schedule.time_zone, clock_timestamp());
   end if;
   update trunkline.schedules
   set paused_at = null, due_at = v_schedule.due_at, attempt_at = v_schedule.due_at

@@ -61,7 +61,7 @@ begin
     v_new.cron := p_cron;
     v_new.time_zone := trunkline._require_time_zone(p_time_zone);
     v_new.missed_runs := coalesce(p_missed_runs, 'once');
-    v_new.due_at := trunkline._next_cron_time(trunkline._parse_cron(p_cron), v_new.time_zone, v_new.created_at);
+    v_new.due_at := trunkline._accept_cron(p_cron, v_new.time_zone, v_new.created_at);
   end if;
   v_new.attempt_at := v_new.due_at;
 
@@ -104,8 +104,7 @@ begin
     p_new.due_at := v_old.due_at;
   elsif p_new.cron is not null and p_new.due_at <= v_old.last_due_at then
     -- That run was sent during the wait, or before the clock was set back.
-    p_new.due_at :=
-      trunkline._next_cron_time(trunkline._parse_cron(p_new.cron), p_new.time_zone, v_old.last_due_at);
+    p_new.due_at := trunkline._accept_cron(p_new.cron, p_new.time_zone, v_old.last_due_at);
   end if;
   update trunkline.schedules
   set (queue_name, topic_name, body, attributes, group_id, subject)
