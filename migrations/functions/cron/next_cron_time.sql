@@ -16,17 +16,20 @@ as $$
 declare
   v_length constant integer := date_part('day', p_month + interval '1 month -1 day');
   v_first_weekday constant integer := date_part('dow', p_month);
-  v_days bigint := p_cron[3] & ((2::bigint << v_length) - 1);
+  -- Multiplying by this repeats seven bits six times.
+  v_weeks constant bigint := x'810204081'::bigint;
+  v_days bigint :=
+    (p_cron[3] | ((((p_cron[5] & 127) * v_weeks) >> v_first_weekday) << 1)) & ((2::bigint << v_length) - 1);
   v_weekday integer;
 begin
-  if p_cron[3] >> 32 = 0 and p_cron[5] = 0 and p_cron[7] = 0 then
+  -- Only L, W and # need the loop.
+  if (p_cron[3] >> 32) | (p_cron[5] >> 7) | p_cron[7] = 0 then
     return v_days;
   end if;
   for v_day in 1..v_length loop
     v_weekday := (v_first_weekday + v_day - 1) % 7;
     if (
       (p_cron[3] >> (32 + v_length - v_day))
-      | (p_cron[5] >> v_weekday)
       | (p_cron[5] >> (7 * ((v_day + 6) / 7) + v_weekday))
       | case when v_day + 7 > v_length then p_cron[5] >> (42 + v_weekday) else 0 end
     ) & 1 = 1 then

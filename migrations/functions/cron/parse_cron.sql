@@ -160,13 +160,21 @@ $$;
 -- Returns a bit mask of the 64 values from p_first.
 create or replace function trunkline._cron_mask(p_values integer[], p_first integer default 0)
 returns bigint
-language sql
+language plpgsql
 immutable
 set search_path = pg_catalog, pg_temp
 as $$
-  select coalesce(bit_or(1::bigint << (value - p_first)), 0)
-  from unnest(p_values) as value
-  where value - p_first between 0 and 63
+declare
+  v_mask bigint := 0;
+  v_value integer;
+begin
+  foreach v_value in array p_values loop
+    if v_value - p_first between 0 and 63 then
+      v_mask := v_mask | (1::bigint << (v_value - p_first));
+    end if;
+  end loop;
+  return v_mask;
+end
 $$;
 
 -- Validates a cron expression, and returns these elements:
@@ -193,11 +201,16 @@ declare
   v_hours constant bigint := trunkline._cron_mask(trunkline._cron_values('hour', v_fields[2], v_is_eventbridge));
   v_days integer[] := trunkline._cron_values('day-of-month', v_fields[3], v_is_eventbridge);
   v_months constant integer[] := trunkline._cron_values('month', v_fields[4], v_is_eventbridge);
-  v_weekdays integer[] := trunkline._cron_values('day-of-week', v_fields[5], v_is_eventbridge);
+  v_weekdays integer[] := '{}';
   v_years bigint[];
 begin
-  if trunkline._is_cron_wildcard(v_fields[5]) then
-    v_weekdays := '{}';
+  if not trunkline._is_cron_wildcard(v_fields[5]) then
+    v_weekdays := trunkline._cron_values('day-of-week', v_fields[5], v_is_eventbridge);
+    if trunkline._is_cron_wildcard(v_fields[3]) then
+      v_days := '{}';
+    end if;
+  elsif v_days[1] > 28 then
+    -- Compares the shortest month that has one of the days with the longest month that is allowed.
     if (select min(case when day % 64 < 32 then day % 64 else day % 32 + 1 end) from unnest(v_days) as day)
       > (select max(('{31,29,31,30,31,30,31,31,30,31,30,31}'::integer[])[month]) from unnest(v_months) as month)
     then
@@ -205,8 +218,6 @@ begin
         'day-of-month', v_fields[3], 'None of the months has such a day, so the expression never fires'
       );
     end if;
-  elsif trunkline._is_cron_wildcard(v_fields[3]) then
-    v_days := '{}';
   end if;
   if v_is_eventbridge and not trunkline._is_cron_wildcard(v_fields[6]) then
     v_years := array(select distinct unnest(trunkline._cron_values('year', v_fields[6], true)) order by 1);
