@@ -17,7 +17,7 @@ import { never, numbered, useConsumedQueues } from './consumed-queues.ts';
 const { database, trunkline, sources, ...queues } = useConsumedQueues();
 const { openQueue, openWithDeadLetterQueue, send, counts, untilEmpty } = queues;
 
-const bodiesOf = (messages: Message[]) => messages.map(({ body }) => body);
+const bodiesOf = (messages: readonly Message[]) => messages.map(({ body }) => body);
 const sourceOf = (queueName: string) => new DatabaseSource(trunkline, queueName);
 const anHour = () => 3_600;
 
@@ -143,6 +143,38 @@ describe('A batch handler', () => {
     await untilEmpty(queueName);
     expect(handled).toEqual(['a1:1', 'b1:1', 'b2:1', 'a3:1', 'a4:1']);
     expect(Object.keys(await stored(deadLetterQueue))).toEqual(['bad']);
+  });
+
+  it('keeps a FIFO group in one batch when the messages of another join it', async () => {
+    const queueName = await openQueue({ FifoQueue: true });
+    await send(queueName, ['a1', 'a2'], 'a');
+    await send(queueName, ['x1', 'x2'], 'x');
+    const received: string[] = [];
+    const calls: string[][] = [];
+    const { consumer } = startConsumer({
+      // A DatabaseSource would give the waiting messages back on a slow machine.
+      source: queues.openOverHttp(queueName),
+      batchSize: 4,
+      batchWaitMs: 300_000,
+      async batchHandler(messages) {
+        if (calls.push(bodiesOf(messages)) === 1) {
+          await send(queueName, ['a3', 'a4'], 'a');
+          throw new DeadLetterError('This splits the batch.');
+        }
+        if (messages[0]?.body === 'x1') {
+          // Group a has to wait for the end of this batch, while group b gathers.
+          await expect.poll(() => received).toContain('a4');
+          await send(queueName, ['b1', 'b2', 'b3'], 'b');
+          await expect.poll(() => received).toContain('b3');
+        }
+      },
+    });
+    consumer.on('received', (messages) => received.push(...bodiesOf(messages)));
+    await expect.poll(() => calls.length).toBeGreaterThan(3);
+    await consumer.stop({ timeoutMs: 20_000 });
+    const withB = calls.map((call) => call.filter((body) => body.startsWith('b')));
+    expect(withB.filter((call) => call.length > 0)).toEqual([['b1', 'b2', 'b3']]);
+    expect(calls.filter((call) => call.length > 4)).toEqual([]);
   });
 
   it('fails only the first message of each FIFO group when it throws', async () => {

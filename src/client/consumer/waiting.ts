@@ -4,7 +4,7 @@ import type { Delivery } from './delivery.ts';
 /** How long a message that is ready to start may wait, if giving it back costs nothing. */
 export const maxWaitMs = 250;
 
-/** Messages that have to start together. */
+/** A message, or those of one FIFO group. They start together, because a failure holds back only its own batch. */
 interface Entry {
   deliveries: Delivery[];
   bytes: number;
@@ -46,9 +46,11 @@ export class Waiting {
     this.#options = options;
   }
 
-  /** How many are waiting for a slot or for their batch. */
+  /** How many slots, or places in a batch, the waiting messages need. */
   get length(): number {
-    return this.#entries.length;
+    return this.#options.batchSize === undefined
+      ? this.#entries.length
+      : this.#entries.reduce((sum, { deliveries }) => sum + deliveries.length, 0);
   }
 
   get isEmpty(): boolean {
@@ -70,14 +72,8 @@ export class Waiting {
     }
     const { batchSize } = this.#options;
     const nowMs = performance.now();
-    const units =
-      batchSize === undefined
-        ? byGroup(deliveries)
-        : isAlone
-          ? [deliveries]
-          : deliveries.map((each) => [each]);
     const entries: Entry[] = [];
-    for (const unit of units) {
+    for (const unit of byGroup(deliveries)) {
       const isBlocked = this.#isBlocked(unit);
       const dueAtMs = isAlone || isBlocked ? nowMs : nowMs + gatherMs;
       const entry = { deliveries: unit, bytes: bytesOf(unit), dueAtMs, isAlone };
@@ -95,8 +91,11 @@ export class Waiting {
 
   endGathering(count: number = this.length): void {
     const nowMs = performance.now();
-    for (const entry of this.#entries.slice(0, count)) {
-      entry.dueAtMs = Math.min(entry.dueAtMs, nowMs);
+    for (const entry of this.#entries) {
+      if (count > 0) {
+        entry.dueAtMs = Math.min(entry.dueAtMs, nowMs);
+      }
+      count -= entry.deliveries.length;
     }
   }
 
@@ -113,9 +112,10 @@ export class Waiting {
   take(): Delivery[] {
     const taken: Delivery[] = [];
     const size = this.isDue ? (this.#options.batchSize ?? 1) : 0;
-    for (let index = 0; index < this.length && taken.length < size; ) {
+    for (let index = 0; index < this.#entries.length && taken.length < size; ) {
       const entry = this.#entries[index] as Entry;
-      if (this.#isBlocked(entry.deliveries) || (entry.isAlone && taken.length > 0)) {
+      const canJoin = !entry.isAlone && taken.length + entry.deliveries.length <= size;
+      if (this.#isBlocked(entry.deliveries) || (taken.length > 0 && !canJoin)) {
         index += 1;
         continue;
       }
@@ -177,7 +177,6 @@ export class Waiting {
   }
 }
 
-/** Keeps the messages of a FIFO group together, for a source that returns several of them at once. */
 function byGroup(deliveries: readonly Delivery[]): Delivery[][] {
   const groups = new Map<string | number, Delivery[]>();
   for (const [index, delivery] of deliveries.entries()) {
