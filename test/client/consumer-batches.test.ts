@@ -242,6 +242,31 @@ describe('A batch handler', () => {
     expect(values.toSorted()).toEqual([1, 3]);
   });
 
+  it.each(['batchHandler', 'transactionalBatchHandler'])(
+    'handles the valid messages of a typed %s whose wrapper intercepts fail',
+    async (kind) => {
+      const queueName = await openQueue();
+      await send(queueName, ['1', 'two', '3']);
+      const values: number[] = [];
+      const invalid: string[] = [];
+      const typed = defineQueue(queueName, { schema: z.number() }).batchHandler(
+        async (messages, _context: BatchContext) =>
+          void values.push(...messages.map(({ value }) => value)),
+      );
+      const { history } = startConsumer({
+        source: sourceOf(queueName),
+        backoff: anHour,
+        [kind]: (messages: Message[], ...rest: unknown[]) =>
+          typed(messages, {
+            ...(rest.at(-1) as BatchContext),
+            fail: ({ body }) => invalid.push(body),
+          }),
+      } as never);
+      await expect.poll(() => history).toContain('deleted two');
+      expect({ values: values.toSorted(), invalid }).toEqual({ values: [1, 3], invalid: ['two'] });
+    },
+  );
+
   it('is abandoned as one handler, and cannot fail a message afterwards', async () => {
     const queueName = await openQueue();
     await send(queueName, numbered(3));

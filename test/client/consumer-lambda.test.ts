@@ -187,6 +187,10 @@ describe('The turn of Lambda handlers', () => {
     'a definition': (handler) => defineQueue('any', { schema: z.any() }).batchHandler(handler),
     'a wrapper that swallows errors': (handler) => (messages, context) =>
       handler(messages, { ...context }).catch(() => {}),
+    'a wrapper that builds its own context':
+      (handler) =>
+      (messages, { signal, fail, isHeldBack, queueName, timeoutMs }) =>
+        handler(messages, { signal, fail, isHeldBack, queueName, timeoutMs }),
   };
 
   /** Starts an invocation that keeps the turn until it is told to finish. */
@@ -231,6 +235,25 @@ describe('The turn of Lambda handlers', () => {
       expect(history).not.toContain('failed 1');
     },
   );
+
+  it('is not taken twice behind a wrapper that copies the properties of its handler', async () => {
+    const queueName = await openQueue();
+    await send(queueName, ['1']);
+    const lambda = fromLambda(async () => {});
+    const wrapper: BatchHandler = (messages, { signal, fail, isHeldBack, timeoutMs }) =>
+      lambda(messages, {
+        signal: AbortSignal.any([signal]),
+        fail,
+        isHeldBack,
+        queueName,
+        timeoutMs,
+      });
+    const { history } = startConsumer({
+      source: sourceOf(queueName),
+      batchHandler: Object.assign(wrapper, lambda),
+    });
+    await expect.poll(() => history).toContain('deleted 1');
+  });
 
   it('is kept until every invocation of a call has ended', async () => {
     const queueName = await openQueue();

@@ -8,8 +8,8 @@ import { Semaphore } from './semaphore.ts';
 export interface Gate {
   /** Whether the call has ended in the ordinary way, so that the consumer has no say in what its handler goes on to do. */
   readonly isOver: boolean;
-  /** Whether a failed message makes the consumer roll the call back, and repeat it with the other messages. */
-  readonly isTransactional: boolean;
+  /** Whether a message has failed in a transaction, so that the consumer will repeat the call with the other messages. */
+  readonly mustRollBack: boolean;
   /** Throws unless the consumer still holds every message of the call. */
   pass(): void;
   /** Runs an invocation once the call has the process's Lambda turn. The wait is not running time. */
@@ -22,15 +22,24 @@ export const gateKey: unique symbol = Symbol.for('trunkline.gate');
 
 /** Returns undefined if no consumer is waiting for the handler, as in an application's unit test. */
 export function gateOf(context: unknown): Gate | undefined {
-  const gate: Gate | undefined = Object(context)[gateKey];
+  // A wrapper that builds a context of its own usually passes the signal on.
+  const gate: Gate | undefined =
+    Object(context)[gateKey] ?? Object(Object(context).signal)[gateKey];
   return gate?.isOver ? undefined : gate;
 }
 
-/** Marks a handler whose consumer takes the Lambda turn before it receives or starts a batch. */
-export const needsTurnKey: unique symbol = Symbol.for('trunkline.needsTurn');
+const needingTurn = perProcess('needingTurn', () => new WeakSet<object>());
+
+/**
+ * Makes a handler's consumer take the Lambda turn before it receives or starts a batch. The mark is not a property,
+ * because a wrapper that copied it and hid the gate would wait for the turn that its own consumer holds.
+ */
+export function markNeedsTurn(handler: object): void {
+  needingTurn.add(handler);
+}
 
 export function needsTurn(handler: unknown): boolean {
-  return Object(handler)[needsTurnKey] === true;
+  return needingTurn.has(Object(handler));
 }
 
 /** As in Lambda, a process runs one invocation at a time, because handlers and their libraries keep state in modules. */

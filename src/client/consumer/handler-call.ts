@@ -7,7 +7,7 @@ import {
   HandlerFailure,
   NotStartedError,
 } from './errors.ts';
-import { type Gate, lambdaTurn } from './gate.ts';
+import { type Gate, gateKey, lambdaTurn } from './gate.ts';
 import type { Heartbeat } from './heartbeat.ts';
 import type { ConsumerSettings } from './options.ts';
 import type { Reporter } from './reporter.ts';
@@ -35,6 +35,7 @@ export class HandlerCall implements Gate {
   /** Whether the handler has started and not ended. */
   isRunning = false;
   hasStarted = false;
+  mustRollBack = false;
   abortReason: AbortReason | undefined;
   readonly #scope: CallScope;
   readonly #slot: Slot;
@@ -60,6 +61,7 @@ export class HandlerCall implements Gate {
   get signal(): AbortSignal {
     if (this.#controller === undefined) {
       this.#controller = new AbortController();
+      Object.defineProperty(this.#controller.signal, gateKey, { value: this });
       if (this.abortReason !== undefined) {
         this.#controller.abort(new HandlerAbortedError(this.abortReason));
       }
@@ -69,10 +71,6 @@ export class HandlerCall implements Gate {
 
   get isOver(): boolean {
     return this.#hasEnded && this.abortReason === undefined && this.#verdict === undefined;
-  }
-
-  get isTransactional(): boolean {
-    return this.#scope.settings.isTransactional;
   }
 
   get isRefused(): boolean {

@@ -73,8 +73,6 @@ function forBatches<Transaction>(
       return delivery;
     };
     let isOver = false;
-    // Once this is set, the messages without a failure are certain to be handled again.
-    let mustRollBack = false;
     const context: BatchContext & { [gateKey]: Gate } = {
       [gateKey]: call,
       get signal() {
@@ -92,9 +90,9 @@ function forBatches<Transaction>(
         }
         // After one statement has failed, PostgreSQL refuses those of the other messages too, which is not their fault.
         const isBlameless =
-          call.isRefused || (mustRollBack && sqlStateOf(error) === afterEarlierError);
+          call.isRefused || (call.mustRollBack && sqlStateOf(error) === afterEarlierError);
         if (!isOver && !isBlameless) {
-          mustRollBack = transactionalBatchHandler !== undefined;
+          call.mustRollBack = transactionalBatchHandler !== undefined;
           batch.fail(delivery, new HandlerFailure(error));
         }
       },
@@ -108,7 +106,7 @@ function forBatches<Transaction>(
             async (transaction) => {
               await transactionalBatchHandler([...messages], transaction, context);
               // Nothing says which of the writes were for the messages that stay in the queue.
-              if (mustRollBack) {
+              if (call.mustRollBack) {
                 throw new Error('A message failed, so the batch was rolled back.');
               }
             },

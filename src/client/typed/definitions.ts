@@ -1,5 +1,5 @@
 import { DeadLetterError } from '../consumer/errors.ts';
-import { gateOf, needsTurn, needsTurnKey } from '../consumer/gate.ts';
+import { gateOf, markNeedsTurn, needsTurn } from '../consumer/gate.ts';
 import type { BatchContext } from '../consumer/options.ts';
 import { TrunklineError } from '../error.ts';
 import type { Message } from '../message.ts';
@@ -154,21 +154,24 @@ function define<Kind extends 'queue' | 'topic', Input, Output>(
         const context = rest.at(-1) as BatchContext;
         const typed = await Promise.all(
           messages.map((message) =>
-            withValue(message).catch((error: unknown) => context.fail(message, error)),
+            withValue(message).catch(async (error: unknown) => {
+              // A wrapper's own `fail` may be asynchronous, or return a value.
+              await context.fail(message, error);
+            }),
           ),
         );
         const valid = typed.filter(
           (message): message is TypedMessage<Output> => !!message && !context.isHeldBack(message),
         );
-        // After a failure, a transaction is rolled back and the handler called again anyway.
-        const isTransactional = gateOf(context)?.isTransactional;
-        if (valid.length >= (isTransactional ? messages.length : 1)) {
+        if (valid.length > 0 && !gateOf(context)?.mustRollBack) {
           gateOf(context)?.pass();
           await handle(valid, ...rest);
         }
       };
-      const { maxConcurrency } = Object(handle);
-      return Object.assign(handleValid, { maxConcurrency, [needsTurnKey]: needsTurn(handle) });
+      if (needsTurn(handle)) {
+        markNeedsTurn(handleValid);
+      }
+      return Object.assign(handleValid, { maxConcurrency: Object(handle).maxConcurrency });
     },
   };
 }

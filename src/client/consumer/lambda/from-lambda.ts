@@ -1,6 +1,6 @@
 import type { Message } from '../../message.ts';
 import { abortable } from '../../waits.ts';
-import { type Gate, gateOf, lambdaTurn, needsTurnKey } from '../gate.ts';
+import { type Gate, gateOf, lambdaTurn, markNeedsTurn } from '../gate.ts';
 import type { BatchContext, BatchHandler } from '../options.ts';
 import {
   type Callback,
@@ -54,7 +54,8 @@ export function fromLambda(handler: LambdaHandler, options: LambdaOptions = {}):
       lambdaTurn().release();
     }
   };
-  return Object.assign(handleInTurn, { maxConcurrency: 1, [needsTurnKey]: true });
+  markNeedsTurn(handleInTurn);
+  return Object.assign(handleInTurn, { maxConcurrency: 1 });
 }
 
 /** Resolves to the handler's response once it has reported one: by a promise, a callback, or if certain, a return. */
