@@ -73,11 +73,12 @@ begin
   inserted as (
     insert into trunkline.queue_progress (
       queue_id, version, added, removed, moved_in, moved_out, expired, folded_through, visible_from, emptied_from,
-      preferred_from, retention_seconds, in_flight_sample, hidden_sample, retrying_sample, sampled_at, watched_until
+      preferred_from, given_back_from, retention_seconds, in_flight_sample, hidden_sample, retrying_sample, sampled_at,
+      watched_until
     )
     select
       queue_id, version, added, removed, moved_in, moved_out, expired, p_through, visible_from, emptied_from,
-      preferred_from, retention_seconds, in_flight_sample, hidden_sample, retrying_sample, sampled_at,
+      preferred_from, given_back_from, retention_seconds, in_flight_sample, hidden_sample, retrying_sample, sampled_at,
       trunkline._watched_until(hidden_sample, p_now)
     from advanced
     where advanced.tid is null

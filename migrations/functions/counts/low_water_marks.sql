@@ -129,7 +129,8 @@ begin
 end
 $$;
 
--- Returns the low-water mark of the messages that were given back, advanced from p_from up to the commit horizon.
+-- Returns the low-water mark of the messages that were given back, advanced from p_from up to the commit horizon. A
+-- queue without a mark gets one only if it has such a message.
 create or replace function trunkline._given_back_low_water_mark(
   p_queue_id bigint,
   p_from timestamptz,
@@ -138,25 +139,24 @@ create or replace function trunkline._given_back_low_water_mark(
 returns timestamptz
 language plpgsql
 stable
-strict
 set search_path = pg_catalog, pg_temp
 as $$
-begin
-  return least(
-    (
-      select message.visible_at
-      from trunkline.messages as message
-      where message.queue_id = p_queue_id and message.precedence = 0 and message.visible_at >= p_from
-      order by message.visible_at
-      limit 1
-    ),
-    p_horizon_at
+declare
+  v_first constant timestamptz := (
+    select message.visible_at
+    from trunkline.messages as message
+    where message.queue_id = p_queue_id and message.precedence = 0
+      and message.visible_at >= coalesce(p_from, '-infinity')
+    order by message.visible_at
+    limit 1
   );
+begin
+  return case when coalesce(v_first, p_from) is not null then least(v_first, p_horizon_at) end;
 end
 $$;
 
 -- Gives a queue that mark, so that its receives look for such messages from now on. Only the first call for a queue
--- writes. It waits only briefly for a run of _advance_commit_horizon: without the mark, messages just lose their place.
+-- writes. It waits only briefly for a run of _advance_commit_horizon, because a later fold starts the mark too.
 create or replace function trunkline._start_given_back_mark(p_queue_id bigint)
 returns void
 language plpgsql

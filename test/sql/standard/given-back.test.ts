@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { foldCountDeltas } from '../../support/background-work.ts';
+import { foldAllCountDeltas, foldCountDeltas } from '../../support/background-work.ts';
 import { useDatabase } from '../../support/database.ts';
 import { openSession } from '../../support/sessions.ts';
 
@@ -76,6 +76,8 @@ describe.each([
     );
     expect(await giveBack((await receive(1)).handles)).toBe(1);
     await session.query('rollback');
+    await foldAllCountDeltas(pool);
+    expect((await receive(1)).bodies).toEqual([10]);
   });
 
   it('keeps that place for one receive only', async () => {
