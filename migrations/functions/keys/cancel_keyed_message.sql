@@ -23,6 +23,9 @@ begin
     v_key.first_sent_at := v_now;
     perform trunkline._save_key(v_key, nextval('trunkline.messages_id_seq'), v_now);
     return false;
+  elsif v_key.original_id is not null and v_key.successor_due_at is not null then
+    -- The archive and the metrics would otherwise show a copy as a second message.
+    perform trunkline._merge_copy(v_key);
   end if;
   -- Half a second outlasts an ordinary receive or a batch of maintenance. Waiting for the lock itself could deadlock with
   -- a handler that needs one of the caller's rows.

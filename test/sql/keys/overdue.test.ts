@@ -221,13 +221,21 @@ describe('The copy of an overdue message', () => {
     expect(snapshot.rows[0].text).toContain('sxcnt:0');
   });
 
-  it('is canceled with its original', async () => {
-    const { queue, sender } = await setUp();
+  it('is canceled with its original, as one message', async () => {
+    const { queue, message_id, sender } = await setUp();
+    await pool.query('select trunkline.set_archive_retention($1, 3600)', [queue]);
     await sender.begin();
     await sendKeyed(sender.client, queue, 'new', replace);
     expect(await cancelKeyed(sender.client, queue)).toBe(true);
     await sender.commit();
     expect(await storedBodies(pool, queue)).toEqual([]);
+    const { rows } = await pool.query(
+      `select message_id, body from trunkline.archive_entries
+      where archive_id = (select archive_id from trunkline.queues where name = $1)`,
+      [queue],
+    );
+    expect(rows).toEqual([{ message_id, body: 'new' }]);
+    expect(await totals(queue)).toEqual({ added: 1, removed: 1 });
   });
 
   it('stays if an open receive has the original at the commit', async () => {
