@@ -34,15 +34,27 @@ declare
     ) as logged
     where p_room.counted_total is not null
   );
+  v_ranges constant bigint := (select count(*) from unnest(v_ids));
 begin
+  -- The traffic of other queues splits the ids into many ranges. One scan across the gaps is then cheaper than a lookup
+  -- for each. It stops early if the gaps hold messages of this queue.
+  with scanned as (
+    select message.id, message.visible_at, message.xmin, message.receipt_nonce from trunkline.messages as message
+    where v_ranges > 100 and upper(v_ids) - lower(v_ids) < 256 * v_ranges
+      and message.queue_id = p_queue.id and message.id >= lower(v_ids) and message.id < upper(v_ids)
+    order by message.id
+    limit 8 * v_ranges
+  )
   select
     coalesce(array_agg(held.id) filter (where held.visible_at > p_now), '{}'),
     array_agg(held.id) filter (where held.visible_at <= p_now),
     count(*) filter (where p_room.own_seat is not null and age(held.xmin) <= 0)
   into p_room.held_ids, p_room.lapsed_ids, p_room.own_held
   from (
+    select id, visible_at, xmin from scanned where receipt_nonce is not null and v_ids @> id
+    union all
     select listed.*
-    from unnest(v_ids) as part (ids)
+    from unnest(v_ids * (select int8multirange(int8range(max(id) + 1, null)) from scanned)) as part (ids)
     cross join lateral (
       select message.id, message.visible_at, message.xmin from trunkline.messages as message
       where message.queue_id = p_queue.id and message.id >= lower(part.ids) and message.id < upper(part.ids)

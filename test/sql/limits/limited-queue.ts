@@ -66,6 +66,20 @@ export class LimitedQueue {
     );
   }
 
+  /** Leaves gaps between the IDs, as the traffic of other queues does, and puts delayed messages in them. */
+  async sendScattered(count: number, delayedPerGap = 0): Promise<void> {
+    await this.#pool.query(
+      `do $$ begin
+        for n in 1..${count} loop
+          perform trunkline.send_message('${this.name}', 'due');
+          perform trunkline.send_message('${this.name}', 'delayed', delay_seconds => 900)
+          from generate_series(1, ${delayedPerGap});
+          perform nextval('trunkline.messages_id_seq') from generate_series(1, 20);
+        end loop;
+      end $$`,
+    );
+  }
+
   async setLimits(
     { maxInFlight = null, maxPerSecond = null }: Limits,
     on = this.#pool,

@@ -436,6 +436,16 @@ it('counts single receives exactly between counts of the held messages', async (
   expect(await fill(40)).toHaveLength(130);
 });
 
+it.each([0, 16])('counts scattered messages with %i delayed ones in each gap', async (delayed) => {
+  const queue = await LimitedQueue.create(pool, { maxInFlight: 150 }, 'standard', 0);
+  await queue.sendScattered(200, delayed);
+  const handles = await queue.receive({ limit: 200, at: -3000 });
+  expect(handles).toHaveLength(150);
+  expect(await queue.count({ at: -3000 })).toBe(0);
+  await queue.delete(handles.slice(70, 73));
+  expect(await queue.count({ at: -3000 })).toBe(3);
+});
+
 it('counts messages that were in flight when the limit was set or lowered', async () => {
   const queue = await LimitedQueue.create(pool, {});
   const first = await queue.receive({ limit: 3 });

@@ -70,11 +70,17 @@ async function pagesOfReceive(session: ClientBase, queue: LimitedQueue): Promise
   return Math.min(...pages);
 }
 
-it.each(['standard', 'fifo'] as const)(
+it.each(['standard', 'fifo', 'scattered'] as const)(
   'reads at most one count more with 5,000 messages in flight: %s',
   async (kind) => {
     const session = await openSession(database);
-    const queue = await LimitedQueue.create(pool, { maxInFlight: 1_000_000 }, kind, 5_200);
+    const queue = await LimitedQueue.create(
+      pool,
+      { maxInFlight: 1_000_000 },
+      kind === 'fifo' ? kind : 'standard',
+      0,
+    );
+    await (kind === 'scattered' ? queue.sendScattered(5_200) : queue.send(5_200));
     for (let count = 0; count < 5; count += 1) {
       await session.query('select from trunkline.receive_message($1, 1000, 600)', [queue.name]);
     }
