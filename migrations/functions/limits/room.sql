@@ -62,6 +62,17 @@ begin
       p_room := trunkline._find_room(p_queue, p_room.messages, p_now);
       p_room.unsettled_before := null;
       p_room.is_settled := true;
+    else
+      -- A message from before the limit may look visible while an open transaction extends its timeout.
+      p_room.lapsed_ids := array(
+        select message.id from trunkline.limited_receives as logged, unnest(logged.ids) as part (ids), lateral (
+          select id from trunkline.messages
+          where queue_id = p_queue.id and id >= lower(part.ids) and id < upper(part.ids) and receipt_nonce is not null
+          order by id
+        ) as message
+        where (logged.queue_key, logged.seat, logged.version) = (p_room.queue_key, 0, p_queue.counted_since_version)
+        union select unnest(p_room.lapsed_ids) except select unnest(p_room.held_ids)
+      );
     end if;
   end if;
   if p_room.lapsed_ids is not null then

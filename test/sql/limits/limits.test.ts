@@ -153,6 +153,23 @@ describe('An open transaction', () => {
     expect(await queue.count({ at: 31 })).toBe(1);
   });
 
+  it.each([
+    ['standard', {}],
+    ['fifo', { maxPerSecond: 100 }],
+  ] as const)(
+    'keeps a slot by extending a timeout from before the limit: %s',
+    async (kind, limits) => {
+      const queue = await LimitedQueue.create(pool, limits, kind);
+      const [handle = ''] = await queue.receive({ limit: 1 });
+      await queue.setLimits({ ...limits, maxInFlight: 1 });
+      const open = await openTransaction();
+      expect(await queue.changeVisibility(handle, 30, 29, open.client)).toBe('changed');
+      expect(await queue.count({ at: 31 })).toBe(0);
+      await open.rollback();
+      expect(await queue.count({ at: 31 })).toBe(1);
+    },
+  );
+
   it('does not wake long polls for a slot that it has taken', async () => {
     const queue = await LimitedQueue.create(pool, { maxInFlight: 1 });
     await queue.delete(await queue.receive());
