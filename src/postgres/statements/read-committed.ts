@@ -24,31 +24,43 @@ export async function queryReadCommitted<Row extends QueryResultRow>(
   pool: Pool,
   statement: QueryConfig,
 ): Promise<QueryResult<Row>> {
-  if (await defaultsToReadCommitted(pool)) {
-    return await pool.query<Row>(statement);
-  }
+  const needsTransaction = !(await defaultsToReadCommitted(pool));
+  // pool.query would close the connection after any error, so that each refused request would cost a login.
   const client = await pool.connect();
   // A broken connection also fails its query, but an unhandled 'error' event would crash the process.
   const ignore = (): void => {};
   client.on('error', ignore);
-  let isReusable = true;
+  let fault: Error | undefined;
   try {
+    if (!needsTransaction) {
+      return await client.query<Row>(statement);
+    }
     await client.query('begin isolation level read committed');
     const result = await client.query<Row>(statement);
     await client.query('commit');
     return result;
   } catch (error) {
-    isReusable =
-      error instanceof DatabaseError &&
-      (await client.query('rollback').then(
-        () => true,
-        () => false,
-      ));
+    if (!isRefusal(error)) {
+      fault = error as Error;
+    } else if (needsTransaction) {
+      await client.query('rollback').catch((failure: Error) => {
+        fault = failure;
+      });
+    }
     throw error;
   } finally {
-    client.release(!isReusable);
+    // The pool's listeners need the error to tell whether the host is gone.
+    client.release(fault);
     client.off('error', ignore);
   }
+}
+
+/**
+ * Whether an error concerns only its statement: one of Trunkline's own, a bad value, a conflict or a lock timeout. After
+ * any other, a new connection may do better, for example by reaching the new primary.
+ */
+function isRefusal(error: unknown): boolean {
+  return error instanceof DatabaseError && /^(TQ|22|40001|40P01|55P03)/.test(error.code ?? '');
 }
 
 function defaultsToReadCommitted(pool: Pool): Promise<boolean> {
