@@ -6,6 +6,25 @@ volatile
 parallel safe
 return substring(uuid_send(gen_random_uuid()) for 8);
 
+-- Returns 3 bytes that tell a message from one that gets the same id after a failover or a restore. A standard receive
+-- puts them at the end of its seed. The bit that is always set is never set in a random seed, where it belongs to the
+-- UUID's version.
+create or replace function trunkline._message_mark(p_message_id uuid)
+returns bytea
+language sql
+immutable
+strict
+parallel safe
+return substring(int4send(uuid_hash(p_message_id) | 32768) from 2);
+
+-- Returns whether a nonce has the mark of this message, or has none, like those issued before 0.7.0.
+create or replace function trunkline._may_be_nonce_of(p_nonce bytea, p_message_id uuid)
+returns boolean
+language sql
+immutable
+parallel safe
+return get_byte(p_nonce, 6) < 128 or substring(p_nonce from 6 for 3) = trunkline._message_mark(p_message_id);
+
 -- Returns the nonce that a receive gives to one of its messages. It tells both the receive and the message, and nobody
 -- without the key of the queue can make it.
 create or replace function trunkline._receipt_nonce(p_key bytea, p_seed bytea, p_id bigint)

@@ -8,8 +8,9 @@
 --   invalid   not a receipt handle of this queue
 --   busy      another transaction has the message; only with p_is_autocommit, which does not wait for it
 --
--- As on AWS, a handle works here after its timeout and after a later receive of the message. When several handles are
--- of one message, the last one counts.
+-- As on AWS, a handle works here after its timeout and after a later receive of the message. Ids repeat after a
+-- failover that loses commits, so the handle must also have the message's mark. When several handles are of one
+-- message, the last one counts.
 create or replace function trunkline._change_visibility(
   p_queue trunkline.queues,
   p_receipt_handles text[],
@@ -26,6 +27,7 @@ declare
   v_now timestamptz;
   v_sent_after timestamptz;
   v_ids bigint[];
+  v_nonces bytea[];
   v_tids tid[];
   v_received_at timestamptz[];
   v_outcomes text[];
@@ -35,14 +37,17 @@ begin
   v_now := coalesce(p_now, clock_timestamp());
   v_sent_after := v_now - make_interval(secs => (p_queue).message_retention_seconds);
 
-  v_ids := array(
-    select case
-      -- That of an earlier receive is not stored any more.
-      when trunkline._is_receipt_nonce((p_queue).receipt_key, handle.id, handle.nonce) then handle.id
-    end
-    from trunkline._read_receipt_handles(p_receipt_handles) as handle
-    order by handle.ordinality
-  );
+  select
+    array_agg(
+      case
+        -- That of an earlier receive is not stored any more.
+        when trunkline._is_receipt_nonce((p_queue).receipt_key, handle.id, handle.nonce) then handle.id
+      end
+      order by handle.ordinality
+    ),
+    array_agg(handle.nonce order by handle.ordinality)
+  into v_ids, v_nonces
+  from trunkline._read_receipt_handles(p_receipt_handles) as handle;
 
   -- It locks messages in the order of ids, as every statement that waits for messages of a standard queue does. So two
   -- batches cannot deadlock. The change by TIDs has to be a later statement.
@@ -50,7 +55,9 @@ begin
   select array_agg(found.tid order by wanted.ordinality), array_agg(found.received_at order by wanted.ordinality)
   into v_tids, v_received_at
   from (
-    select * from unnest(v_ids) with ordinality as handle (id, ordinality) order by handle.id, handle.ordinality desc
+    select *
+    from unnest(v_ids, v_nonces) with ordinality as handle (id, nonce, ordinality)
+    order by handle.id, handle.ordinality desc
   ) as wanted
   left join lateral (
     -- Two branches, as in _lock_group_rows, since `skip locked` cannot depend on an argument. One returns nothing.
@@ -61,6 +68,7 @@ begin
       where p_is_autocommit
         and message.queue_id = (p_queue).id
         and message.id = wanted.id
+        and trunkline._may_be_nonce_of(wanted.nonce, message.message_id)
         and message.receipt_nonce is not null
         and message.sent_at > v_sent_after
       limit 1
@@ -74,6 +82,7 @@ begin
       where not p_is_autocommit
         and message.queue_id = (p_queue).id
         and message.id = wanted.id
+        and trunkline._may_be_nonce_of(wanted.nonce, message.message_id)
         and message.receipt_nonce is not null
         and message.sent_at > v_sent_after
       limit 1
@@ -90,6 +99,7 @@ begin
           from trunkline.messages as message
           where message.queue_id = (p_queue).id
             and message.id = handle.id
+            and trunkline._may_be_nonce_of(handle.nonce, message.message_id)
             and message.receipt_nonce is not null
             and message.sent_at > v_sent_after
         ) then 'busy'
@@ -107,8 +117,8 @@ begin
           then 'too_long'
         else 'changed'
       end
-    from unnest(v_ids, p_timeouts_seconds, v_tids, v_received_at) with ordinality
-      as handle (id, seconds, tid, received_at, ordinality)
+    from unnest(v_ids, v_nonces, p_timeouts_seconds, v_tids, v_received_at) with ordinality
+      as handle (id, nonce, seconds, tid, received_at, ordinality)
     order by handle.ordinality
   );
 

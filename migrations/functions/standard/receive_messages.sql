@@ -21,7 +21,7 @@ declare
   v_claim trunkline.claim := coalesce(p_claim, trunkline._claim_messages(p_queue, p_limit, p_in_flight_limit, p_now));
   -- The commit horizon requires that the clock is read after the rows are locked.
   v_now constant timestamptz := coalesce(p_now, clock_timestamp());
-  v_nonce_seed constant bytea := trunkline._receipt_nonce_seed();
+  v_nonce_seed constant bytea := substring(trunkline._receipt_nonce_seed() for 5);
   v_last_row trunkline.received_message;
 begin
   if (v_claim.room).messages > 0 then
@@ -38,7 +38,9 @@ begin
         received_at = v_now,
         first_received_at = coalesce(message.first_received_at, v_now),
         receive_count = message.receive_count + 1,
-        receipt_nonce = trunkline._receipt_nonce((p_queue).receipt_key, v_nonce_seed, message.id),
+        receipt_nonce = trunkline._receipt_nonce(
+          (p_queue).receipt_key, v_nonce_seed || trunkline._message_mark(message.message_id), message.id
+        ),
         precedence = null
     where message.ctid = any (v_claim.tids) and message.queue_id + 0 = (p_queue).id
     returning
