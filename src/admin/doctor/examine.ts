@@ -15,7 +15,7 @@ import {
 import { checkReplicas, checkReplicationSlots } from './replication.ts';
 import { checkAccessKeys, checkRoles, checkSchema } from './schema.ts';
 import { checkStoredSettings } from './settings.ts';
-import { checkDeadRows, checkEmptySpace } from './storage.ts';
+import { checkDeadRows, checkDiskSpace, checkEmptySpace } from './storage.ts';
 import { checkSynchronousReplication } from './synchronous-replication.ts';
 import { checkPreparedTransactions, checkTransactions } from './transactions.ts';
 
@@ -29,6 +29,7 @@ function onPrimary(check: Check): Check {
 
 const serverChecks: readonly Check[] = [
   checkServer,
+  checkDiskSpace,
   checkDurability,
   checkAutovacuum,
   checkConnections,

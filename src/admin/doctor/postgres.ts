@@ -1,6 +1,7 @@
 import type { Pool } from 'pg';
 import { checkCompatibility } from '../../postgres/migrate/compatibility.ts';
 import type { CheckedDatabase, Finding } from './finding.ts';
+import { findSettingsOff } from './settings-off.ts';
 
 /** Checks of the PostgreSQL server and its settings. */
 
@@ -19,15 +20,13 @@ export async function checkServer({ pool }: CheckedDatabase): Promise<Finding[]>
 
 export async function checkAutovacuum({ pool }: CheckedDatabase): Promise<Finding[]> {
   const about = 'autovacuum';
-  const { rows } = await pool.query<{ name: string }>(
-    `select name from pg_settings where name in ('autovacuum', 'track_counts') and setting = 'off'`,
-  );
-  return rows.length === 0
+  const settings = await findSettingsOff(pool, ['autovacuum', 'track_counts']);
+  return settings.length === 0
     ? [{ level: 'ok', about, text: 'It is on.' }]
-    : rows.map(({ name }) => ({
+    : settings.map(({ name, advice }) => ({
         level: 'problem',
         about,
-        text: `The setting ${name} is off, so dead rows are never removed. Run: alter system set ${name} = on; select pg_reload_conf();`,
+        text: `The setting ${name} is off, so dead rows are never removed. ${advice}`,
       }));
 }
 
@@ -49,19 +48,27 @@ const settingsThatLose = {
 
 export async function checkDurability({ pool }: CheckedDatabase): Promise<Finding[]> {
   const about = 'durability';
-  const findings: Finding[] = [];
-  for (const [name, { level, loss }] of Object.entries(settingsThatLose)) {
-    const { rows } = await pool.query<{ value: string }>('select current_setting($1) as value', [
-      name,
-    ]);
-    if (rows[0]?.value === 'off') {
-      const how = `Run: alter system set ${name} = on; select pg_reload_conf();`;
-      findings.push({ level, about, text: `${name} is off, so ${loss}. ${how}` });
-    }
+  // Neon commits to its storage service and never recovers from the local disk, which the other two settings protect.
+  const onNeon = await isNeon(pool);
+  const settings = await findSettingsOff(
+    pool,
+    onNeon ? ['synchronous_commit'] : ['fsync', 'full_page_writes', 'synchronous_commit'],
+  );
+  if (settings.length === 0) {
+    const reason = onNeon ? ' Neon stores them in its storage service, so it needs no fsync.' : '';
+    return [{ level: 'ok', about, text: `Acknowledged writes survive a crash.${reason}` }];
   }
-  return findings.length > 0
-    ? findings
-    : [{ level: 'ok', about, text: 'Acknowledged writes survive a crash.' }];
+  return settings.map(({ name, advice }) => {
+    const { level, loss } = settingsThatLose[name];
+    return { level, about, text: `${name} is off, so ${loss}. ${advice}` };
+  });
+}
+
+async function isNeon(pool: Pool): Promise<boolean> {
+  const { rows } = await pool.query(
+    `select where concat(current_setting('neon.tenant_id', true), current_setting('neon.timeline_id', true)) <> ''`,
+  );
+  return rows.length > 0;
 }
 
 /** Connections of a server process beside its pool for requests. */

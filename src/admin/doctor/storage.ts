@@ -1,8 +1,30 @@
+import { DatabaseError } from 'pg';
+import { fullDiskAdvice } from '../../postgres/statements/database-fault.ts';
 import type { CheckedDatabase, Finding } from './finding.ts';
 
 /** Checks of what the tables of Trunkline take beside their rows. */
 
 type Connected = Pick<CheckedDatabase, 'pool'>;
+
+/** PostgreSQL does not report free space, so this makes a query spill a few hundred kilobytes to a temporary file. */
+export async function checkDiskSpace({ pool }: Connected): Promise<Finding[]> {
+  try {
+    await pool.query(
+      `select set_config('work_mem', '64kB', true), set_config('temp_tablespaces', '', true);
+      select count(*) from generate_series(1, 20000)`,
+    );
+  } catch (error) {
+    if (error instanceof DatabaseError && error.code === '53100') {
+      const text = `The database has no disk space left: ${error.message}. ${fullDiskAdvice}`;
+      return [{ level: 'problem', about: 'disk', text }];
+    }
+    // A temp_file_limit that forbids the file says nothing about the disk.
+    if (!(error instanceof DatabaseError && error.code === '53400')) {
+      throw error;
+    }
+  }
+  return [];
+}
 
 /** Vacuum runs long before. */
 const defaultManyRows = 100_000;

@@ -1,7 +1,7 @@
 import pRetry, { AbortError } from 'p-retry';
 import { DatabaseError } from 'pg';
 import { ConnectionError } from '../../config/connection-string.ts';
-import { describePlace } from '../statements/database-fault.ts';
+import { describePlace, fullDiskAdvice } from '../statements/database-fault.ts';
 import { isConnectionFailure } from '../statements/sqlstate.ts';
 import { attemptsBehind, NoPrimaryError } from './host-selection.ts';
 import { PostgresClient } from './postgres-client.ts';
@@ -36,6 +36,9 @@ function explainFailure(error: unknown, where: string, urlSetting: string): stri
 
 /** Explains a failure that has outlasted the wait. */
 function explainOutage(error: unknown, where: string, urlSetting: string): string {
+  if (error instanceof DatabaseError && error.code === '53100') {
+    return `The database at ${where} has no disk space left: ${error.message}. ${fullDiskAdvice}`;
+  }
   const checkCluster =
     'A failover may be in progress. If this lasts, check the cluster, for example with `patronictl list`';
   if (error instanceof NoPrimaryError) {
@@ -45,9 +48,12 @@ function explainOutage(error: unknown, where: string, urlSetting: string): strin
   if (attemptsBehind(error) !== undefined) {
     return `${unreachable} Check that PostgreSQL is running on these hosts, and that the network lets this machine reach them.`;
   }
+  if (error instanceof DatabaseError) {
+    return `${unreachable} The server is running, but does not accept connections. If this lasts, its log says why.`;
+  }
   return /Connection terminated unexpectedly|ECONNRESET|EPIPE/.test(reasonOf(error))
     ? `${unreachable} The connection was accepted and then closed, as by a proxy when no host is the primary. ${checkCluster}. Without a proxy, check that the port is PostgreSQL's.`
-    : `${unreachable} Check that PostgreSQL is running there and that ${urlSetting} is correct.`;
+    : `${unreachable} Check that PostgreSQL is running there and that ${urlSetting} is correct. If it has stopped, its log says why, for example a full disk.`;
 }
 
 function reasonOf(error: unknown): string {

@@ -25,6 +25,9 @@ interface FaultTexts {
   fault: string;
 }
 
+export const fullDiskAdvice =
+  'Enlarge the disk, or remove other files from it, but never those in pg_wal. Receives need free space too, so consumers cannot drain the queues until then.';
+
 const faults: readonly (FaultTexts & { sqlState: RegExp })[] = [
   {
     // A function, table or column is not there, or has another type.
