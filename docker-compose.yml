@@ -33,11 +33,12 @@ services:
       TRUNKLINE_ALLOW_ANONYMOUS: "true"
       # The same inside and outside, so that what the server prints is true on this machine.
       PORT: "${TRUNKLINE_PORT:-9324}"
-      # For Prometheus. It is not published.
+      # The console, and the metrics for Prometheus.
       TRUNKLINE_ADMIN_HOST: 0.0.0.0
       TRUNKLINE_ADMIN_PORT: "9325"
     ports:
       - 127.0.0.1:${TRUNKLINE_PORT:-9324}:${TRUNKLINE_PORT:-9324}
+      - 127.0.0.1:${CONSOLE_PORT:-9325}:9325
     # The server takes up to 10 s to finish the requests in hand.
     stop_grace_period: 15s
     restart: unless-stopped

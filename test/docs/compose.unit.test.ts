@@ -1,6 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { expect, it } from 'vitest';
+import { parse } from 'yaml';
 
 const composeFile = resolve(import.meta.dirname, '../../docker-compose.yml');
 
@@ -26,3 +27,9 @@ it.each([
     expect(/^ {6}- 127\.0\.0\.1:(.+)$/m.exec(text)?.[1]).toBe(`${port}:${port}`);
   },
 );
+
+it('publishes the port of the console, on loopback only', async () => {
+  const { environment, ports } = parse(await composeWith({})).services.trunkline;
+  const port = environment.TRUNKLINE_ADMIN_PORT;
+  expect(ports).toContain(`127.0.0.1:${port}:${port}`);
+});
