@@ -30,6 +30,21 @@ export async function findRelations(client: Client, plan: MigrationPlan): Promis
 }
 
 /**
+ * Returns an expression for the statement that locks one relation. LOCK TABLE on a view would also lock every system
+ * catalog that the view reads, which stops the whole database and needs a superuser. Keeping its owner locks it alone.
+ */
+function lockStatement(variable: string, option: string): string {
+  return `(
+    select case relkind
+      when 'v' then format('alter view %s owner to %s', ${variable}, relowner::regrole)
+      else format('lock table %s ${option}', ${variable})
+    end
+    from pg_class
+    where oid = ${variable}
+  )`;
+}
+
+/**
  * Takes every lock that the pending migrations need. Callers lock relations in different orders, so waiting for one
  * while holding another could deadlock them. This waits only for the table that was busy last, while holding nothing.
  */
@@ -43,22 +58,25 @@ export async function lockRelations(client: Client, plan: MigrationPlan): Promis
     declare
       v_relations constant regclass[] := ${escapeLiteral(`{${relations}}`)};
       v_deadline constant timestamptz := clock_timestamp() + interval '2 seconds';
+      v_lock_timeout constant text := current_setting('lock_timeout');
       v_awaited regclass := v_relations[1];
       v_relation regclass;
     begin
       loop
         v_relation := null;
         begin
-          execute format('lock table %s', v_awaited);
+          execute ${lockStatement('v_awaited', '')};
+          perform set_config('lock_timeout', '1ms', true);
           foreach v_relation in array v_relations loop
-            execute format('lock table %s nowait', v_relation);
+            execute ${lockStatement('v_relation', 'nowait')};
           end loop;
+          perform set_config('lock_timeout', v_lock_timeout, true);
           return;
         exception when lock_not_available then
           if v_relation is null or clock_timestamp() > v_deadline then
             raise;
           end if;
-          -- Locking a view also locks its tables, one after another, so a view is never waited for.
+          -- The readers of a view also hold its tables, so waiting for a table drains them too.
           v_awaited := coalesce((select oid from pg_class where oid = v_relation and relkind <> 'v'), v_awaited);
         end;
         perform pg_sleep(random() * 0.01);
