@@ -17,7 +17,7 @@ declare
       _given_back_low_water_mark _receive_messages_for_consumer
       _cancel_keyed_message _merge_keyed_copy _reap_message_keys _require_no_keys _store_keyed_message
       _reap_delivery_failures _reap_spent_tokens _report_reached_limit _set_queue_limits
-      _claim_schedule_runs list_schedules
+      _claim_schedule_runs _lock_schedule list_schedules
       _count_hidden_messages _number_messages _try_to_add_to_group
       _count_by_source _count_retries _locate_messages _message_sources
       _message_low_water_mark _move_next_messages _next_transfer _oldest_message _open_message_groups _peek_ids
@@ -53,7 +53,7 @@ declare
     [
       v_indexes || ' set enable_hashjoin = off set enable_mergejoin = off',
       '_set_fifo_visibility _change_visibility _delete_selected_messages _move_selected_messages _dead_letter_late_releases
-      _lock_schedule _send_due_schedules _store_schedule delete_schedule pause_schedule resume_schedule send_schedule_now
+      _send_due_schedules _store_schedule delete_schedule pause_schedule resume_schedule send_schedule_now
       _fail_message _release_messages _expedite_selection'
     ]
   ];

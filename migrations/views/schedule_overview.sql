@@ -16,7 +16,11 @@ select
   last_error,
   coalesce(created_by, (select pg_get_userbyid(nspowner)::text from pg_namespace where nspname = 'trunkline'))
     as created_by,
-  created_at
+  created_at,
+  -- Without a server, maintenance may run only once a minute.
+  coalesce(attempt_at < statement_timestamp() - interval '2 minutes', false) as is_overdue,
+  coalesce(skipped_runs, 0) as skipped_runs,
+  last_skipped_at
 from trunkline.schedules;
 
 comment on view trunkline.schedule_overview is 'One row per schedule.';
@@ -34,5 +38,8 @@ comment on column trunkline.schedule_overview.last_run_at is 'Due time last sent
 comment on column trunkline.schedule_overview.last_sent_at is 'When that was sent.';
 comment on column trunkline.schedule_overview.failing_since is 'Null unless failing.';
 comment on column trunkline.schedule_overview.last_error is 'Why it is failing.';
-comment on column trunkline.schedule_overview.created_by is 'Role whose privileges apply.';
+comment on column trunkline.schedule_overview.created_by is 'Owner, whose privileges apply.';
 comment on column trunkline.schedule_overview.created_at is 'Creation time.';
+comment on column trunkline.schedule_overview.is_overdue is 'Whether the next attempt is over two minutes late.';
+comment on column trunkline.schedule_overview.skipped_runs is 'Runs omitted because missed_runs is skip.';
+comment on column trunkline.schedule_overview.last_skipped_at is 'Due time last omitted.';

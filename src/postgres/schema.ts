@@ -571,20 +571,28 @@ export interface TrunklineRepeatableReadSends {
   transaction_id: string;
 }
 
+export interface TrunklineScheduleNames {
+  account_id: string;
+  name: string;
+}
+
 export interface TrunklineScheduleOverview {
   account_id: string | null;
   created_at: Timestamp | null;
   created_by: string | null;
   cron: string | null;
   failing_since: Timestamp | null;
+  is_overdue: boolean | null;
   last_error: string | null;
   last_run_at: Timestamp | null;
   last_sent_at: Timestamp | null;
+  last_skipped_at: Timestamp | null;
   missed_runs: string | null;
   next_attempt_at: Timestamp | null;
   next_run_at: Timestamp | null;
   queue_name: string | null;
   schedule_name: string | null;
+  skipped_runs: Int8 | null;
   status: string | null;
   time_zone: string | null;
   topic_name: string | null;
@@ -595,6 +603,7 @@ export interface TrunklineSchedules {
   attempt_at: Timestamp | null;
   attributes: Json | null;
   body: string;
+  changed_at: Generated<Timestamp>;
   created_at: Timestamp;
   created_by: string | null;
   cron: string | null;
@@ -606,10 +615,12 @@ export interface TrunklineSchedules {
   last_due_at: Timestamp | null;
   last_error: string | null;
   last_sent_at: Timestamp | null;
+  last_skipped_at: Timestamp | null;
   missed_runs: string | null;
   name: string;
   paused_at: Timestamp | null;
   queue_name: string | null;
+  skipped_runs: Int8 | null;
   subject: string | null;
   time_zone: string | null;
   topic_name: string | null;
@@ -829,6 +840,7 @@ export interface DB {
   "trunkline.queues": TrunklineQueues;
   "trunkline.receive_attempts": TrunklineReceiveAttempts;
   "trunkline.repeatable_read_sends": TrunklineRepeatableReadSends;
+  "trunkline.schedule_names": TrunklineScheduleNames;
   "trunkline.schedule_overview": TrunklineScheduleOverview;
   "trunkline.schedules": TrunklineSchedules;
   "trunkline.schema_migrations": TrunklineSchemaMigrations;

@@ -48,7 +48,10 @@ export function useClusters(): EmbeddedPostgres[] {
   return clusters;
 }
 
-export async function createDatabase({ connectionString }: EmbeddedPostgres): Promise<Database> {
+export async function createDatabase(
+  { connectionString }: EmbeddedPostgres,
+  fill = (url: string) => restore(url, readFixture(0).dump),
+): Promise<Database> {
   const url = new URL(connectionString);
   lastNumber += 1;
   url.pathname = `/app_${lastNumber}`;
@@ -56,7 +59,7 @@ export async function createDatabase({ connectionString }: EmbeddedPostgres): Pr
   const pool = new Pool({ connectionString: url.href });
   pool.on('error', () => {});
   onTestFinished(() => pool.end());
-  await restore(url.href, readFixture(0).dump);
+  await fill(url.href);
   await pool.query('create table public.orders (id serial primary key)');
   return { url: url.href, pool };
 }
@@ -71,10 +74,9 @@ async function listTables({ pool }: Database): Promise<string[]> {
 export async function setUp(
   clusters: EmbeddedPostgres[],
 ): Promise<{ primary: Database; replica: Database }> {
-  const [primary, replica] = (await Promise.all(clusters.map(createDatabase))) as [
-    Database,
-    Database,
-  ];
+  const [primary, replica] = (await Promise.all(
+    clusters.map((cluster) => createDatabase(cluster)),
+  )) as [Database, Database];
   // The replica starts as a schema-only dump would leave it.
   const tables = (await listTables(replica)).map((name) => `trunkline.${name}`);
   await replica.pool.query(

@@ -73,6 +73,7 @@ begin atomic
     ('revoke_queues', 'manage'),
     ('list_queue_grants', 'manage'),
     ('create_schedule', 'schedule'),
+    ('update_schedule', 'schedule'),
     ('resume_schedule', 'schedule'),
     ('send_schedule_now', 'schedule'),
     ('delete_schedule', 'library'),

@@ -76,7 +76,8 @@ begin
 end
 $$;
 
--- Returns whether the caller has the privileges of the role that created a schedule.
+-- Returns whether the caller has the privileges of a schedule's owner. Mere membership is not enough, because a member
+-- may be allowed neither to inherit from the role nor to set it.
 create or replace function trunkline._is_schedule_creator(p_created_by text)
 returns boolean
 language plpgsql
@@ -89,7 +90,50 @@ begin
 end
 $$;
 
--- Returns whether the caller may see and change a schedule: as its creator, or as a role that could remove its messages
+-- Returns whether the caller may read a schedule's message.
+create or replace function trunkline._may_read_schedule(p_created_by text, p_account_id text, p_queue_name text)
+returns boolean
+language plpgsql
+stable
+set search_path = pg_catalog, pg_temp
+as $$
+begin
+  return trunkline._is_schedule_creator(p_created_by)
+    or trunkline._is_granted(p_account_id, coalesce(p_queue_name, '*'), 'peek');
+end
+$$;
+
+-- Returns an accepted schedule with this owner, or unchanged for null. The caller must have the owner's privileges, and
+-- the owner must be allowed to send, so the choice gives neither of them anything new.
+create or replace function trunkline._with_schedule_owner(p_schedule trunkline.schedules, p_owner text)
+returns trunkline.schedules
+language plpgsql
+stable
+set search_path = pg_catalog, pg_temp
+as $$
+begin
+  if p_owner is null then
+    return p_schedule;
+  elsif not exists (select from pg_roles where rolname::text = p_owner) then
+    raise exception 'The role % does not exist, so it cannot own a schedule.', left(p_owner, 256) using errcode = 'TQ012';
+  elsif not trunkline._is_schedule_creator(p_owner) then
+    raise exception 'The role % cannot give a schedule to %, because it does not inherit the privileges of that role.',
+      trunkline._caller(), p_owner
+      using errcode = '42501';
+  elsif not trunkline._may_send_as(
+    p_owner::name, p_schedule.is_indirect, p_schedule.account_id, p_schedule.queue_name, p_schedule.topic_name
+  ) then
+    raise exception using
+      errcode = '42501',
+      message = trunkline._send_denial(p_owner, p_schedule.account_id, p_schedule.queue_name, p_schedule.topic_name),
+      hint = 'A schedule sends with the privileges of its owner.';
+  end if;
+  p_schedule.created_by := nullif(p_owner, current_user::text);
+  return p_schedule;
+end
+$$;
+
+-- Returns whether the caller may see and change a schedule: as its owner, or as a role that could remove its messages
 -- anyway. A topic's messages can be in any queue.
 create or replace function trunkline._may_change_schedule(
   p_created_by text,
@@ -126,13 +170,18 @@ begin
   if p_name is null then
     raise exception 'The request must contain the parameter ScheduleName.' using errcode = 'TQ013';
   end if;
-  select * into v_schedule from trunkline.schedules where account_id = v_account_id and name = p_name for update;
+  select * into v_schedule
+  from trunkline.schedules
+  where account_id = v_account_id and name = p_name
+  order by changed_at desc
+  limit 1
+  for update;
   if not found and not p_is_optional then
     raise exception 'The schedule % does not exist.', left(p_name, 256) using errcode = 'TQ016';
   elsif found and not trunkline._may_change_schedule(
     v_schedule.created_by, v_account_id, v_schedule.queue_name, v_schedule.topic_name
   ) then
-    raise exception 'The role % may not change the schedule %, which another role created.', trunkline._caller(), p_name
+    raise exception 'The role % may not change the schedule %, which belongs to another role.', trunkline._caller(), p_name
       using errcode = '42501', hint = 'That requires receive or manage on its queue, or manage on its topic.';
   end if;
   return v_schedule;

@@ -78,17 +78,17 @@ declare
   v_due record;
   v_run trunkline.schedule_run;
   v_weight integer := 0;
-  -- The results of _schedule_refusal by target and creator, and the one that was used last.
+  -- The results of _schedule_refusal by target and owner, and the one that was used last.
   v_refusals jsonb := '{}';
   v_sender text;
   v_error text;
   v_timing text;
   v_times record;
+  -- This batch's FIFO runs: those to send, those that fail or are skipped, and the retry times of blocked ones by TID.
   v_fifo_tids tid[] := '{}';
-  -- The retry times of blocked groups.
+  v_omitted_tids tid[] := '{}';
   v_blocked jsonb := '{}';
-  v_group text;
-  v_retry_at timestamptz;
+  v_previous record;
 begin
   for v_due in
     select
@@ -129,10 +129,14 @@ begin
     v_run.error := v_error;
 
     if v_due.cron is not null and v_error is null then
-      if concat_ws(' ', v_due.cron, v_due.time_zone, v_due.due_at) is distinct from v_timing then
+      if concat_ws(' ', v_due.cron, v_due.time_zone, v_due.due_at, v_due.missed_runs) is distinct from v_timing then
         v_weight := v_weight + 10;
-        v_timing := concat_ws(' ', v_due.cron, v_due.time_zone, v_due.due_at);
+        v_timing := concat_ws(' ', v_due.cron, v_due.time_zone, v_due.due_at, v_due.missed_runs);
         v_times := trunkline._due_run_times(v_due.cron, v_due.time_zone, v_due.due_at, p_now);
+        -- Skipped runs are counted one by one, and at most one is due per minute.
+        if v_due.missed_runs = 'skip' and v_times.due_at > v_due.due_at then
+          v_weight := v_weight + least(extract(epoch from v_times.due_at - v_due.due_at) / 60, 1000);
+        end if;
       end if;
       v_run.error := v_times.error;
       v_run.next_due_at := v_times.next_due_at;
@@ -144,35 +148,48 @@ begin
       end;
     end if;
 
-    if v_run.group_id is not null and v_run.error is null and v_run.due_at is not null then
-      v_group := v_run.target || ' ' || v_run.group_id;
-      -- A run waits for a blocked one before it in its group, and is retried right after it.
-      v_retry_at := coalesce((v_blocked ->> v_group)::timestamptz, (
-        select greatest(attempt_at, p_now + interval '100 milliseconds')
-        from (
-          select ctid, attempt_at
-          from trunkline.schedules
-          where is_blocked
-            and account_id = v_due.account_id
-            and coalesce(queue_name, topic_name) = coalesce(v_due.queue_name, v_due.topic_name)
-            and (queue_name is null) = (v_due.queue_name is null)
-            and group_id = v_run.group_id
-            and (due_at, created_at) < (v_due.due_at, v_due.created_at)
-          order by due_at desc, created_at desc
-          limit 1
-        ) as previous
-        where previous.ctid <> all (v_fifo_tids)
-      ));
-      if v_retry_at is null and trunkline._lock_schedule_group(
+    if v_run.group_id is not null and (v_run.error is not null or v_run.due_at is null) then
+      v_omitted_tids := v_omitted_tids || v_run.tid;
+    elsif v_run.group_id is not null then
+      -- This takes no lock, so it also finds a schedule that the loop skipped, or that lies before p_from.
+      select ctid as tid, name, created_by, attempt_at into v_previous
+      from trunkline.schedules
+      where coalesce(queue_name, topic_name) like '%.fifo' and paused_at is null and (failing_since is null or is_blocked)
+        and account_id = v_due.account_id
+        and coalesce(queue_name, topic_name) = coalesce(v_due.queue_name, v_due.topic_name)
+        and (queue_name is null) = (v_due.queue_name is null)
+        and group_id = v_run.group_id
+        and (due_at, created_at) < (v_due.due_at, v_due.created_at)
+        and ctid <> all (v_omitted_tids)
+      order by due_at desc, created_at desc
+      limit 1;
+      if found and v_previous.tid <> all (v_fifo_tids) then
+        v_run.error := format(
+          'An earlier schedule%s of the message group %s is locked or waiting.',
+          -- The owner may not be allowed to list other roles' schedules.
+          case when v_previous.created_by is not distinct from v_due.created_by then ', ' || v_previous.name || ',' end,
+          v_run.group_id
+        );
+        -- The run is retried right after the earlier one. Most locks are brief, so its own backoff starts at zero.
+        v_run.retry_at := coalesce(
+          (v_blocked ->> v_previous.tid::text)::timestamptz,
+          case when v_previous.attempt_at > p_now then v_previous.attempt_at end,
+          p_now + least(greatest((p_now - v_due.failing_since) / 4, '0'), '5 minutes')
+        );
+      elsif not trunkline._lock_schedule_group(
         (v_refusals -> v_sender ->> 'target_id')::bigint, v_run.group_id, clock_timestamp() < v_wait_until,
         v_due.is_blocked
       ) then
-        v_fifo_tids := v_fifo_tids || v_run.tid;
+        v_run.error := format(
+          'Another transaction is sending to the message group %s of the %s.',
+          v_run.group_id, coalesce('queue ' || v_due.queue_name, 'topic ' || v_due.topic_name)
+        );
+      end if;
+      v_run.is_blocked := v_run.error is not null;
+      if v_run.is_blocked then
+        v_blocked := v_blocked || jsonb_build_object(v_run.tid::text, v_run.retry_at);
       else
-        v_run.error := 'Another transaction is sending to the message group.';
-        v_run.is_blocked := true;
-        v_run.retry_at := coalesce(v_retry_at, v_run.retry_at);
-        v_blocked := v_blocked || jsonb_build_object(v_group, v_run.retry_at);
+        v_fifo_tids := v_fifo_tids || v_run.tid;
       end if;
     end if;
     runs := array_append(runs, v_run);

@@ -10,7 +10,8 @@ create or replace function trunkline.create_schedule(
   missed_runs text default null,
   message_attributes anycompatible default null,
   message_group_id text default null,
-  subject text default null
+  subject text default null,
+  owner text default null
 )
 returns timestamptz
 language plpgsql
@@ -18,10 +19,10 @@ security definer
 set search_path = pg_catalog, pg_temp
 as $$
 begin
-  return trunkline._store_schedule(trunkline._accept_schedule(
+  return trunkline._store_schedule(trunkline._with_schedule_owner(trunkline._accept_schedule(
     schedule_name, queue_name, topic_name, message_body, cron, send_at, time_zone, missed_runs,
     trunkline._require_json_object(message_attributes, 'MessageAttributes'), message_group_id, subject
-  ));
+  ), owner));
 end
 $$;
 
@@ -37,7 +38,8 @@ create or replace function trunkline.create_schedule(
   missed_runs text default null,
   message_attributes anycompatible default null,
   message_group_id text default null,
-  subject text default null
+  subject text default null,
+  owner text default null
 )
 returns timestamptz
 language plpgsql
@@ -45,10 +47,10 @@ security definer
 set search_path = pg_catalog, pg_temp
 as $$
 begin
-  return trunkline._store_schedule(trunkline._accept_schedule(
+  return trunkline._store_schedule(trunkline._with_schedule_owner(trunkline._accept_schedule(
     schedule_name, queue_name, topic_name, message_body::text, cron, send_at, time_zone, missed_runs,
     trunkline._require_json_object(message_attributes, 'MessageAttributes'), message_group_id, subject
-  ));
+  ), owner));
 end
 $$;
 
@@ -63,7 +65,8 @@ create or replace function trunkline.create_schedule(
   missed_runs text default null,
   message_attributes anycompatible default null,
   message_group_id text default null,
-  subject text default null
+  subject text default null,
+  owner text default null
 )
 returns timestamptz
 language plpgsql
@@ -71,9 +74,9 @@ security definer
 set search_path = pg_catalog, pg_temp
 as $$
 begin
-  return trunkline._store_schedule(trunkline._accept_schedule(
+  return trunkline._store_schedule(trunkline._with_schedule_owner(trunkline._accept_schedule(
     schedule_name, queue_name, topic_name, message_body::text, cron, send_at, time_zone, missed_runs,
     trunkline._require_json_object(message_attributes, 'MessageAttributes'), message_group_id, subject
-  ));
+  ), owner));
 end
 $$;

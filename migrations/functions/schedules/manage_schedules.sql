@@ -8,8 +8,11 @@ as $$
 declare
   v_schedule constant trunkline.schedules := trunkline._lock_schedule(schedule_name, p_is_optional => true);
 begin
-  delete from trunkline.schedules where account_id = v_schedule.account_id and name = v_schedule.name;
-  return found;
+  if v_schedule.name is null then
+    return false;
+  end if;
+  perform trunkline._delete_schedules(array[trunkline._schedule_tid(v_schedule)]);
+  return true;
 end
 $$;
 
@@ -21,10 +24,12 @@ set search_path = pg_catalog, pg_temp
 as $$
 declare
   v_schedule constant trunkline.schedules := trunkline._lock_schedule(schedule_name);
+  v_tid constant tid := trunkline._schedule_tid(v_schedule);
 begin
   update trunkline.schedules
-  set paused_at = clock_timestamp(), attempt_at = null, failing_since = null, last_error = null, is_blocked = false
-  where account_id = v_schedule.account_id and name = v_schedule.name and paused_at is null;
+  set paused_at = clock_timestamp(), attempt_at = null, failing_since = null, last_error = null, is_blocked = false,
+    changed_at = clock_timestamp()
+  where ctid = v_tid and paused_at is null;
 end
 $$;
 
@@ -38,20 +43,21 @@ set search_path = pg_catalog, pg_temp
 as $$
 declare
   v_schedule trunkline.schedules := trunkline._lock_schedule(schedule_name);
+  v_tid constant tid := trunkline._schedule_tid(v_schedule);
 begin
   perform trunkline._authorize_schedule_target(v_schedule);
   if v_schedule.cron is not null and v_schedule.due_at between v_schedule.paused_at and clock_timestamp() then
     v_schedule.due_at := trunkline._accept_cron(v_schedule.cron, v_schedule.time_zone, clock_timestamp());
   end if;
   update trunkline.schedules
-  set paused_at = null, due_at = v_schedule.due_at, attempt_at = v_schedule.due_at
-  where account_id = v_schedule.account_id and name = v_schedule.name;
+  set paused_at = null, due_at = v_schedule.due_at, attempt_at = v_schedule.due_at, changed_at = clock_timestamp()
+  where ctid = v_tid;
   return v_schedule.due_at;
 end
 $$;
 
 -- Sends a schedule's message in the caller's transaction, and returns its id. That is an extra run of a recurring
--- schedule, and the only run of any other. Both the caller and the creator must be allowed to send.
+-- schedule, and the only run of any other. Both the caller and the owner must be allowed to send.
 create or replace function trunkline.send_schedule_now(schedule_name text)
 returns uuid
 language plpgsql
@@ -61,8 +67,7 @@ as $$
 declare
   v_schedule constant trunkline.schedules := trunkline._lock_schedule(schedule_name);
   v_now constant timestamptz := clock_timestamp();
-  v_tid constant tid :=
-    (select ctid from trunkline.schedules where account_id = v_schedule.account_id and name = v_schedule.name);
+  v_tid constant tid := trunkline._schedule_tid(v_schedule);
   v_refusal record;
   v_message_id uuid;
 begin
@@ -75,15 +80,15 @@ begin
   end if;
   v_message_id := trunkline._send_schedule_runs(array[v_tid], array[v_now]);
   if v_schedule.cron is null then
-    delete from trunkline.schedules where ctid = v_tid;
+    perform trunkline._delete_schedules(array[v_tid]);
   else
-    update trunkline.schedules set last_due_at = v_now, last_sent_at = v_now where ctid = v_tid;
+    update trunkline.schedules set last_due_at = v_now, last_sent_at = v_now, changed_at = v_now where ctid = v_tid;
   end if;
   return v_message_id;
 end
 $$;
 
--- Lists the schedules that the caller may change, by name. The message is null unless the caller created the schedule
+-- Lists the schedules that the caller may change, by name. The message is null unless the caller owns the schedule
 -- or may peek at its queue.
 create or replace function trunkline.list_schedules(
   schedule_name_prefix text default null,
@@ -133,9 +138,7 @@ begin
     continue when not trunkline._may_change_schedule(
       v_schedule.created_by, v_account_id, v_schedule.queue_name, v_schedule.topic_name
     );
-    if not trunkline._is_schedule_creator(v_schedule.created_by)
-      and not trunkline._is_granted(v_account_id, coalesce(v_schedule.queue_name, '*'), 'peek')
-    then
+    if not trunkline._may_read_schedule(v_schedule.created_by, v_account_id, v_schedule.queue_name) then
       v_schedule.body := null;
       v_schedule.attributes := null;
       v_schedule.subject := null;

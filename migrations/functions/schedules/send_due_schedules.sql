@@ -1,3 +1,29 @@
+-- Returns how many runs lie between a first one and p_until, and the last of them. It counts no further than 1,000.
+create or replace function trunkline._skipped_runs(
+  p_cron text,
+  p_time_zone text,
+  p_first_at timestamptz,
+  p_until timestamptz,
+  out count integer,
+  out last_at timestamptz
+)
+language plpgsql
+strict
+set search_path = pg_catalog, pg_temp
+as $$
+declare
+  v_cron constant bigint[] := trunkline._parse_cron(p_cron);
+  v_at timestamptz := p_first_at;
+begin
+  last_at := coalesce(trunkline._latest_cron_time(v_cron, p_time_zone, p_first_at, p_until), p_first_at);
+  count := 1;
+  while v_at < last_at and count < 1000 loop
+    v_at := trunkline._next_cron_time(v_cron, p_time_zone, v_at);
+    count := count + 1;
+  end loop;
+end
+$$;
+
 -- Advances or removes the schedules of runs that were sent or skipped, and postpones those of runs that failed.
 create or replace function trunkline._record_schedule_runs(p_runs trunkline.schedule_run[], p_now timestamptz)
 returns void
@@ -5,25 +31,52 @@ language plpgsql
 set search_path = pg_catalog, pg_temp
 as $$
 begin
-  delete from trunkline.schedules
-  where ctid = any (array(select tid from unnest(p_runs) where error is null and next_due_at is null));
+  perform trunkline._delete_schedules(array(select tid from unnest(p_runs) where error is null and next_due_at is null));
 
+  with advanced as materialized (
+    select run.tid, run.due_at, run.next_due_at, schedule.cron, schedule.time_zone, schedule.first_skipped_at
+    from unnest(p_runs) as run
+    cross join lateral (
+      select cron, time_zone,
+        case when missed_runs = 'skip' and due_at is distinct from run.due_at then due_at end as first_skipped_at
+      from trunkline.schedules
+      where ctid = run.tid
+      limit 1
+    ) as schedule
+    where run.error is null and run.next_due_at is not null
+  ),
+  -- Schedules with the same timing share one calculation.
+  counted as (
+    select *
+    from (
+      select cron, time_zone, first_skipped_at, due_at, next_due_at, array_agg(tid) as tids
+      from advanced
+      group by cron, time_zone, first_skipped_at, due_at, next_due_at
+    ) as timing
+    cross join lateral trunkline._skipped_runs(
+      cron, time_zone, first_skipped_at, coalesce(due_at - interval '1 microsecond', p_now)
+    ) as skipped
+  )
   update trunkline.schedules as schedule
   set due_at = run.next_due_at,
     attempt_at = run.next_due_at,
     last_due_at = coalesce(run.due_at, schedule.last_due_at),
     last_sent_at = case when run.due_at is null then schedule.last_sent_at else p_now end,
+    skipped_runs = coalesce(schedule.skipped_runs + run.count, run.count, schedule.skipped_runs),
+    last_skipped_at = coalesce(run.last_at, schedule.last_skipped_at),
     failing_since = null,
     last_error = null,
-    is_blocked = false
-  from unnest(p_runs) as run
-  where schedule.ctid = run.tid and run.error is null and run.next_due_at is not null;
+    is_blocked = false,
+    changed_at = clock_timestamp()
+  from (select unnest(tids) as tid, due_at, next_due_at, count, last_at from counted) as run
+  where schedule.ctid = run.tid;
 
   update trunkline.schedules as schedule
   set attempt_at = run.retry_at,
     failing_since = coalesce(schedule.failing_since, p_now),
     last_error = left(run.error, 500),
-    is_blocked = run.is_blocked
+    is_blocked = run.is_blocked,
+    changed_at = clock_timestamp()
   from unnest(p_runs) as run
   where schedule.ctid = run.tid and run.error is not null;
 end
@@ -44,6 +97,7 @@ declare
   v_successes integer := 0;
   v_failures integer := 0;
   v_failed trunkline.schedule_run;
+  v_is_locked boolean;
   v_postponed trunkline.schedule_run[];
 begin
   -- Each success keeps a subtransaction ID, and more than 64 of them would slow down every session's snapshots.
@@ -62,13 +116,17 @@ begin
     exception when others then
       v_failed := p_runs[1];
       v_failed.error := sqlerrm;
-      v_failed.is_blocked := sqlstate = '55P03' or sqlstate like '40%';
+      v_is_locked := sqlstate in ('55P03', '40P01');
+      v_failed.is_blocked := v_is_locked or sqlstate like '40%';
     end;
     if v_size > 1 then
       v_size := v_size / 2;
       continue;
     end if;
 
+    if v_is_locked then
+      v_failed.error := trunkline._schedule_lock_error(v_failed.tid, v_failed.group_id);
+    end if;
     v_done := v_done || v_failed;
     v_failures := v_failures + 1;
     -- A blocked group keeps its order. After many failures, the target's other runs are postponed untried, so that they
@@ -141,5 +199,8 @@ begin
   where attempt_at > v_now
   order by attempt_at
   limit 1;
+  if exists (select from unnest(v_runs) where is_blocked and retry_at <= v_now) then
+    due_in_ms := 0;
+  end if;
 end
 $$;

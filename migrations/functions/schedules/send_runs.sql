@@ -20,7 +20,7 @@ return jsonb_set(
   '{Trunkline.ScheduledAt,StringValue}', to_jsonb(to_char(p_due_at at time zone interval '0', 'YYYY-MM-DD"T"HH24:MI:SS.MS"Z"'))
 );
 
--- Returns why schedules with this creator and target cannot send now, as a SQLSTATE and a message, or else nulls.
+-- Returns why schedules with this owner and target cannot send now, as a SQLSTATE and a message, or else nulls.
 create or replace function trunkline._schedule_refusal(
   p_created_by text,
   p_is_indirect boolean,
@@ -41,7 +41,12 @@ begin
   else
     select id into target_id from trunkline.topics where account_id = p_account_id and name = p_topic_name;
   end if;
-  if p_created_by is not null
+  if p_created_by is not null and to_regrole(quote_ident(p_created_by)) is null then
+    code := '42501';
+    error := format(
+      'The role %s, which owns the schedule, no longer exists. Give the schedule another owner.', p_created_by
+    );
+  elsif p_created_by is not null
     and not trunkline._may_send_as(p_created_by::name, p_is_indirect, p_account_id, p_queue_name, p_topic_name)
   then
     code := '42501';
@@ -50,6 +55,53 @@ begin
     code := case when p_queue_name is null then 'TQ101' else 'TQ001' end;
     error := format('The %s does not exist.', coalesce('queue ' || p_queue_name, 'topic ' || p_topic_name));
   end if;
+end
+$$;
+
+-- Returns the error of a run that timed out on a lock, or deadlocked. PostgreSQL's own message does not say on what.
+create or replace function trunkline._schedule_lock_error(p_tid tid, p_group_id text)
+returns text
+language plpgsql
+set search_path = pg_catalog, pg_temp
+as $$
+declare
+  v_schedule record;
+  v_tables text;
+  v_keys bigint[];
+  v_queue_name text;
+begin
+  select
+    string_agg(distinct 'the table trunkline.' || relname, ' and '),
+    array_agg(classid::bigint << 32 | objid::bigint) filter (where objsubid = 1)
+  into v_tables, v_keys
+  from pg_locks
+  left join pg_class on pg_class.oid = relation and relnamespace = 'trunkline'::regnamespace and relkind = 'r'
+  where database = (select oid from pg_database where datname = current_database())
+    and pid is distinct from pg_backend_pid()
+    and mode in ('ShareLock', 'ShareRowExclusiveLock', 'ExclusiveLock', 'AccessExclusiveLock');
+  if v_tables is not null then
+    return format('Another transaction has locked %s.', v_tables);
+  end if;
+
+  select account_id, queue_name, topic_name into v_schedule from trunkline.schedules where ctid = p_tid;
+  select queue.name into v_queue_name
+  from trunkline.topics as topic
+  join trunkline.subscriptions as subscription on subscription.topic_id = topic.id
+  join trunkline.queues as queue
+    on queue.account_id = subscription.queue_account_id and queue.name = subscription.queue_name
+  where topic.account_id = v_schedule.account_id
+    and topic.name = v_schedule.topic_name
+    and hashtextextended(p_group_id, queue.id) = any (v_keys)
+  limit 1;
+  if found then
+    return format('Another transaction is sending to the message group %s of the queue %s.', p_group_id, v_queue_name);
+  end if;
+  -- PostgreSQL does not list row locks, and the other transaction may have ended by now.
+  return format(
+    'Another transaction has locked %s that a send to the %s needs.',
+    coalesce('the message group ' || p_group_id || ' or another row', 'a row'),
+    coalesce('queue ' || v_schedule.queue_name, 'topic ' || v_schedule.topic_name)
+  );
 end
 $$;
 

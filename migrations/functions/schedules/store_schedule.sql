@@ -81,6 +81,30 @@ begin
 end
 $$;
 
+-- Warns once per transaction, which may create thousands of schedules.
+create or replace function trunkline._warn_of_overdue_maintenance()
+returns void
+language plpgsql
+set search_path = pg_catalog, pg_temp
+as $$
+declare
+  v_status record;
+begin
+  if current_setting('trunkline.has_checked_maintenance', true) = 'on' then
+    return;
+  end if;
+  perform set_config('trunkline.has_checked_maintenance', 'on', true);
+  select is_overdue, last_run_at into v_status from trunkline.maintenance_status;
+  if v_status.is_overdue then
+    raise warning 'Maintenance is overdue: it %. No schedule is sent until it runs.',
+      coalesce('last ran at ' || date_trunc('second', v_status.last_run_at), 'has never run')
+      using
+        errcode = '55000',
+        hint = 'Run a server or a database Consumer, or call trunkline.run_maintenance() every minute.';
+  end if;
+end
+$$;
+
 -- Inserts a schedule or replaces the one of its name, and returns the time of its next run.
 create or replace function trunkline._store_schedule(p_new trunkline.schedules)
 returns timestamptz
@@ -90,13 +114,25 @@ as $$
 declare
   v_old trunkline.schedules;
 begin
+  perform trunkline._warn_of_overdue_maintenance();
   -- Repeats only if the schedule was removed during the wait for its lock.
-  while v_old.name is null loop
-    insert into trunkline.schedules select (p_new).* on conflict do nothing;
+  loop
+    insert into trunkline.schedule_names (account_id, name) values (p_new.account_id, p_new.name) on conflict do nothing;
     if found then
-      return p_new.due_at;
+      p_new.changed_at := clock_timestamp();
+      -- A former logical replica can lack names, but has a unique index instead.
+      insert into trunkline.schedules select (p_new).* on conflict do nothing;
+      if found then
+        return p_new.due_at;
+      end if;
     end if;
     v_old := trunkline._lock_schedule(p_new.name, p_is_optional => true);
+    exit when v_old.name is not null;
+    -- A schedule that was deleted directly from the table leaves its name behind.
+    delete from trunkline.schedule_names
+    where account_id = p_new.account_id
+      and name = p_new.name
+      and not exists (select from trunkline.schedules where account_id = p_new.account_id and name = p_new.name);
   end loop;
 
   if (p_new.cron, p_new.time_zone) = (v_old.cron, v_old.time_zone) then
@@ -117,8 +153,44 @@ begin
       select failing_since, last_error, is_blocked where p_new.due_at = due_at
       union all
       select null, null, false where p_new.due_at <> due_at
-    )
-  where account_id = p_new.account_id and name = p_new.name;
+    ),
+    changed_at = clock_timestamp()
+  where account_id = v_old.account_id and name = v_old.name and changed_at = v_old.changed_at;
   return p_new.due_at;
+end
+$$;
+
+-- Deletes these locked rows, and frees their names.
+create or replace function trunkline._delete_schedules(p_tids tid[])
+returns void
+language plpgsql
+set search_path = pg_catalog, pg_temp
+as $$
+begin
+  with deleted as (delete from trunkline.schedules where ctid = any (p_tids) returning account_id, name)
+  delete from trunkline.schedule_names
+  where ctid = any (array(
+    select claimed.ctid
+    from deleted
+    cross join lateral (
+      select ctid from trunkline.schedule_names where account_id = deleted.account_id and name = deleted.name limit 1
+    ) as claimed
+  ));
+end
+$$;
+
+-- Returns the position of a row that _lock_schedule returned.
+create or replace function trunkline._schedule_tid(p_schedule trunkline.schedules)
+returns tid
+language plpgsql
+stable
+set search_path = pg_catalog, pg_temp
+as $$
+begin
+  return (
+    select ctid
+    from trunkline.schedules
+    where account_id = p_schedule.account_id and name = p_schedule.name and changed_at = p_schedule.changed_at
+  );
 end
 $$;

@@ -63,6 +63,7 @@ const messageFunctions = [
   ...topicReaders,
   ...scheduleManagers,
   'create_schedule',
+  'update_schedule',
   'resume_schedule',
   'send_schedule_now',
   '_body_json',

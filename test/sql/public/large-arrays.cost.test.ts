@@ -252,6 +252,7 @@ const documents: Scenario = async (trial) => {
   for (const call of [
     `send_keyed_message($1, 'key', message_body => $2::jsonb, message_attributes => $3)`,
     `create_schedule('name', queue_name => $1, message_body => $2::jsonb, message_attributes => $3, cron => '0 3 * * *')`,
+    `update_schedule('name', queue_name => $1, message_body => $2::jsonb, message_attributes => $3)`,
   ]) {
     await trial.measure('array', call, queue, body, null);
     await trial.measureOrReject('attributes', call, queue, '1', attributes);

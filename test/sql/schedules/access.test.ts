@@ -1,4 +1,4 @@
-import { beforeEach, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 import { useDatabase } from '../../support/database.ts';
 import { openSessionAs } from '../../support/sessions.ts';
 import { call, createQueue } from '../../support/sql-api-calls.ts';
@@ -63,6 +63,9 @@ it('fails once the creator is dropped, until another role replaces the schedule'
   await pool.query(`update trunkline.schedules set created_by = 'dropped role'`);
   await sendDue(pool);
   expect(await bodies(pool, queue_name)).toEqual([]);
+  expect((await overview(pool, schedule_name))?.last_error).toContain(
+    'dropped role, which owns the schedule, no longer exists',
+  );
   const application = await openSessionAs(database, 'trunkline_messages');
   await createSchedule(application, { schedule_name, queue_name });
   await sendDue(pool);
@@ -117,11 +120,86 @@ it('accepts send_indirect only through a security definer function', async () =>
     return trunkline.create_schedule('reminder', '${queue_name}', message_body => 'due', send_at => now())`,
   );
   await session.query('select public.remind()');
+  await call(pool, 'update_schedule', { schedule_name: 'reminder', send_at: newYear });
   await sendDue(pool);
   expect(await bodies(pool, queue_name)).toEqual(['due']);
 
   await select(pool, 'grant_topics', role, 'other', ['publish']);
   await expect(createSchedule(session, { queue_name })).rejects.toMatchObject(forbidden);
+});
+
+describe('An owner', () => {
+  async function memberOf(owner: string, options = '') {
+    const role = await temporaryRole(pool);
+    await pool.query(`alter role ${role} ${options || 'inherit'}; grant ${owner} to ${role}`);
+    return { role, session: await openSessionAs(database, role) };
+  }
+
+  it('outlives the login that created the schedule, and lets the next one change it', async () => {
+    const { role: owner } = await roleWith(queue_name, 'send');
+    const login = `${owner}_login`;
+    await pool.query(`create role ${login} in role ${owner}`);
+    const session = await openSessionAs(database, login);
+    const schedule_name = await createSchedule(session, { queue_name, owner });
+    await pool.query(`drop role ${login}`);
+    const next = await memberOf(owner);
+    await call(next.session, 'update_schedule', { schedule_name, message_body: 'new' });
+    expect(await overview(pool, schedule_name)).toMatchObject({ created_by: owner });
+    await sendDue(pool);
+    expect(await bodies(pool, queue_name)).toEqual(['new']);
+  });
+
+  it('must be a role whose privileges the caller has', async () => {
+    const { role: other } = await roleWith(queue_name, 'send');
+    const { role, session } = await memberOf(other, 'noinherit');
+    await select(pool, 'grant_queues', role, queue_name, ['send']);
+    const schedule_name = await createSchedule(session, { queue_name });
+    const schemaOwner = (await pool.query('select current_user')).rows[0].current_user;
+    for (const owner of [other, schemaOwner, 'trunkline_messages']) {
+      await expect(createSchedule(session, { queue_name, owner })).rejects.toMatchObject(forbidden);
+      await expect(
+        call(session, 'update_schedule', { schedule_name, owner }),
+      ).rejects.toMatchObject(forbidden);
+    }
+    await expect(createSchedule(session, { queue_name, owner: 'No One' })).rejects.toThrow(
+      'No One does not exist',
+    );
+  });
+
+  it.each(['peek', 'send_indirect'])('must be able to send, not only %s', async (privilege) => {
+    const { role: owner } = await roleWith(queue_name, privilege);
+    const { role, session } = await memberOf(owner);
+    await select(pool, 'grant_queues', role, queue_name, ['send']);
+    await expect(createSchedule(session, { queue_name, owner })).rejects.toThrow(
+      `${owner} may not send`,
+    );
+  });
+
+  it("is not lent to another role's update, which must take the schedule over", async () => {
+    const schedule_name = await createSchedule(pool, { queue_name });
+    const { role, session } = await roleWith(queue_name, 'send', 'receive');
+    const change = { schedule_name, message_body: 'new' };
+    await expect(call(session, 'update_schedule', change)).rejects.toMatchObject(forbidden);
+    await call(session, 'update_schedule', { ...change, owner: role });
+    expect(await overview(pool, schedule_name)).toMatchObject({ created_by: role });
+  });
+
+  it('cannot be changed by a role that may not read the message', async () => {
+    const schedule_name = await createSchedule(pool, { queue_name });
+    const { role, session } = await roleWith(queue_name, 'send', 'manage');
+    await expect(call(session, 'update_schedule', { schedule_name, owner: role })).rejects.toThrow(
+      'may not read the message',
+    );
+  });
+
+  it('can be replaced after it was dropped, which sends the failed run', async () => {
+    const schedule_name = await createSchedule(pool, { queue_name });
+    await pool.query(`update trunkline.schedules set created_by = 'dropped role'`);
+    await sendDue(pool);
+    await call(pool, 'update_schedule', { schedule_name, owner: 'trunkline_messages' });
+    await sendDue(pool);
+    expect(await bodies(pool, queue_name)).toEqual([schedule_name]);
+  });
 });
 
 it('keeps the schedules of accounts apart', async () => {

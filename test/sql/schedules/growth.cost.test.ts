@@ -113,3 +113,28 @@ it('does not reread sent schedules that an old snapshot keeps', async () => {
   expect(Math.min(...readPerBatch)).toBeGreaterThan(1_900);
   expect(Math.max(...readPerBatch)).toBeLessThan(2_500);
 });
+
+it.each([
+  `create_schedule('a', $1, message_body => 'x', send_at => clock_timestamp() + '1 day')`,
+  `update_schedule('a', $1, send_at => clock_timestamp() + '1 day')`,
+  `pause_schedule('a'), trunkline.resume_schedule('a'), $1::text`,
+  `send_schedule_now('a'), $1::text`,
+  `_send_due_schedules(2000, jsonb_build_object('started_at', due_at, 'from', array[due_at]), due_at), $1::text
+  from (select due_at from trunkline.schedules where account_id = '000000000000' and name = 'a'
+    order by changed_at desc limit 1) as next`,
+])('reads no more pages after 1,500 changes under an old snapshot: %s', async (change) => {
+  const queue = await createQueue(pool);
+  const [holder, session] = [await openSession(database), await openSession(database)];
+  await session.query(
+    `select trunkline.create_schedule('a', $1, message_body => 'x', cron => '* * * * *')`,
+    [queue],
+  );
+  await session.query('set enable_seqscan = off');
+  await holder.query('begin isolation level repeatable read; select from trunkline.settings');
+  const pages: number[] = [];
+  while (pages.length < 1_500) {
+    pages.push(await pagesOf(session, `trunkline.${change}`, [queue]));
+  }
+  // The indexes have one more level.
+  expect(Math.min(...pages.slice(-20))).toBeLessThanOrEqual(Math.min(...pages.slice(10, 30)) + 20);
+});
