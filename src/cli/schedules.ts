@@ -1,13 +1,22 @@
-import type { Argv } from 'yargs';
+import type { ArgumentsCamelCase, Argv, InferredOptionTypes } from 'yargs';
+import { changesBetween, settingsOf } from '../admin/schedules/schedule-changes.ts';
 import {
   findSchedules,
   homeForSchedule,
+  type LocatedSchedule,
   otherDatabaseProblem,
 } from '../admin/schedules/schedule-homes.ts';
+import { type Lateness, withLateness } from '../admin/schedules/schedule-lateness.ts';
+import { watchWarnings } from '../admin/schedules/sql-warnings.ts';
 import { Trunkline } from '../client/index.ts';
 import { toStoredAttributes } from '../client/message-attributes.ts';
-import type { CreateScheduleRequest, Schedule } from '../client/schedules/requests.ts';
-import { withDatabases } from './command-database.ts';
+import type {
+  CreateScheduleRequest,
+  Schedule,
+  UpdateScheduleRequest,
+} from '../client/schedules/requests.ts';
+import { escapeControls } from '../config/terminal-text.ts';
+import { type CommandContext, withDatabases } from './command-database.ts';
 import { CommandError } from './command-error.ts';
 import { messageBody, messageOptions, readAttributes, readStandardInput } from './message-input.ts';
 import { wholeNumber } from './options.ts';
@@ -26,6 +35,7 @@ export function schedulesCommand(parser: Parser): void {
   parser.command('schedules', 'List and manage scheduled messages', (commands) => {
     listCommand(commands);
     createCommand(commands);
+    updateCommand(commands);
     for (const [name, describe, act] of actions) {
       commands.command(
         `${name} <schedule>`,
@@ -51,10 +61,16 @@ function listCommand(parser: Parser): void {
         .option('limit', { ...wholeNumber('The most schedules to list'), default: 100 })
         .option('after', singleString('The last name of the previous page')),
     ({ prefix, limit, after, json }) =>
-      withDatabases('all', async ({ databases }) => {
+      withDatabases('all', async ({ databases, accountId }) => {
         const request = { scheduleNamePrefix: prefix, maxResults: limit, afterScheduleName: after };
         const pages = await Promise.all(
-          databases.all.map(({ pools }) => new Trunkline(pools.requests).listSchedules(request)),
+          databases.all.map(async ({ pools }) =>
+            withLateness(
+              pools.requests,
+              accountId,
+              await new Trunkline(pools.requests).listSchedules(request),
+            ),
+          ),
         );
         const schedules = pages
           .flat()
@@ -69,62 +85,136 @@ function listCommand(parser: Parser): void {
   );
 }
 
+const fieldOptions = {
+  queue: singleString('The queue to send to'),
+  topic: singleString('The topic to publish to'),
+  cron: singleString('Five fields, such as "0 3 * * *"'),
+  'time-zone': singleString('The IANA zone of --cron; UTC for a new schedule'),
+  'missed-runs': {
+    choices: ['once', 'skip'],
+    describe: 'What to send after downtime; once for a new schedule',
+  },
+  'send-at': singleString('Send once, at a time such as 2030-01-31T09:00Z'),
+  attribute: messageOptions.attribute,
+  group: messageOptions.group,
+  subject: singleString("The envelope's subject"),
+  owner: singleString('The PostgreSQL role whose privileges it sends with'),
+} as const;
+
+/** The database checks the combination. */
+function readFields(
+  given: ArgumentsCamelCase<InferredOptionTypes<typeof fieldOptions> & { schedule: string }>,
+): UpdateScheduleRequest {
+  return {
+    scheduleName: given.schedule,
+    queueName: given.queue,
+    topicName: given.topic,
+    cron: given.cron,
+    timeZone: given.timeZone,
+    missedRuns: given.missedRuns,
+    sendAt: given.sendAt === undefined ? undefined : readTime(given.sendAt),
+    messageAttributes: given.attribute.length > 0 ? readAttributes(given.attribute) : undefined,
+    messageGroupId: given.group,
+    subject: given.subject,
+    owner: given.owner,
+  };
+}
+
 function createCommand(parser: Parser): void {
   parser.command(
     'create <schedule> [message]',
-    'Create or replace a schedule',
+    'Create a schedule, or replace all its fields',
     (options) =>
       options
         .positional('schedule', scheduleName)
         .positional('message', messageBody)
-        .options({
-          queue: singleString('The queue to send to'),
-          topic: singleString('The topic to publish to'),
-          cron: singleString('Five fields, such as "0 3 * * *"'),
-          'time-zone': singleString('The IANA zone of --cron; UTC by default'),
-          'missed-runs': {
-            choices: ['once', 'skip'],
-            describe: 'What to send after downtime; once by default',
-          },
-          'send-at': singleString('Send once, at a time such as 2030-01-31T09:00Z'),
-          attribute: messageOptions.attribute,
-          group: messageOptions.group,
-          subject: singleString("The envelope's subject"),
-        }),
-    ({ schedule, message, queue, topic, json, ...given }) =>
-      withDatabases('all', async ({ databases, accountId }) => {
-        // The database checks the combination.
+        .options(fieldOptions),
+    (given) =>
+      withDatabases('all', async (context) => {
         const request = {
-          scheduleName: schedule,
-          queueName: queue,
-          topicName: topic,
-          cron: given.cron,
-          timeZone: given.timeZone,
-          missedRuns: given.missedRuns,
-          sendAt: given.sendAt === undefined ? undefined : readTime(given.sendAt),
-          messageBody: message ?? (await readStandardInput()),
-          messageAttributes: readAttributes(given.attribute),
-          messageGroupId: given.group,
-          subject: given.subject,
-        } as CreateScheduleRequest;
-        const [present] = await findSchedules(databases, schedule);
-        const home = await homeForSchedule(databases, accountId, topic, present);
-        if (present && present.home !== home) {
-          throw new CommandError(otherDatabaseProblem);
-        }
-        await databases.reconcile(queue === undefined ? [] : [{ accountId, name: queue }], home);
-        const nextRunAt = await new Trunkline(home.pools.requests).createSchedule(request);
-        const next =
-          present?.schedule.status === 'paused'
-            ? 'It is still paused.'
-            : `Next run: ${nextRunAt.toISOString()}`;
-        report(
-          json,
-          { scheduleName: schedule, isNew: !present, nextRunAt },
-          `${present ? 'Replaced' : 'Created'} the schedule ${schedule}. ${next}`,
-        );
+          ...readFields(given),
+          messageBody: given.message ?? (await readStandardInput()),
+        };
+        const [present] = await findSchedules(context.databases, given.schedule);
+        await store(context, 'create', request, present, given.json);
       }),
   );
+}
+
+function updateCommand(parser: Parser): void {
+  parser.command(
+    'update <schedule> [message]',
+    'Change some fields of a schedule, and keep the others',
+    (options) =>
+      options
+        .positional('schedule', scheduleName)
+        .positional('message', { type: 'string', describe: 'The new text' })
+        .options({
+          ...fieldOptions,
+          attribute: {
+            ...fieldOptions.attribute,
+            describe: `${fieldOptions.attribute.describe}. Replaces all attributes`,
+          },
+          'clear-attributes': { type: 'boolean', describe: 'Remove all attributes' },
+        }),
+    (given) =>
+      withDatabases('all', async (context) => {
+        const request = { ...readFields(given), messageBody: given.message };
+        if (given.clearAttributes) {
+          request.messageAttributes ??= {};
+        }
+        const present = await requireSchedule(context, given.schedule);
+        await store(context, 'update', request, present, given.json);
+      }),
+  );
+}
+
+/** Creates or updates a schedule, and reports what changed. */
+async function store(
+  { databases, accountId }: CommandContext,
+  action: 'create' | 'update',
+  request: UpdateScheduleRequest,
+  present: LocatedSchedule | undefined,
+  isJson: boolean,
+): Promise<void> {
+  const { scheduleName: name, queueName, topicName } = request;
+  const home = await homeForSchedule(databases, accountId, topicName, present);
+  if (present && present.home !== home) {
+    throw new CommandError(otherDatabaseProblem);
+  }
+  await databases.reconcile(queueName === undefined ? [] : [{ accountId, name: queueName }], home);
+  const takeWarnings = watchWarnings(home.pools.requests);
+  const trunkline = new Trunkline(home.pools.requests);
+  // The transaction keeps a schedule that is already due from being sent before it is read.
+  const [nextRunAt, stored] = await trunkline.transaction(
+    async (transaction) =>
+      [
+        action === 'create'
+          ? await trunkline.createSchedule(request as CreateScheduleRequest, transaction)
+          : await trunkline.updateSchedule(request, transaction),
+        await trunkline.getSchedule(request, transaction),
+      ] as const,
+  );
+  const changes =
+    present && stored ? changesBetween(settingsOf(present.schedule), settingsOf(stored)) : [];
+  const verb = action === 'update' ? 'Updated' : present ? 'Replaced' : 'Created';
+  const next =
+    stored?.status === 'paused' ? 'It is still paused.' : `Next run: ${nextRunAt.toISOString()}`;
+  const lines = [
+    `${verb} the schedule ${name}. ${next}`,
+    ...changes.map(({ name: what, before, after }) =>
+      escapeControls(`    ${what}: ${shorten(before)} → ${shorten(after)}`),
+    ),
+    ...(present && changes.length === 0 ? ['Nothing changed.'] : []),
+  ];
+  report(isJson, { scheduleName: name, isNew: !present, nextRunAt, changes }, lines.join('\n'));
+  for (const { text } of takeWarnings()) {
+    remark(text);
+  }
+}
+
+function shorten(value: string | undefined): string {
+  return value && value.length > 200 ? `${value.slice(0, 200)}…` : value || '(none)';
 }
 
 /** Requires a zone, and rejects the days that `Date` would roll over into the next month. */
@@ -183,26 +273,34 @@ const actions: readonly [name: string, describe: string, act: Action][] = [
 ];
 
 function actOn(name: string, act: Action, isJson: boolean): Promise<void> {
-  return withDatabases('all', async ({ databases, accountId }) => {
-    const [found, other] = await findSchedules(databases, name);
-    if (found === undefined) {
-      throw new CommandError(`There is no schedule named ${name} in account ${accountId}.`);
-    }
-    if (other !== undefined) {
-      throw new CommandError(
-        `The databases ${found.home.name} and ${other.home.name} both have a schedule named ${name}. Use SQL in one of them.`,
-      );
-    }
-    const [text, data] = await act(new Trunkline(found.home.pools.requests), name);
+  return withDatabases('all', async (context) => {
+    const { home } = await requireSchedule(context, name);
+    const [text, data] = await act(new Trunkline(home.pools.requests), name);
     report(isJson, { scheduleName: name, ...data }, text);
   });
+}
+
+async function requireSchedule(
+  { databases, accountId }: CommandContext,
+  name: string,
+): Promise<LocatedSchedule> {
+  const [found, other] = await findSchedules(databases, name);
+  if (found === undefined) {
+    throw new CommandError(`There is no schedule named ${name} in account ${accountId}.`);
+  }
+  if (other !== undefined) {
+    throw new CommandError(
+      `The databases ${found.home.name} and ${other.home.name} both have a schedule named ${name}. Use SQL in one of them.`,
+    );
+  }
+  return found;
 }
 
 function toJson(schedule: Schedule): object {
   return { ...schedule, messageAttributes: toStoredAttributes(schedule.messageAttributes) };
 }
 
-function formatSchedules(schedules: readonly Schedule[]): string {
+function formatSchedules(schedules: readonly (Schedule & Lateness)[]): string {
   return table(
     ['schedule', 'target', 'when', 'last run', 'next run', 'status'],
     schedules.map((one) => [
@@ -211,7 +309,18 @@ function formatSchedules(schedules: readonly Schedule[]): string {
       one.cron === undefined ? 'once' : `${one.cron} ${one.timeZone}`,
       one.lastRunAt?.toISOString() ?? '-',
       one.status === 'paused' && one.cron !== undefined ? '-' : one.nextRunAt.toISOString(),
-      one.lastError === undefined ? one.status : `${one.status}: ${one.lastError}`,
+      formatStatus(one),
     ]),
   );
+}
+
+function formatStatus(one: Schedule & Lateness): string {
+  const status = [
+    one.status,
+    one.isOverdue && 'overdue',
+    one.lastSkippedAt && `${one.skippedRuns} skipped until ${one.lastSkippedAt.toISOString()}`,
+  ]
+    .filter(Boolean)
+    .join(', ');
+  return one.lastError === undefined ? status : `${status}: ${one.lastError}`;
 }

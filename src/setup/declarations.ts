@@ -1,5 +1,5 @@
 import type { NewQueueAttributes } from '../client/queue-attributes.ts';
-import type { Recurrence, ScheduleTarget } from '../client/schedules/requests.ts';
+import type { Recurrence, ScheduleOwner, ScheduleTarget } from '../client/schedules/requests.ts';
 import type {
   CreateTopicRequest,
   SettableSubscriptionAttributes,
@@ -31,6 +31,7 @@ export interface TopicDeclaration {
 }
 
 export type ScheduleDeclaration = ScheduleTarget &
+  ScheduleOwner &
   Recurrence & {
     /** An object or array is sent as JSON. */
     messageBody: string | object;

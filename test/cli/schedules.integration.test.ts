@@ -1,4 +1,7 @@
-import { expect, it } from 'vitest';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, it, onTestFinished } from 'vitest';
 import { commandsFor } from '../support/command.ts';
 import { useDatabase } from '../support/database.ts';
 
@@ -25,4 +28,68 @@ it('creates, lists, pauses, resumes, sends and deletes schedules', async () => {
   expect(rows).toEqual([{ body: 'piped' }]);
   await run('delete nightly');
   expect(await run('delete once', 1)).toContain('no schedule named once');
+});
+
+it('changes one field, and prints what a replacement changed', async () => {
+  await pool.query(`select trunkline.create_queue('reports')`);
+  await run(
+    'create daily x --queue reports --cron 0_3_*_*_* --time-zone Asia/Tokyo --missed-runs skip --attribute a=1 --group g',
+  );
+  expect(await run('update daily --cron 0_4_*_*_*')).toMatch(
+    /^Updated .*T19:00:00.000Z\n {4}cron: 0 3 \* \* \* → 0 4 \* \* \*\n(?! )/,
+  );
+  const { output } = await commandsFor({ url }).run([
+    ...'schedules update daily --json --owner trunkline_messages --group'.split(' '),
+    '',
+  ]);
+  expect(JSON.parse(output).changes).toEqual([
+    { name: 'messageGroupId', before: 'g', after: '' },
+    { name: 'owner', before: expect.any(String), after: 'trunkline_messages' },
+  ]);
+  expect(await run('update daily')).toContain('Nothing changed.');
+  expect(await run('create daily x --queue reports --cron 0_4_*_*_*')).toMatch(
+    /timeZone: Asia\/Tokyo → UTC\n +missedRuns: skip → once\n +owner: .*\n +attribute a: 1 → \(none\)/,
+  );
+  await run('update daily --attribute b=2');
+  expect(await run('update daily y --clear-attributes')).toMatch(
+    /x → y\n +attribute b: 2 → \(none/,
+  );
+  expect(await run('update missing --cron 0_4_*_*_*', 1)).toContain('no schedule named missing');
+});
+
+it('lists overdue schedules and skipped runs', async () => {
+  await pool.query(
+    `select trunkline.create_queue('late');
+    select trunkline.create_schedule('late', 'late', message_body => 'x', send_at => now() - interval '8 minutes');
+    update trunkline.schedules set skipped_runs = 3, last_skipped_at = '2020-01-01Z' where name = 'late'`,
+  );
+  expect(await run('list late')).toContain('active, overdue, 3 skipped until 2020-01-01');
+});
+
+it("passes on the database's warnings", async () => {
+  const directory = await mkdtemp(join(tmpdir(), 'trunkline-test-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
+  const path = join(directory, 'queues.yaml');
+  await writeFile(
+    path,
+    'queues: { warned: {} }\nschedules:\n  odd: { queueName: warned, cron: "0 0 */2 * MON", messageBody: x }',
+  );
+  const { run: runWords } = commandsFor({ url });
+  const overdue = 'Maintenance is overdue: it has never run.';
+  const { errors } = await runWords(['apply', path]);
+  expect(errors).toContain(overdue);
+  expect(errors).toMatch(/queues.yaml:3: odd: .*0 0 \*\/2 \* MON/);
+  for (const command of ['update', 'create']) {
+    const words = [
+      'schedules',
+      command,
+      'odd',
+      'y',
+      '--queue',
+      'warned',
+      '--cron',
+      '0 0 */3 * MON',
+    ];
+    expect((await runWords(words)).errors).toMatch(/0 0 \*\/3 \* MON.*\nMaintenance is overdue/);
+  }
 });

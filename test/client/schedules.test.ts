@@ -1,5 +1,12 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { Consumer, DatabaseSource, type Message, Trunkline } from '../../src/client/index.ts';
+import { z } from 'zod';
+import {
+  Consumer,
+  DatabaseSource,
+  defineQueue,
+  type Message,
+  Trunkline,
+} from '../../src/client/index.ts';
 import { useDatabase } from '../support/database.ts';
 import { createQueue } from '../support/sql-api-calls.ts';
 
@@ -86,4 +93,42 @@ it('refuses what the database could not be given', async () => {
       code: 'InvalidParameterValue',
     });
   }
+});
+
+it('updates some fields, and sets the owner', async () => {
+  const queueName = await createQueue(pool);
+  const scheduleName = 'changed';
+  await trunkline.createSchedule({
+    scheduleName,
+    queueName,
+    messageBody: 'x',
+    cron: '0 3 * * *',
+    timeZone: 'Asia/Tokyo',
+    messageAttributes: { a: '1' },
+    owner: 'trunkline_messages',
+  });
+  const before = await trunkline.getSchedule({ scheduleName });
+  expect(before).toMatchObject({ createdBy: 'trunkline_messages' });
+  const nextRunAt = await trunkline.updateSchedule({ scheduleName, cron: '0 4 * * *' });
+  expect(nextRunAt.toISOString()).toContain('T19:00');
+  expect(await trunkline.getSchedule({ scheduleName })).toEqual({
+    ...before,
+    cron: '0 4 * * *',
+    nextRunAt,
+  });
+
+  const typed = defineQueue(queueName, { schema: z.object({ id: z.number() }) });
+  await trunkline.updateSchedule({
+    scheduleName,
+    queueName: typed,
+    messageBody: { id: 1 },
+    messageAttributes: {},
+  });
+  await trunkline.updateSchedule({ scheduleName, queueName: typed });
+  await expect(
+    // @ts-expect-error The definition types the body.
+    trunkline.updateSchedule({ scheduleName, queueName: typed, messageBody: { id: '1' } }),
+  ).rejects.toThrow();
+  const after = await trunkline.getSchedule({ scheduleName });
+  expect([after?.messageBody, after?.messageAttributes]).toEqual(['{"id":1}', undefined]);
 });

@@ -8,6 +8,7 @@ import { PostgresPool } from '../../postgres/connections/postgres-client.ts';
 import { isConnectionFailure } from '../../postgres/statements/sqlstate.ts';
 import { readSchedules } from '../schedules/declared-schedules.ts';
 import { planSchedules } from '../schedules/plan-schedules.ts';
+import { logUndeclaredSchedules } from '../schedules/undeclared-schedules.ts';
 import { readTopics } from '../topics/declared-topics.ts';
 import { planTopics } from '../topics/plan-topics.ts';
 import { applyQueues, attributeTexts, type QueueChange } from './apply.ts';
@@ -34,7 +35,11 @@ export async function applyQueuesFile(
   source: Parameters<typeof readQueuesFile>[0],
   config: Pick<Config, 'databases' | 'directDatabaseUrl' | 'region' | 'inFlightLimits'>,
   connectionString: string,
-  { isDryRun = false, log }: { isDryRun?: boolean; log(message: string): void },
+  {
+    isDryRun = false,
+    warnsOfMaintenance = false,
+    log,
+  }: { isDryRun?: boolean; warnsOfMaintenance?: boolean; log(message: string): void },
 ): Promise<QueueChange[]> {
   const file = readQueuesFile(source);
   const topics = readTopics(file.topics, file.path);
@@ -62,7 +67,7 @@ export async function applyQueuesFile(
     const context = { ...server, databases, log };
     const planned = [
       ...(await planTopics(topics, context)),
-      ...(await planSchedules(schedules, context)),
+      ...(await planSchedules(schedules, context, warnsOfMaintenance)),
     ];
     const batches = await planBatches(databases, file.queues, planned, server);
     for (const { home, queues, steps } of batches) {
@@ -105,6 +110,7 @@ export async function applyQueuesFile(
     )) {
       log(warning);
     }
+    await logUndeclaredSchedules({ queues: file.queues, topics, schedules }, context);
     return [...changes, ...appliedSteps.map(({ change }) => change)];
   } finally {
     await Promise.all(databases.all.map(({ pools }) => pools.requests.end()));

@@ -18,6 +18,7 @@ const stringKeys = [
   'missedRuns',
   'messageGroupId',
   'subject',
+  'owner',
 ] as const;
 
 /** Reads the `schedules` section of a queues file. It has no `sendAt`, which every startup would send again. */

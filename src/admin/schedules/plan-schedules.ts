@@ -1,22 +1,34 @@
 import type { CreateScheduleRequest, Schedule } from '../../client/schedules/requests.ts';
 import { InputError } from '../../config/input/input-error.ts';
 import { isUnavailable } from '../../engine/routing/database-set.ts';
-import { at, differences } from '../declared-queues/apply.ts';
+import { at } from '../declared-queues/apply.ts';
 import type { PlanContext, Step } from '../declared-queues/steps.ts';
 import type { DeclaredSchedule } from './declared-schedules.ts';
+import { changesBetween, settingsOf } from './schedule-changes.ts';
 import { findSchedules, homeForSchedule, otherDatabaseProblem } from './schedule-homes.ts';
+import { type SqlWarning, watchWarnings } from './sql-warnings.ts';
 
-/** Returns the steps that bring schedules in line with the file. It takes no locks, since most startups change nothing. */
+/**
+ * Returns the steps that bring schedules in line with the file. It takes no locks, since most startups change nothing.
+ *
+ * @param warnsOfMaintenance false for a caller that is starting up, and may be about to run maintenance
+ */
 export async function planSchedules(
   declared: readonly DeclaredSchedule[],
   context: PlanContext,
+  warnsOfMaintenance: boolean,
 ): Promise<Step[]> {
+  const watchers = context.databases.all.map(({ pools }) => watchWarnings(pools.requests));
+  const takeWarnings = (): SqlWarning[] =>
+    watchers
+      .flatMap((take) => take())
+      .filter(({ isAboutMaintenance }) => warnsOfMaintenance || !isAboutMaintenance);
   const steps: Step[] = [];
   for (const schedule of declared) {
     const name = schedule.request.scheduleName;
     const entry = { name, place: schedule.place, attributePlaces: {} };
     try {
-      steps.push(...(await at(entry, planSchedule(schedule, context))));
+      steps.push(...(await at(entry, planSchedule(schedule, context, takeWarnings))));
     } catch (error) {
       if (context.databases.all.length === 1 || !isUnavailable(error)) {
         throw error;
@@ -29,19 +41,25 @@ export async function planSchedules(
 
 async function planSchedule(
   { request, place }: DeclaredSchedule,
-  { databases, accountId }: PlanContext,
+  { databases, accountId, log }: PlanContext,
+  takeWarnings: () => SqlWarning[],
 ): Promise<Step[]> {
   const { scheduleName: name, queueName, topicName } = request;
   const [present] = await findSchedules(databases, name);
-  const before = present ? settingsOf(present.schedule) : {};
-  const removed = Object.fromEntries(Object.keys(before).map((key) => [key, '']));
-  const attributes = differences({ ...removed, ...settingsOf(request) }, before, Object.is);
+  const before = present ? withoutDefaults(present.schedule) : {};
+  // A file without an owner accepts any, as long as nothing else differs.
+  const owner = request.owner ?? present?.schedule.createdBy;
+  const attributes = changesBetween(before, withoutDefaults({ ...request, owner }));
   if (attributes.length === 0) {
     return [];
   }
   const home = await homeForSchedule(databases, accountId, topicName, present);
   if (present && present.home !== home) {
     throw new InputError(`${place}: ${name}: ${otherDatabaseProblem}`);
+  }
+  if (present && request.owner === undefined) {
+    const { rows } = await home.pools.requests.query('select current_user as owner');
+    attributes.push(...changesBetween({ owner: present.schedule.createdBy }, rows[0]));
   }
   return [
     {
@@ -50,29 +68,17 @@ async function planSchedule(
       targets: queueName === undefined ? [] : [{ accountId, name: queueName }],
       async apply(trunkline) {
         await at({ name, place, attributePlaces: {} }, trunkline.createSchedule(request));
+        for (const { text, isAboutMaintenance } of takeWarnings()) {
+          log(isAboutMaintenance ? text : `${place}: ${name}: ${text}`);
+        }
       },
     },
   ];
 }
 
-/** Returns the values that the file determines, without those that equal their default. */
-function settingsOf(schedule: CreateScheduleRequest | Schedule): Record<string, string> {
-  const { queueName, topicName, cron, timeZone, missedRuns, messageGroupId, subject } = schedule;
-  const attributes = Object.entries(schedule.messageAttributes ?? {}).map(
-    ([name, { dataType, stringValue }]) => [
-      `attribute ${name}${dataType === 'String' ? '' : ` (${dataType})`}`,
-      stringValue ?? 'binary',
-    ],
+function withoutDefaults(schedule: CreateScheduleRequest | Schedule): Record<string, string> {
+  const defaults: Record<string, string> = { timeZone: 'UTC', missedRuns: 'once' };
+  return Object.fromEntries(
+    Object.entries(settingsOf(schedule)).filter(([key, value]) => value !== defaults[key]),
   );
-  const values = Object.entries({
-    queueName,
-    topicName,
-    cron,
-    timeZone: timeZone === 'UTC' ? undefined : timeZone,
-    missedRuns: missedRuns === 'once' ? undefined : missedRuns,
-    messageGroupId,
-    subject,
-    messageBody: schedule.messageBody,
-  });
-  return Object.fromEntries([...values, ...attributes].filter(([, value]) => value !== undefined));
 }

@@ -25,13 +25,34 @@ export interface ScheduledMessage {
   messageGroupId?: string | undefined;
 }
 
+export interface ScheduleOwner {
+  /** The role with whose privileges the schedule sends. The caller must inherit them. */
+  owner?: string | undefined;
+}
+
 export type CreateScheduleRequest = ScheduleRequest &
   ScheduleTarget &
   ScheduledMessage &
+  ScheduleOwner &
   (
     | (Recurrence & { sendAt?: undefined })
     | ({ sendAt: Date } & { [Key in keyof Recurrence]?: undefined })
   );
+
+/** An omitted field stays as it is. An empty string or object removes a group, a subject or the attributes. */
+export interface UpdateScheduleRequest extends ScheduleRequest, ScheduleOwner {
+  queueName?: string | undefined;
+  topicName?: string | undefined;
+  cron?: string | undefined;
+  timeZone?: string | undefined;
+  missedRuns?: Recurrence['missedRuns'];
+  sendAt?: Date | undefined;
+  messageBody?: string | undefined;
+  /** These replace all earlier attributes. */
+  messageAttributes?: MessageAttributeValues | undefined;
+  messageGroupId?: string | undefined;
+  subject?: string | undefined;
+}
 
 export interface ListSchedulesRequest {
   scheduleNamePrefix?: string | undefined;
@@ -48,7 +69,7 @@ export interface CronTimesRequest extends Pick<Recurrence, 'cron' | 'timeZone'> 
   count?: number | undefined;
 }
 
-/** The message is omitted unless the caller created the schedule or may peek at its queue. */
+/** The message is omitted unless the caller owns the schedule or may peek at its queue. */
 export interface Schedule extends ScheduleRequest, Partial<Recurrence>, Partial<ScheduledMessage> {
   queueName?: string;
   topicName?: string;
@@ -57,6 +78,6 @@ export interface Schedule extends ScheduleRequest, Partial<Recurrence>, Partial<
   nextRunAt: Date;
   lastRunAt?: Date;
   lastError?: string;
-  /** The role whose privileges it sends with. */
+  /** Its owner: the role whose privileges it sends with. */
   createdBy: string;
 }

@@ -7,7 +7,9 @@ import { toSendParameters } from '../message-to-send.ts';
 import { requireBetween } from '../number-range.ts';
 import { Topics } from '../topics/topics.ts';
 import {
+  type BodyOf,
   nameOf as nameOfTarget,
+  type Outgoing,
   type QueueTarget,
   type TopicTarget,
   type ToQueueOrTopic,
@@ -19,6 +21,7 @@ import type {
   ListSchedulesRequest,
   Schedule,
   ScheduleRequest,
+  UpdateScheduleRequest,
 } from './requests.ts';
 import { statements } from './statements.ts';
 
@@ -35,36 +38,58 @@ export abstract class Schedules extends Topics {
     request: ToQueueOrTopic<CreateScheduleRequest, Queue, Topic>,
     transaction?: TransactionLike,
   ): Promise<Date> {
-    const { queueName, topicName } = request;
-    const names = {
-      queueName: queueName && nameOfTarget(queueName),
-      topicName: topicName && nameOfTarget(topicName),
-    };
     return await withPlainMessages(
-      queueName ?? topicName ?? '',
+      request.queueName ?? request.topicName ?? '',
       'messageBody',
-      [{ ...request, ...names }],
-      (_name, requests: CreateScheduleRequest[]) => this.#create(onlyResult(requests), transaction),
+      [{ ...request, ...namesOf(request) }],
+      (_name, requests: CreateScheduleRequest[]) => {
+        const plain = onlyResult(requests);
+        return plain.owner === undefined
+          ? this.#store(statements.createSchedule, valuesOf(plain), transaction)
+          : this.#store(
+              statements.createOwnedSchedule,
+              [...valuesOf(plain), plain.owner],
+              transaction,
+            );
+      },
     );
   }
 
-  async #create(
-    request: CreateScheduleRequest,
+  /** Changes the given fields of a schedule, and keeps the others. Returns the time of its next run. */
+  async updateSchedule<Queue extends QueueTarget = string, Topic extends TopicTarget = string>(
+    request: Outgoing<
+      Omit<UpdateScheduleRequest, 'queueName' | 'topicName' | 'messageBody'>,
+      string
+    > & {
+      queueName?: Queue | undefined;
+      topicName?: Topic | undefined;
+      messageBody?: BodyOf<Queue extends string ? Topic : Queue> | undefined;
+    },
+    transaction?: TransactionLike,
+  ): Promise<Date> {
+    const { queueName, topicName, messageBody } = request;
+    return await withPlainMessages(
+      // A definition checks only a new body.
+      (messageBody !== undefined && (queueName ?? topicName)) || '',
+      'messageBody',
+      [{ ...request, ...namesOf(request) }],
+      (_name, requests: UpdateScheduleRequest[]) => {
+        const plain = onlyResult(requests);
+        return this.#store(
+          statements.updateSchedule,
+          [...valuesOf(plain), plain.owner],
+          transaction,
+        );
+      },
+    );
+  }
+
+  async #store(
+    statement: string,
+    values: unknown[],
     transaction: TransactionLike | undefined,
   ): Promise<Date> {
-    const { queueName, topicName, cron, timeZone, missedRuns, messageGroupId, subject } = request;
-    const fields = { queueName, topicName, cron, timeZone, missedRuns, messageGroupId, subject };
-    const [body, , attributes] = toSendParameters([request]);
-    const values = [
-      nameOf(request),
-      storable(fields),
-      body,
-      attributes,
-      epochMs('sendAt', request.sendAt),
-    ];
-    return new Date(
-      await this.callForValue<number>(statements.createSchedule, values, transaction),
-    );
+    return new Date(await this.callForValue<number>(statement, values, transaction));
   }
 
   /** Returns false if there is no such schedule, for example because it has been sent. */
@@ -128,6 +153,35 @@ export abstract class Schedules extends Topics {
     const times = await this.call<number>(statements.cronTimes, values, transaction);
     return times.map((time) => new Date(time));
   }
+}
+
+function namesOf({
+  queueName,
+  topicName,
+}: {
+  queueName?: QueueTarget | undefined;
+  topicName?: TopicTarget | undefined;
+}): Pick<UpdateScheduleRequest, 'queueName' | 'topicName'> {
+  return {
+    queueName: queueName && nameOfTarget(queueName),
+    topicName: topicName && nameOfTarget(topicName),
+  };
+}
+
+/** Returns the parameters that the statements to create and update a schedule share. */
+function valuesOf(request: UpdateScheduleRequest): unknown[] {
+  const { queueName, topicName, cron, timeZone, missedRuns, messageGroupId, subject } = request;
+  const fields = { queueName, topicName, cron, timeZone, missedRuns, messageGroupId, subject };
+  const { messageBody, messageAttributes, owner } = request;
+  storable({ owner });
+  const [body, , attributes] = toSendParameters([{ ...request, messageBody: messageBody ?? '' }]);
+  return [
+    nameOf(request),
+    storable(fields),
+    messageBody === undefined ? undefined : body,
+    messageAttributes && (attributes ?? '{}'),
+    epochMs('sendAt', request.sendAt),
+  ];
 }
 
 function nameOf({ scheduleName }: ScheduleRequest): string {

@@ -3,17 +3,22 @@ const epochMs = (time: string): string => `floor(1000 * extract(epoch from ${tim
 const fromEpochMs = (parameter: string): string =>
   `to_timestamp(${parameter}::text::double precision / 1000)`;
 
-/** These follow the conventions of ../statements.ts. */
-export const statements = {
-  createSchedule: `
+const storeWith = (name: string, owner: string): string => `
 select ${epochMs('next_run_at')}::text as result
 from json_to_record($2::text::json) as given (
   "queueName" text, "topicName" text, cron text, "timeZone" text, "missedRuns" text, "messageGroupId" text, subject text
 )
-cross join lateral trunkline.create_schedule(
+cross join lateral trunkline.${name}(
   $1::text, "queueName", "topicName", $3::text, cron, ${fromEpochMs('$5')}, "timeZone", "missedRuns", $4::text,
-  "messageGroupId", subject
-) as next_run_at`,
+  "messageGroupId", subject${owner}
+) as next_run_at`;
+
+/** These follow the conventions of ../statements.ts. */
+export const statements = {
+  // Without an owner, the call also works on a schema before 0.7.0.
+  createSchedule: storeWith('create_schedule', ''),
+  createOwnedSchedule: storeWith('create_schedule', ', $6::text'),
+  updateSchedule: storeWith('update_schedule', ', $6::text'),
 
   listSchedules: `
 select json_strip_nulls(json_build_object(

@@ -6,7 +6,7 @@ export type TopicTarget = string | TopicDefinition;
 type Target = QueueTarget | TopicTarget;
 
 type BodyField = 'messageBody' | 'message';
-type BodyOf<To> = To extends Definition<'queue' | 'topic', infer Input> ? Input : string;
+export type BodyOf<To> = To extends Definition<'queue' | 'topic', infer Input> ? Input : string;
 
 /** A message whose body has the type that its target takes, and whose attributes may be plain values. */
 export type Outgoing<Fields, To> = {

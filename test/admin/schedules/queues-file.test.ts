@@ -58,3 +58,44 @@ it.each([
   );
   expect(await trunkline.listQueues()).not.toContain('other');
 });
+
+it('names the recurring schedules of its queues and topics that it lacks', async () => {
+  await pool.query(
+    `delete from trunkline.schedules;
+    select trunkline.create_queue('foreign'), trunkline.create_queue('undeclared');
+    select trunkline.create_schedule('unrelated', 'foreign', message_body => 'x', cron => '0 0 * * *')`,
+  );
+  const named = (name: string) =>
+    `${file('')}  ${name}: { queueName: undeclared, cron: 0 3 * * *, messageBody: x }`;
+  await apply(named('old'));
+  await trunkline.createSchedule({
+    scheduleName: 'once',
+    queueName: 'jobs',
+    messageBody: 'x',
+    sendAt: new Date(4e12),
+  });
+  for (const isDryRun of [true, false]) {
+    expect(await apply(named('new'), isDryRun)).toEqual([
+      expect.stringContaining('schedule old of the queue undeclared is not in the file'),
+      expect.stringContaining('+ schedule new'),
+    ]);
+  }
+  expect(await apply('queues: { jobs: {} }\ntopics: { events: {} }')).toEqual([
+    expect.stringContaining('nightly of the queue jobs'),
+    expect.stringContaining('tick of the topic events'),
+  ]);
+});
+
+it('sets the owner, and says when a replacement changes it', async () => {
+  await pool.query('delete from trunkline.schedules');
+  await apply(file(''));
+  const owned = file('owner: trunkline_messages');
+  expect(await apply(owned)).toEqual([expect.stringMatching(/owner: \w+ → trunkline_messages$/)]);
+  expect([await apply(owned), await apply(file(''))]).toEqual([[], []]);
+  expect(await apply(file('missedRuns: skip'))).toEqual([
+    expect.stringMatching(/missedRuns: skip\n +owner: trunkline_messages → \w+$/),
+  ]);
+  await expect(apply(file('owner: no one'))).rejects.toThrow(
+    /:\d+: nightly: .*no one does not exist/,
+  );
+});
