@@ -27,6 +27,7 @@ it.for([
   { guide: 'limits', printed: [] },
   { guide: 'dead-letters', printed: ['redriven'] },
   { guide: 'topics', printed: ['{"purchase": 2, "total": 40}'] },
+  { guide: 'schedules', printed: [] },
   { guide: 'archive', printed: ['{"order": 8} deleted'] },
 ])('runs the TypeScript examples of $guide in order', async ({ guide, printed, hasSqlSetup }) => {
   if (hasSqlSetup) {
