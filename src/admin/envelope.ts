@@ -3,6 +3,7 @@
 /** What a topic delivers to a queue, unless the subscription is raw. */
 export interface Envelope {
   message: string;
+  messageId: string | undefined;
   topicArn: string;
   subject: string | undefined;
   attributes: [name: string, attribute: { type: string; value: string }][];
@@ -22,13 +23,14 @@ export function parseEnvelope(body: string): Envelope | undefined {
   } catch {
     return undefined;
   }
-  const { Message, TopicArn, Subject, MessageAttributes } = members;
+  const { Message, MessageId, TopicArn, Subject, MessageAttributes } = members;
   if (typeof Message !== 'string' || typeof TopicArn !== 'string') {
     return undefined;
   }
   const attributes = typeof MessageAttributes === 'object' ? (MessageAttributes ?? {}) : {};
   return {
     message: Message,
+    messageId: typeof MessageId === 'string' ? MessageId : undefined,
     topicArn: TopicArn,
     subject: typeof Subject === 'string' ? Subject : undefined,
     attributes: Object.entries(attributes).flatMap(([name, attribute]) =>

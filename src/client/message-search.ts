@@ -11,7 +11,10 @@ export function searchesArchive({ state }: MessageFilter): boolean {
 
 /** Selects the messages that meet every given condition. Comparisons are literal and case-sensitive. */
 export interface MessageFilter {
-  /** Part of the body, of the message in a topic's envelope or of the last error; or a whole message ID or group ID. */
+  /**
+   * Part of the body or the last error, or a whole message ID or group ID. In a topic's envelope, only the published
+   * message, its subject and its whole ID match.
+   */
   text?: string | undefined;
   /** `name` or `name=value`. */
   attribute?: string | undefined;

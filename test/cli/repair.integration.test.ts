@@ -71,6 +71,9 @@ it('selects by error and age, shows the message inside an envelope, and does not
   expect((await run(['peek', queue, ...filter])).output).toMatch(
     /body\n.*ECONNREFUSED +\{"order": 17\}\n$/,
   );
+  expect((await run(['discard', queue, '--search', 'Notification', '--yes'])).output).toMatch(
+    /^(No|0) messages/,
+  );
   expect((await run(['peek', queue, '--until', '1h'])).output).toBe('No messages found.\n');
   expect(await run(['discard', queue, ...filter])).toMatchObject({
     output: '1 message matches. To be skipped: 1 in flight.\n',

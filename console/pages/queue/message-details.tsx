@@ -120,7 +120,8 @@ export function MessageDetails({ queue, message, onClose }: MessageDetailsProps)
   );
 }
 
-function Publication({ envelope: { topicArn, subject, attributes } }: { envelope: Envelope }) {
+function Publication({ envelope }: { envelope: Envelope }) {
+  const { topicArn, messageId, subject, attributes } = envelope;
   return (
     <section>
       <h3>From a topic</h3>
@@ -129,6 +130,12 @@ function Publication({ envelope: { topicArn, subject, attributes } }: { envelope
           <dt>Topic</dt>
           <dd>{topicArn.slice(topicArn.lastIndexOf(':') + 1)}</dd>
         </div>
+        {messageId !== undefined && (
+          <div>
+            <dt>Published as</dt>
+            <dd>{messageId}</dd>
+          </div>
+        )}
         {subject !== undefined && (
           <div>
             <dt>Subject</dt>

@@ -102,12 +102,12 @@ return coalesce(p_message_id = trunkline._parse_message_id(p_filter ->> 'id'), t
   )
   and (
     p_filter ->> 'text' is null
-    or strpos(p_body, p_filter ->> 'text') > 0
+    or strpos(p_body, p_filter ->> 'text') > 0 and not trunkline._is_envelope(p_body)
     or p_message_id = trunkline._parse_message_id(p_filter ->> 'text')
     or p_group_id = p_filter ->> 'text'
     or strpos(trunkline._last_error(p_last_error, p_attributes), p_filter ->> 'text') > 0
-    or trunkline._envelope_may_hide(p_body, p_filter ->> 'text')
-      and strpos(trunkline._body_json(p_body) ->> 'Message', p_filter ->> 'text') > 0
+    or trunkline._envelope_may_contain(p_body, p_filter ->> 'text')
+      and trunkline._envelope_contains(p_body, p_filter ->> 'text')
   )
   and (
     p_filter ->> 'error' is null

@@ -1,4 +1,5 @@
 import { beforeAll, describe, expect, it } from 'vitest';
+import { innerMessage } from '../../../src/admin/envelope.ts';
 import type { DescribedMessage } from '../../../src/client/message-search.ts';
 import { useDatabase } from '../../support/database.ts';
 import { call, createQueue, receive, type SqlSent, send } from '../../support/sql-api-calls.ts';
@@ -151,12 +152,64 @@ describe("a topic's envelope", () => {
     [{ text: 'C:\\new' }, 1],
     // The envelope has a backslash, an n and "ew", but the message has no line break there.
     [{ text: '\new' }, 0],
-    [{ text: ':events' }, 2],
+    [{ text: ':events' }, 0],
+    [{ text: 'UNSIGNED' }, 0],
+    // Only the malformed envelope is shown as stored, with this word and these escapes.
+    [{ text: 'Notification' }, 1],
+    [{ text: '\\"order\\"' }, 1],
+    // As in other messages, attributes are not text.
+    [{ text: 'tenant' }, 2],
     [{ attribute: 'tenant' }, 1],
     [{ attribute: 'tenant=a="b"' }, 1],
     [{ attribute: 'tenant=a' }, 0],
   ])('%j', async (filter, count) => {
     expect((await search(queue, filter)).bodies).toHaveLength(count);
+  });
+
+  it.each([0, 10_000])('hides its IDs, in the archive too (padding %i)', async (padding) => {
+    const name = await createQueue(pool);
+    await pool.query(
+      'select trunkline.create_topic($1), trunkline.subscribe($1, $1), trunkline.set_archive_retention($1, 600)',
+      [name],
+    );
+    await pool.query(`select trunkline.publish($1, 'an order' || repeat(' ', $2), 'Placed')`, [
+      name,
+      padding,
+    ]);
+    const { MessageId, Timestamp } = JSON.parse(onlyItem((await search(name, {})).bodies));
+    for (const state of ['visible', 'archived']) {
+      const count = async (text: string) => (await search(name, { text, state })).bodies.length;
+      for (const text of [MessageId.slice(0, 8), Timestamp, name, 'Subject']) {
+        expect([text, await count(text)]).toEqual([text, 0]);
+      }
+      for (const text of ['order', 'Place', MessageId]) {
+        expect([text, await count(text)]).toEqual([text, 1]);
+      }
+      await pool.query(
+        'select trunkline.delete_message($1, receipt_handle) from trunkline.receive_message($1)',
+        [name],
+      );
+    }
+  });
+
+  it('is searched as shown, whatever its escapes and members', async () => {
+    const name = await createQueue(pool);
+    const start = '{\n  "Type" : "Notification",';
+    const imported = [
+      `${start} "TopicArn": "t", "Message": "caf\\u00e9"}`,
+      `${start} "TopicArn": "t", "Message": "a\\/b"}`,
+      `${start} "Message": "no topic"}`,
+      `${start} "TopicArn": "t", "Message": 17}`,
+    ];
+    for (const body of imported) {
+      await send(pool, name, body);
+    }
+    for (const text of ['café', 'u00e9', 'a/b', '\\', 'Message', '17', '"t"']) {
+      expect([text, (await search(name, { text })).bodies]).toEqual([
+        text,
+        imported.filter((body) => innerMessage(body).includes(text)),
+      ]);
+    }
   });
 });
 
