@@ -181,8 +181,8 @@ async function start(signal: AbortSignal): Promise<Opened> {
     }
     // After the server, which has priority if PORT names the same port.
     const port = localConsolePort(config);
-    const local =
-      port === undefined ? undefined : await openLocalConsole(config, port, { databaseUrl, url });
+    const server = { databaseUrl, url, checkHealth: () => monitored.checkHealth() };
+    const local = port === undefined ? undefined : await openLocalConsole(config, port, server);
     if (local !== undefined) {
       say(local.notice);
     }

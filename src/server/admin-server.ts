@@ -34,6 +34,25 @@ export function createAdminApp({ logLevel, trustedProxies }: AdminServerOptions)
   return app;
 }
 
+/** Readiness is also at `/health`, so that one path works on every port. */
+export function addHealthRoutes(
+  app: FastifyInstance,
+  checkHealth: MonitoredServer['checkHealth'],
+): void {
+  app.get('/health/live', async () => ({ status: 'ok' }));
+  for (const path of ['/health', '/health/ready']) {
+    app.get(path, async (_request, reply) => {
+      try {
+        await checkHealth();
+        return { status: 'ok' };
+      } catch (error) {
+        const reason = error instanceof Error ? error.message : String(error);
+        return reply.status(503).send({ status: 'unavailable', reason });
+      }
+    });
+  }
+}
+
 /** A port for those who run the server: metrics and health checks. It is open from the start to the end. */
 export class AdminServer {
   readonly #app: FastifyInstance;
@@ -42,12 +61,11 @@ export class AdminServer {
   private constructor(stopping: AbortSignal, options: AdminServerOptions) {
     this.#app = createAdminApp(options);
     options.addRoutes?.(this.#app);
-    this.#app.get('/health/live', async () => ({ status: 'ok' }));
-    this.#app.get('/health/ready', async (_request, reply) => {
-      const reason = stopping.aborted ? 'The server is shutting down.' : await this.#unreadiness();
-      return reason === undefined
-        ? { status: 'ok' }
-        : reply.status(503).send({ status: 'unavailable', reason });
+    addHealthRoutes(this.#app, async () => {
+      if (stopping.aborted || this.#monitored === undefined) {
+        throw new Error(`The server is ${stopping.aborted ? 'shutting down' : 'starting'}.`);
+      }
+      await this.#monitored.checkHealth();
     });
     this.#app.get('/metrics', async (_request, reply) => {
       const metrics = await Promise.all([
@@ -87,17 +105,5 @@ export class AdminServer {
 
   async close(): Promise<void> {
     await this.#app.close();
-  }
-
-  async #unreadiness(): Promise<string | undefined> {
-    if (this.#monitored === undefined) {
-      return 'The server is starting.';
-    }
-    try {
-      await this.#monitored.checkHealth();
-      return undefined;
-    } catch (error) {
-      return error instanceof Error ? error.message : String(error);
-    }
   }
 }

@@ -1,6 +1,6 @@
 import { Console } from '../admin/console/console.ts';
 import type { GivenConfig } from '../config/config.ts';
-import { createAdminApp } from './admin-server.ts';
+import { addHealthRoutes, createAdminApp } from './admin-server.ts';
 
 /** The port of the console that comes with the embedded database, or undefined if this server has none. */
 export function localConsolePort(config: GivenConfig): number | undefined {
@@ -18,12 +18,13 @@ export function localConsolePort(config: GivenConfig): number | undefined {
 export async function openLocalConsole(
   config: GivenConfig,
   port: number,
-  server: { databaseUrl: string; url: string },
+  server: { databaseUrl: string; url: string; checkHealth(): Promise<void> },
 ): Promise<{ notice: string; close(): Promise<void> }> {
   const pages = new Console(config);
   const app = createAdminApp({ logLevel: config.logLevel, trustedProxies: [] });
   pages.addTo(app);
   pages.connect(server);
+  addHealthRoutes(app, () => server.checkHealth());
   app.get('/', (_request, reply) => reply.redirect('/console/'));
   await app.ready();
   const notice = await app.listen({ host: '127.0.0.1', port }).then(

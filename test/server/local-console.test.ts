@@ -11,9 +11,10 @@ const database = useDatabase();
 async function open(
   environment: Record<string, string> = {},
   port = 0,
+  checkHealth = async () => {},
 ): Promise<{ notice: string; origin: string }> {
   const config = readConfig({ LOG_LEVEL: 'silent', ...environment });
-  const server = { databaseUrl: database.url, url: 'http://127.0.0.1:9324' };
+  const server = { databaseUrl: database.url, url: 'http://127.0.0.1:9324', checkHealth };
   const { notice, close } = await openLocalConsole(config, port, server);
   onTestFinished(close);
   return { notice, origin: /http:\/\/[^/]+/.exec(notice)?.[0] ?? '' };
@@ -39,7 +40,7 @@ it.each([
   expect(localConsolePort(readConfig(environment))).toBe(port);
 });
 
-it('serves only the console, on loopback, and only under a loopback name', async () => {
+it('serves no metrics, and the console only on loopback and under a loopback name', async () => {
   const { origin } = await open({
     TRUNKLINE_ADMIN_HOST: '0.0.0.0',
     TRUNKLINE_TRUSTED_PROXIES: '127.0.0.1',
@@ -52,6 +53,18 @@ it('serves only the console, on loopback, and only under a loopback name', async
   for (const host of ['rebound.example', 'neighbor']) {
     expect(await statusOf(queues, { host, 'x-forwarded-host': 'localhost' })).toBe(403);
   }
+});
+
+it.each(['GET', 'HEAD'])('reports health to %s', async (method) => {
+  const statuses = ({ origin }: { origin: string }) =>
+    Promise.all(
+      ['/health', '/health/ready', '/health/live'].map(
+        async (path) => (await fetch(origin + path, { method })).status,
+      ),
+    );
+  expect(await statuses(await open())).toEqual([200, 200, 200]);
+  const failing = await open({}, 0, () => Promise.reject(new Error('The database is down.')));
+  expect(await statuses(failing)).toEqual([503, 503, 200]);
 });
 
 it('reports a taken port as a notice', async () => {

@@ -92,7 +92,7 @@ export function buildApp(options: AppOptions): FastifyInstance {
     addQueueApi(scope, { ...options, limiter });
   });
 
-  app.get('/health', async (_request, reply) => {
+  app.get('/health', { exposeHeadRoute: true }, async (_request, reply) => {
     try {
       const warnings = await options.checkHealth();
       return { status: 'ok', ...(warnings.length > 0 && { warnings }) };

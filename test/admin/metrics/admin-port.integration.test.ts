@@ -43,6 +43,13 @@ async function health(adminUrl: string, check: 'live' | 'ready') {
   return { status: response.status, body: await response.json() };
 }
 
+it('responds to HEAD on every health and metrics route', async () => {
+  const { adminUrl } = await start();
+  for (const path of ['/health', '/health/live', '/health/ready', '/metrics']) {
+    expect([path, (await fetch(adminUrl + path, { method: 'HEAD' })).status]).toEqual([path, 200]);
+  }
+});
+
 describe('The metrics', () => {
   it('have requests by action and code, and the messages in them', async () => {
     const { server, adminUrl, sqs } = await start();

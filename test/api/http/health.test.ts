@@ -22,11 +22,18 @@ it('answers 200 while the database answers and the schema is current', async () 
   expect(await response.json()).toEqual({ status: 'ok' });
 });
 
+it('responds to HEAD, but runs no action for it', async () => {
+  const head = async (path: string) => (await fetch(server.url + path, { method: 'HEAD' })).status;
+  expect(await head('/health')).toBe(200);
+  expect(await head('/?Action=ListQueues')).toBe(404);
+});
+
 it('answers 503 with the reason when the schema is behind', async () => {
   await database.pool.query(`alter table trunkline.schema_migrations rename to hidden`);
   const response = await fetch(`${server.url}/health`);
   expect(response.status).toBe(503);
   expect(await response.json()).toMatchObject({ status: 'unavailable' });
+  expect((await fetch(`${server.url}/health`, { method: 'HEAD' })).status).toBe(503);
   await database.pool.query(`alter table trunkline.hidden rename to schema_migrations`);
 });
 
