@@ -26,6 +26,18 @@ it('creates, subscribes, publishes and deletes', async () => {
   expect(await fail('publish paid.fifo a')).toContain('There is no topic named paid.fifo');
 });
 
+it('grants nothing when a subscribe fails', async () => {
+  await pool.query(`select trunkline.create_queue('untouched'), trunkline.create_topic('strict')`);
+  expect(await fail('topics subscribe strict untouched --filter-policy {"total":5}')).toContain(
+    'FilterPolicy',
+  );
+  const { rows } = await pool.query(
+    `select policy, exists (select from trunkline.subscriptions where queue_name = name) as is_subscribed
+    from trunkline.queues where name = 'untouched'`,
+  );
+  expect(rows).toEqual([{ policy: null, is_subscribed: false }]);
+});
+
 it('shows failed deliveries, and refuses to publish a message that would be lost', async () => {
   await createEvents(pool);
   expect(await run('topics')).toMatch(/events +3 +2 /);

@@ -1,13 +1,14 @@
 import { useContext } from 'preact/hooks';
 import type { QueueDetails } from '../../../src/admin/console/shapes.ts';
 import type { TopicPage } from '../../../src/admin/topics/shapes.ts';
-import { act, call } from '../../api.ts';
+import { ApiError, act, call, withQuery } from '../../api.ts';
 import { FormDialog } from '../../parts/dialog.tsx';
 import { Choice, TextField } from '../../parts/field.tsx';
 import { say } from '../../parts/notices.tsx';
 import { QueueField } from '../../parts/queue-field.tsx';
 import { SessionContext } from '../../session.ts';
 import { scopes } from './filter-tester.tsx';
+import { allowsTopic, allowTopic, readQueue, restorePolicies } from './queue-policy.ts';
 
 const formats = {
   false: 'Envelope: JSON with the topic and attributes',
@@ -29,29 +30,42 @@ export function Subscribe({ name, topic, onClose }: SubscribeProps) {
     const field = (key: string) => String(form.get(key) ?? '').trim();
     const [queueName, filter, deadLetterQueue] = [field('queue'), field('filter'), field('dead')];
     // SNS accepts a queue that does not exist, so look for typos here. A key may lack the permission to look.
-    if (form.has('allow') || !session?.userName) {
-      const queues = await Promise.all(
-        [queueName, deadLetterQueue]
-          .filter(Boolean)
-          .map((one) => call<QueueDetails>('GET', `queues/${encodeURIComponent(one)}`)),
-      );
+    const names = form.has('allow') || !session?.userName ? [queueName, deadLetterQueue] : [];
+    const queues = await Promise.all([...new Set(names)].filter(Boolean).map(readQueue));
+    const changed: QueueDetails[] = [];
+    let isRequested = false;
+    try {
       // The policies come first, so that no message is refused in between.
-      if (form.has('allow')) {
-        await allowTopic(topic.topicArn, queues);
+      for (const queue of form.has('allow') ? queues : []) {
+        if (!allowsTopic(queue, topic.topicArn)) {
+          changed.push(queue);
+          await allowTopic(queue, topic.topicArn);
+        }
       }
+      isRequested = true;
+      await act('Subscribe', {
+        TopicArn: topic.topicArn,
+        Protocol: 'sqs',
+        Endpoint: arnOf(queueName),
+        Attributes: {
+          RawMessageDelivery: field('raw'),
+          ...(filter && { FilterPolicy: filter, FilterPolicyScope: field('scope') }),
+          ...(deadLetterQueue && {
+            RedrivePolicy: JSON.stringify({ deadLetterTargetArn: arnOf(deadLetterQueue) }),
+          }),
+        },
+      });
+    } catch (error) {
+      if (!(error instanceof ApiError) || changed.length === 0) {
+        throw error;
+      }
+      // Unless the server refused it, the subscription may exist, and would lose messages without the statements.
+      const isRefused = error.status >= 400 && error.status < 500;
+      const isInUse = isRequested && !isRefused && (await mayBeSubscribed(name, queueName));
+      const kept = isInUse ? changed : await restorePolicies(changed, topic.topicArn);
+      const notes = kept.map((queue) => `The policy of ${queue.name} may now allow this topic.`);
+      throw new ApiError(error.status, error.code, [error.message, ...notes].join(' '));
     }
-    await act('Subscribe', {
-      TopicArn: topic.topicArn,
-      Protocol: 'sqs',
-      Endpoint: arnOf(queueName),
-      Attributes: {
-        RawMessageDelivery: field('raw'),
-        ...(filter && { FilterPolicy: filter, FilterPolicyScope: field('scope') }),
-        ...(deadLetterQueue && {
-          RedrivePolicy: JSON.stringify({ deadLetterTargetArn: arnOf(deadLetterQueue) }),
-        }),
-      },
-    });
     say(`Subscribed ${queueName}.`);
     onClose();
   }
@@ -99,21 +113,11 @@ export function Subscribe({ name, topic, onClose }: SubscribeProps) {
   );
 }
 
-/** Adds a statement for the topic to each queue's policy, and keeps the other statements. */
-async function allowTopic(topicArn: string, queues: QueueDetails[]): Promise<void> {
-  for (const queue of queues) {
-    const policy = JSON.parse(queue.attributes['Policy'] || '{"Version": "2012-10-17"}');
-    const statements: unknown[] = [policy.Statement ?? []].flat();
-    const statement = {
-      Effect: 'Allow',
-      Principal: { Service: 'sns.amazonaws.com' },
-      Action: 'sqs:SendMessage',
-      Resource: queue.attributes['QueueArn'],
-      Condition: { ArnEquals: { 'aws:SourceArn': topicArn } },
-    };
-    if (statements.every((other) => JSON.stringify(other) !== JSON.stringify(statement))) {
-      const Policy = JSON.stringify({ ...policy, Statement: [...statements, statement] });
-      await act('SetQueueAttributes', { QueueUrl: queue.url, Attributes: { Policy } });
-    }
-  }
+async function mayBeSubscribed(topicName: string, queueName: string): Promise<boolean> {
+  const limit = 10_000;
+  return await call<TopicPage>('GET', withQuery('topics/details', { name: topicName, limit })).then(
+    ({ subscriptions }) =>
+      subscriptions.length === limit || subscriptions.some((one) => one.queueName === queueName),
+    () => true,
+  );
 }
