@@ -5,6 +5,7 @@ import { SqsError } from '../../sqs/errors.ts';
 import { examineOne, joinFindings } from '../doctor/several-databases.ts';
 import { type ConsoleApp, type ConsoleRouteOptions, withQueue } from './console-app.ts';
 import { type Health, health, type PolicyAnswer, policyAnswer, policyQuestion } from './shapes.ts';
+import { readViewer } from './visibility.ts';
 
 /** Adds the calls for those who look after the server: about the database, and about policies. */
 export function addOperatorRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): void {
@@ -15,12 +16,14 @@ export function addOperatorRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): 
     { schema: { summary: 'What `trunkline doctor` finds', response: { 200: health } } },
     async (request): Promise<Health> => {
       const { config, engine } = await database();
-      // It is about the server as a whole, so it is for those who may see all queues of the server's account.
-      accessOf(request).require('ListQueues', { accountId: config.accountId, name: '' });
+      const access = accessOf(request);
+      // It is about the server as a whole, so it is for those who may list the queues of the server's account.
+      access.require('ListQueues', { accountId: config.accountId, name: '' });
+      const viewer = access.user && (await readViewer(engine.databases, access));
       const examinations = await engine.databases.queryAll(({ name, pools }) =>
-        examineOne(config.databases && name, { config, pool: pools.requests }),
+        examineOne(config.databases && name, { config, pool: pools.requests, viewer }),
       );
-      return { findings: joinFindings(examinations) };
+      return { findings: joinFindings(examinations, viewer) };
     },
   );
 

@@ -1,3 +1,4 @@
+import type { QueueAddress } from '../../sqs/queue-address.ts';
 import {
   describeShortRetention,
   describeSlowRetries,
@@ -7,23 +8,33 @@ import {
   shortRetentionAdvice,
   slowRetriesAdvice,
 } from '../dead-letter-retention.ts';
+import { listNames, maySee } from '../viewer.ts';
 import type { CheckedDatabase, Finding } from './finding.ts';
 
 const maxNamed = 10;
 
-export async function checkDeadLetterRetention({ pool }: CheckedDatabase): Promise<Finding[]> {
+export async function checkDeadLetterRetention({
+  pool,
+  viewer,
+}: CheckedDatabase): Promise<Finding[]> {
   const queues = await readRetentions(pool);
+  const isShown = (queue: QueueAddress): boolean => maySee(viewer, 'queue', queue);
+  const short = findShortRetentions(queues);
+  const slow = findSlowRetries(queues);
+  const shownShort = short.filter(({ source, target }) => isShown(source) && isShown(target));
   return [
-    ...toFindings(findShortRetentions(queues).map(describeShortRetention), shortRetentionAdvice),
-    ...toFindings(findSlowRetries(queues).map(describeSlowRetries), slowRetriesAdvice),
+    ...toFindings(shownShort.map(describeShortRetention), short.length, shortRetentionAdvice),
+    ...toFindings(slow.filter(isShown).map(describeSlowRetries), slow.length, slowRetriesAdvice),
   ];
 }
 
-function toFindings(found: readonly string[], advice: string): Finding[] {
-  const sentences = found.slice(0, maxNamed);
-  if (found.length > maxNamed) {
-    sentences.push(`The same applies to ${found.length - maxNamed} more.`);
+function toFindings(shown: readonly string[], total: number, advice: string): Finding[] {
+  const sentences = shown.slice(0, maxNamed);
+  if (sentences.length === 0) {
+    sentences.push(`The retention of some queues is too short: ${listNames([], total)}.`);
+  } else if (total > sentences.length) {
+    sentences.push(`The same applies to ${total - sentences.length} more.`);
   }
   const text = [...sentences, advice].join(' ');
-  return found.length > 0 ? [{ level: 'notice', about: 'dead-letter queues', text }] : [];
+  return total > 0 ? [{ level: 'notice', about: 'dead-letter queues', text }] : [];
 }

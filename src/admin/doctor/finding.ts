@@ -1,10 +1,13 @@
 import type { Pool } from 'pg';
 import type { GivenConfig } from '../../config/config.ts';
+import type { Viewer } from '../viewer.ts';
 
 /** A database, with the settings of the server that uses it. */
 export interface CheckedDatabase {
   config: GivenConfig;
   pool: Pool;
+  /** Findings may count, but must not name, what the viewer may not see. */
+  viewer?: Viewer | undefined;
 }
 
 /** What `trunkline doctor` has found out about one thing. */

@@ -17,7 +17,7 @@ interface Status {
   wasFoldedRecently: SqlBool;
 }
 
-export async function checkMaintenance({ pool }: CheckedDatabase): Promise<Finding[]> {
+export async function checkMaintenance({ pool, viewer }: CheckedDatabase): Promise<Finding[]> {
   if ((await readLogicalReplication(pool)).isReplica) {
     const text = 'It runs on the publisher, and must not run on this logical replica.';
     return [{ level: 'ok', about: 'maintenance', text }];
@@ -49,7 +49,12 @@ export async function checkMaintenance({ pool }: CheckedDatabase): Promise<Findi
       eb('last_run_at', 'is', null).and(eb.exists(recentFolds)).as('wasFoldedRecently'),
     ])
     .execute();
-  return rows.map((status) => ({ about: 'maintenance', ...assess(status) }));
+  return rows.map((status) => {
+    // The task comes first. The error after it can name any queue.
+    const recentError =
+      viewer && status.recentError?.replace(/:.*/s, '. Run `trunkline doctor` to see the error.');
+    return { about: 'maintenance', ...assess(recentError ? { ...status, recentError } : status) };
+  });
 }
 
 function assess(status: Status): Omit<Finding, 'about'> {

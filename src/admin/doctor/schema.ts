@@ -12,6 +12,7 @@ import {
 import { StatementRunner } from '../../postgres/statements/statement.ts';
 import { typedDatabase } from '../../postgres/statements/typed-database.ts';
 import { AccessKeyStore } from '../../postgres/stores/access-key-store.ts';
+import { listNames } from '../viewer.ts';
 import type { CheckedDatabase, Finding } from './finding.ts';
 
 /** Checks of the schema `trunkline` and what is in it. */
@@ -128,7 +129,11 @@ export async function checkRoles({ pool }: CheckedDatabase): Promise<Finding[]> 
   ];
 }
 
-export async function checkAccessKeys({ pool, config }: CheckedDatabase): Promise<Finding[]> {
+export async function checkAccessKeys({
+  pool,
+  config,
+  viewer,
+}: CheckedDatabase): Promise<Finding[]> {
   const about = 'access keys';
   const keys = await new AccessKeyStore(new StatementRunner(pool), typedDatabase(pool)).list();
   const { encryptionKeys } = config.access;
@@ -144,13 +149,17 @@ export async function checkAccessKeys({ pool, config }: CheckedDatabase): Promis
     ({ accessKeyId, encryptedSecret }) =>
       cipher.decrypt(accessKeyId, encryptedSecret) === undefined,
   );
+  // A viewer's own key is not among them, since it has signed in.
+  const ids = viewer
+    ? listNames([], unreadable.length)
+    : unreadable.map(({ accessKeyId }) => accessKeyId).join(', ');
   return [
     unreadable.length === 0
       ? { level: 'ok', about, text: `There are ${keys.length}, and all can be used.` }
       : {
           level: 'problem',
           about,
-          text: `These cannot be decrypted, so their requests are refused: ${unreadable.map(({ accessKeyId }) => accessKeyId).join(', ')}. Set the key with which they were encrypted as TRUNKLINE_PREVIOUS_ENCRYPTION_KEY, or delete them.`,
+          text: `These cannot be decrypted, so their requests are refused: ${ids}. Set the key with which they were encrypted as TRUNKLINE_PREVIOUS_ENCRYPTION_KEY, or delete them.`,
         },
   ];
 }

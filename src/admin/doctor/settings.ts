@@ -2,7 +2,11 @@ import { typedDatabase } from '../../postgres/statements/typed-database.ts';
 import { describeDifferences, readStoredSettings } from '../../postgres/stores/stored-settings.ts';
 import type { CheckedDatabase, Finding } from './finding.ts';
 
-export async function checkStoredSettings({ pool, config }: CheckedDatabase): Promise<Finding[]> {
+export async function checkStoredSettings({
+  pool,
+  config,
+  viewer,
+}: CheckedDatabase): Promise<Finding[]> {
   const about = 'stored settings';
   const stored = await readStoredSettings(pool);
   const findings: Finding[] = [];
@@ -17,7 +21,9 @@ export async function checkStoredSettings({ pool, config }: CheckedDatabase): Pr
     .where(({ not, exists }) => not(exists(queues.where('account_id', '=', stored.accountId))))
     .limit(1)
     .execute();
-  for (const { account_id: other } of rows) {
+  for (const row of rows) {
+    const other =
+      (viewer?.accountId ?? row.account_id) === row.account_id ? row.account_id : '<hidden>';
     const text = `Queue names refer to account ${stored.accountId}, which has no queues, while account ${other} has some. If that is unintended, run \`trunkline migrate\` with TRUNKLINE_ACCOUNT_ID=${other} and restart the servers.`;
     findings.push({ level: 'notice', about, text });
   }

@@ -10,6 +10,7 @@ import { StatementRunner } from '../../postgres/statements/statement.ts';
 import { typedDatabase } from '../../postgres/statements/typed-database.ts';
 import { QueueStore } from '../../postgres/stores/queue-store.ts';
 import type { QueueAddress } from '../../sqs/queue-address.ts';
+import { listNames, maySee, type Viewer } from '../viewer.ts';
 import { examine, isUsable } from './examine.ts';
 import type { CheckedDatabase, Finding } from './finding.ts';
 
@@ -50,16 +51,21 @@ export async function examineOne(
 }
 
 /** Returns the findings of all databases, and whether a name is in several. */
-export function joinFindings(examinations: readonly Examination[]): Finding[] {
+export function joinFindings(examinations: readonly Examination[], viewer?: Viewer): Finding[] {
   return examinations[0]?.name === undefined
     ? examinations.flatMap(({ findings }) => findings)
     : [
         ...examinations.flatMap(({ name, findings }) =>
           findings.map((finding) => ({ ...finding, about: `${name}: ${finding.about}` })),
         ),
-        checkRoutes(examinations),
-        checkNames(examinations, 'queue', 'when nobody needs their messages'),
-        checkNames(examinations, 'topic', 'after moving their publishers and subscriptions'),
+        checkRoutes(examinations, viewer),
+        checkNames(examinations, 'queue', 'when nobody needs their messages', viewer),
+        checkNames(
+          examinations,
+          'topic',
+          'after moving their publishers and subscriptions',
+          viewer,
+        ),
       ];
 }
 
@@ -85,7 +91,12 @@ function describeStep(step: Step): string {
   }
 }
 
-function checkRoutes(examinations: readonly Examination[]): Finding {
+function addressOf(key: string): QueueAddress {
+  const [accountId = '', name = ''] = key.split('/');
+  return { accountId, name };
+}
+
+function checkRoutes(examinations: readonly Examination[], viewer: Viewer | undefined): Finding {
   const about = 'routes';
   const isUp = new Map(examinations.map(({ name = '', places }) => [name, places !== undefined]));
   const keys = new Set(examinations.flatMap(({ places }) => [...(places?.keys() ?? [])]));
@@ -95,17 +106,18 @@ function checkRoutes(examinations: readonly Examination[]): Finding {
   });
   const faults = pending.filter(({ step }) => !isDraining(step));
   const urgent = faults.length > 0 ? faults : pending;
-  const shown = [...new Set(urgent.map(({ key, step }) => `${key} ${describeStep(step)}`))];
-  const list = [
-    ...shown.slice(0, maxNamed),
-    ...(shown.length > maxNamed ? [`${shown.length - maxNamed} more`] : []),
-  ].join('; ');
+  const lines = new Map(urgent.map(({ key, step }) => [`${key} ${describeStep(step)}`, key]));
+  const shown = [...lines].filter(([, key]) => maySee(viewer, 'queue', addressOf(key)));
+  const list = listNames(
+    shown.slice(0, maxNamed).map(([line]) => line),
+    lines.size,
+  );
   if (faults.length > 0) {
     const text = `Not reconciled: ${list}. A running server repairs this within seconds if it can reach the databases. Check TRUNKLINE_DATABASES and its log.`;
     return { level: 'problem', about, text };
   }
   if (pending.length > 0) {
-    const text = `${list}. A move ends when the servers have transferred the messages and none is in flight in the previous database.`;
+    const text = `${shown.length === 0 ? 'Queues are moving: ' : ''}${list}. A move ends when the servers have transferred the messages and none is in flight in the previous database.`;
     return { level: 'notice', about, text };
   }
   return [...isUp.values()].includes(false)
@@ -117,6 +129,7 @@ function checkNames(
   examinations: readonly Examination[],
   kind: 'queue' | 'topic',
   whenToDelete: string,
+  viewer: Viewer | undefined,
 ): Finding {
   const about = `names of ${kind}s`;
   const homes = new Map<string, string[]>();
@@ -130,7 +143,10 @@ function checkNames(
   if (repeated.length === 0) {
     return { level: 'ok', about, text: 'Each is in one database only.' };
   }
-  const list = repeated.slice(0, maxNamed).map(([key, names]) => `${key} (${names.join(', ')})`);
-  const text = `${repeated.length} are in several databases, and servers use only the ${kind} in the first: ${list.join('; ')}. Delete the others, in SQL, ${whenToDelete}.`;
+  const list = repeated
+    .filter(([key]) => maySee(viewer, kind, addressOf(key)))
+    .slice(0, maxNamed)
+    .map(([key, names]) => `${key} (${names.join(', ')})`);
+  const text = `${repeated.length} are in several databases, and servers use only the ${kind} in the first: ${listNames(list, repeated.length)}. Delete the others, in SQL, ${whenToDelete}.`;
   return { level: 'problem', about, text };
 }

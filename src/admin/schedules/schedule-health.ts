@@ -1,10 +1,12 @@
 import { sql } from 'kysely';
+import type { Pool } from 'pg';
 import { Gauge, Registry } from 'prom-client';
 import type { StatementRunner } from '../../postgres/statements/statement.ts';
 import { typedDatabase } from '../../postgres/statements/typed-database.ts';
 import type { CheckedDatabase, Finding } from '../doctor/finding.ts';
 import type { Metric } from '../metrics/metric.ts';
 import { sharedQuery } from '../metrics/shared-query.ts';
+import { listNames, type Target, type Viewer } from '../viewer.ts';
 
 const about = 'schedules';
 const maxNamed = 5;
@@ -36,26 +38,56 @@ function readHealth(database: StatementRunner['typed']): Promise<ScheduleHealth>
     .executeTakeFirstOrThrow();
 }
 
-export async function checkSchedules({ pool }: CheckedDatabase): Promise<Finding[]> {
+interface FailingSchedule extends Target {
+  accountId: string;
+  name: string;
+  lastError: string;
+  isBlocked: boolean;
+}
+
+/** A viewer gets the first few of every target, because it may not see the first few of all. */
+async function readFailing(pool: Pool, viewer: Viewer | undefined): Promise<FailingSchedule[]> {
+  const { rows } = await pool.query<FailingSchedule>(
+    `select
+      account_id as "accountId",
+      name,
+      queue_name as "queueName",
+      topic_name as "topicName",
+      last_error as "lastError",
+      is_blocked as "isBlocked"
+    from (
+      select
+        *,
+        row_number() over (partition by account_id, queue_name, topic_name order by is_blocked, failing_since) as place
+      from trunkline.schedules
+      where failing_since is not null
+    ) as failing
+    where place <= $1
+    order by is_blocked, failing_since
+    limit $2`,
+    [maxNamed, viewer ? null : maxNamed],
+  );
+  return rows;
+}
+
+export async function checkSchedules({ pool, viewer }: CheckedDatabase): Promise<Finding[]> {
   const database = typedDatabase(pool);
   const { failing, lagSeconds } = await readHealth(database);
   const findings: Finding[] = [];
   if (failing > 0) {
-    const rows = await database
-      .selectFrom('trunkline.schedules')
-      .select(['account_id', 'name', 'last_error', 'is_blocked'])
-      .where('failing_since', 'is not', null)
-      .orderBy('is_blocked')
-      .orderBy('failing_since')
-      .limit(maxNamed)
-      .execute();
-    const named = rows.map((row) => `${row.account_id}/${row.name} (${row.last_error})`);
-    const more = failing > rows.length ? `; ${failing - rows.length} more` : '';
+    const rows = await readFailing(pool, viewer);
+    const named = rows
+      .filter(
+        (row) =>
+          viewer === undefined || (row.accountId === viewer.accountId && viewer.mayView(row)),
+      )
+      .slice(0, maxNamed)
+      .map((row) => `${row.accountId}/${row.name} (${row.lastError})`);
     findings.push({
       // A lock ends by itself, and another check reports long transactions.
-      level: rows.every((row) => row.is_blocked) ? 'notice' : 'problem',
+      level: rows.every((row) => row.isBlocked) ? 'notice' : 'problem',
       about,
-      text: `These schedules cannot send: ${named.join('; ')}${more}. They are retried until you fix the cause or delete them.`,
+      text: `These schedules cannot send: ${listNames(named, failing)}. They are retried until you fix the cause or delete them.`,
     });
   }
   if (lagSeconds > overdueSeconds) {

@@ -1,19 +1,26 @@
-import type { Pool } from 'pg';
+import type { QueueAddress } from '../../sqs/queue-address.ts';
 import type { CheckedDatabase, Finding } from '../doctor/finding.ts';
+import { listNames, maySee } from '../viewer.ts';
 
 const about = 'subscriptions';
 const maxNamed = 10;
 
 interface SubscriptionHealth {
   label: string;
+  topic: QueueAddress;
+  queue: QueueAddress;
+  isShown: boolean;
   refusal: 'queue_missing' | 'access_denied' | null;
   hasWiderDeduplication: boolean | null;
   sharesFifoQueue: boolean | null;
 }
 
 /** Finds subscriptions that fail, or whose FIFO queue can mistake distinct messages for duplicates. */
-export async function checkSubscriptions({ pool, config }: CheckedDatabase): Promise<Finding[]> {
-  const all = await readHealth(pool, config.access.rootKey === undefined ? null : true);
+export async function checkSubscriptions(database: CheckedDatabase): Promise<Finding[]> {
+  const all = await readHealth(
+    database,
+    database.config.access.rootKey === undefined ? null : true,
+  );
   const findings = [
     ...describeBroken(all),
     ...describe(
@@ -35,15 +42,20 @@ export async function checkSubscriptions({ pool, config }: CheckedDatabase): Pro
 }
 
 /** Finds the subscriptions that fail on a server with access keys. */
-export async function checkSubscriptionsWithKeys({ pool }: CheckedDatabase): Promise<Finding[]> {
-  return describeBroken(await readHealth(pool, true));
+export async function checkSubscriptionsWithKeys(database: CheckedDatabase): Promise<Finding[]> {
+  return describeBroken(await readHealth(database, true));
 }
 
 /** @param hasKeys null to go by the keys that this database stores */
-async function readHealth(pool: Pool, hasKeys: true | null): Promise<SubscriptionHealth[]> {
-  const { rows } = await pool.query<SubscriptionHealth>(
+async function readHealth(
+  { pool, viewer }: CheckedDatabase,
+  hasKeys: true | null,
+): Promise<SubscriptionHealth[]> {
+  const { rows } = await pool.query<Omit<SubscriptionHealth, 'isShown'>>(
     `select
       format('%s/%s → %s', topic.account_id, topic.name, subscription.queue_name) as label,
+      json_build_object('accountId', topic.account_id, 'name', topic.name) as topic,
+      json_build_object('accountId', subscription.queue_account_id, 'name', subscription.queue_name) as queue,
       trunkline._queue_refusal(queue, topic, subscription.authority, $1) as refusal,
       queue.is_fifo
         and topic.attributes ->> 'FifoThroughputScope' = 'MessageGroup'
@@ -57,7 +69,10 @@ async function readHealth(pool: Pool, hasKeys: true | null): Promise<Subscriptio
     order by label`,
     [hasKeys],
   );
-  return rows;
+  return rows.map((row) => ({
+    ...row,
+    isShown: maySee(viewer, 'topic', row.topic) && maySee(viewer, 'queue', row.queue),
+  }));
 }
 
 function describeBroken(all: readonly SubscriptionHealth[]): Finding[] {
@@ -76,12 +91,10 @@ function describe(
   advice: string,
 ): Finding[] {
   const names = found
+    .filter(({ isShown }) => isShown)
     .slice(0, maxNamed)
     .map(({ label, refusal }) => (refusal ? `${label} (${refusal})` : label));
-  if (found.length > maxNamed) {
-    names.push(`${found.length - maxNamed} more`);
-  }
   return found.length > 0
-    ? [{ level, about, text: `${summary}: ${names.join('; ')}. ${advice}` }]
+    ? [{ level, about, text: `${summary}: ${listNames(names, found.length)}. ${advice}` }]
     : [];
 }

@@ -1,0 +1,89 @@
+import { setImmediate } from 'node:timers/promises';
+import type { Access, Resource } from '../../access/access.ts';
+import type { Databases } from '../../engine/routing/databases.ts';
+import type { Target, Viewer } from '../viewer.ts';
+import { isAllowed } from './console-app.ts';
+
+const maxBusyMs = 5;
+
+/** Filters in slices, because the console runs inside a server, which thousands of policies must not stall. */
+export async function keepAllowed<Item>(
+  items: readonly Item[],
+  isItemAllowed: (item: Item) => boolean,
+): Promise<Item[]> {
+  const kept: Item[] = [];
+  let startedAtMs = performance.now();
+  for (const item of items) {
+    if (isItemAllowed(item)) {
+      kept.push(item);
+    }
+    if (performance.now() - startedAtMs > maxBusyMs) {
+      await setImmediate();
+      startedAtMs = performance.now();
+    }
+  }
+  return kept;
+}
+
+interface Row {
+  queueName: string | null;
+  topicName: string | null;
+  policy: string | null;
+  tags: Resource['tags'];
+}
+
+const queues = `select name as "queueName", null as "topicName", policy, tags
+  from trunkline.queues where account_id = $1 and forwards_to is null`;
+const topics = `select null, name, attributes ->> 'Policy', tags from trunkline.topics where account_id = $1`;
+
+/** No queue's name contains a slash. */
+export function keyOfTarget({ queueName, topicName }: Target): string {
+  return queueName ?? `/${topicName}`;
+}
+
+/**
+ * Finds out which queues and topics an access key may view, with one statement per database.
+ *
+ * @param targets the only ones that will be asked about; all of the key's account by default
+ */
+export async function readViewer(
+  databases: Databases,
+  access: Access,
+  targets?: readonly Target[],
+): Promise<Viewer> {
+  const { accountId, accessKeyId } = access;
+  const lists = await databases.queryAll(({ statements }) =>
+    targets === undefined
+      ? statements.run<Row>(`${queues} union all ${topics}`, [accountId])
+      : statements.run<Row>(
+          `${queues} and name = any ($2) union all ${topics} and name = any ($3)`,
+          [
+            accountId,
+            targets.flatMap(({ queueName }) => queueName ?? []),
+            targets.flatMap(({ topicName }) => topicName ?? []),
+          ],
+        ),
+  );
+  const mayView = ({ queueName, topicName, policy, tags }: Target & Partial<Row>): boolean =>
+    isAllowed(access, queueName === null ? 'sns:GetTopicAttributes' : 'GetQueueAttributes', {
+      accountId,
+      name: queueName ?? topicName ?? '',
+      policy: policy ?? undefined,
+      tags,
+    });
+  // If databases share a name, servers use the first one's.
+  const found = new Map(
+    lists.reverse().flatMap((rows) => rows.map((row) => [keyOfTarget(row), row])),
+  );
+  const allowed = new Set((await keepAllowed([...found.values()], mayView)).map(keyOfTarget));
+  // A name that no database has is judged without a policy or tags, unless a database that is down might have it.
+  const isComplete = lists.length === databases.all.length;
+  return {
+    accountId,
+    accessKeyId,
+    mayView: (target) =>
+      found.has(keyOfTarget(target))
+        ? allowed.has(keyOfTarget(target))
+        : isComplete && mayView(target),
+  };
+}
