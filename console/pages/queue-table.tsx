@@ -1,4 +1,5 @@
 import { useMemo, useRef } from 'preact/hooks';
+import { type SortKey, sortQueues } from '../../src/admin/console/queue-selection.ts';
 import type { QueueSummary } from '../../src/admin/console/shapes.ts';
 import { queueAddress, useFilters } from '../addresses.ts';
 import {
@@ -14,51 +15,35 @@ import { Sparkline } from '../parts/sparkline.tsx';
 import { useVirtualRows } from '../parts/virtual-rows.ts';
 
 interface Column {
-  key: string;
+  key: SortKey;
   label: string;
-  value(queue: QueueSummary): string | number | null;
   /** Whether narrow screens have it. */
   isShort?: true;
 }
 
 const columns: readonly Column[] = [
-  { key: 'name', label: 'Name', value: (queue) => queue.name, isShort: true },
-  { key: 'type', label: 'Type', value: (queue) => queue.type },
-  { key: 'visible', label: 'Visible', value: (queue) => queue.visible, isShort: true },
-  { key: 'in-flight', label: 'In flight', value: (queue) => queue.inFlight },
-  { key: 'delayed', label: 'Delayed', value: (queue) => queue.delayed },
-  { key: 'oldest', label: 'Oldest', value: (queue) => queue.oldestVisibleSeconds },
-  { key: 'in', label: 'In / min', value: (queue) => queue.inPerMinute },
-  { key: 'out', label: 'Out / min', value: (queue) => queue.outPerMinute },
-  { key: 'dead-letters', label: 'Dead letters', value: (queue) => queue.deadLettersWaiting },
+  { key: 'name', label: 'Name', isShort: true },
+  { key: 'type', label: 'Type' },
+  { key: 'visible', label: 'Visible', isShort: true },
+  { key: 'in-flight', label: 'In flight' },
+  { key: 'delayed', label: 'Delayed' },
+  { key: 'oldest', label: 'Oldest' },
+  { key: 'in', label: 'In / min' },
+  { key: 'out', label: 'Out / min' },
+  { key: 'dead-letters', label: 'Dead letters' },
 ];
 
-const names = new Intl.Collator('en', { numeric: true });
-
-/** Numbers begin with the highest, names with the first. Queues without a figure come last. */
-function compare(a: string | number | null, b: string | number | null): number {
-  if (typeof a === 'string' && typeof b === 'string') {
-    return names.compare(a, b);
-  }
-  return Number(b ?? -1) - Number(a ?? -1);
-}
-
-function sortQueues(
-  queues: readonly QueueSummary[],
-  key: string,
-  isReversed: boolean,
-): QueueSummary[] {
-  const column = columns.find((one) => one.key === key);
-  const direction = isReversed ? -1 : 1;
-  return queues.toSorted(
-    (a, b) =>
-      direction * compare(column?.value(a) ?? null, column?.value(b) ?? null) ||
-      names.compare(a.name, b.name),
-  );
+/** Returns the order that the URL names. */
+export function useOrder(): { sort: SortKey; isReversed: boolean } {
+  const { sort, reversed } = useFilters().filters;
+  return {
+    sort: columns.find(({ key }) => key === sort)?.key ?? 'name',
+    isReversed: reversed !== undefined,
+  };
 }
 
 /** Keeps the order while the pointer is over the rows, so that nobody clicks on a row that has just moved there. */
-function useSorted(queues: readonly QueueSummary[], key: string, isReversed: boolean) {
+function useSorted(queues: readonly QueueSummary[], key: SortKey, isReversed: boolean) {
   const last = useRef({ order: '', places: new Map<string, number>() });
   const isPointerOver = useRef(false);
   const sorted = useMemo(() => {
@@ -84,9 +69,8 @@ function useSorted(queues: readonly QueueSummary[], key: string, isReversed: boo
 }
 
 export function QueueTable({ queues }: { queues: readonly QueueSummary[] }) {
-  const { filters, setFilters } = useFilters();
-  const { sort = 'name', reversed } = filters;
-  const isReversed = reversed !== undefined;
+  const { setFilters } = useFilters();
+  const { sort, isReversed } = useOrder();
   const isNarrow = useIsNarrow();
   const rowHeight = isNarrow ? 56 : 40;
   const { sorted, ...pointer } = useSorted(queues, sort, isReversed);
@@ -97,6 +81,7 @@ export function QueueTable({ queues }: { queues: readonly QueueSummary[] }) {
     setFilters({
       sort: key === 'name' ? undefined : key,
       reversed: key === sort && !isReversed ? 'yes' : undefined,
+      page: undefined,
     });
   const ascending = (sort === 'name' || sort === 'type') !== isReversed;
   return (

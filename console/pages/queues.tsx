@@ -1,40 +1,42 @@
 import { useRef, useState } from 'preact/hooks';
-import type { QueueList, QueueSummary } from '../../src/admin/console/shapes.ts';
+import { type Selection, selections } from '../../src/admin/console/queue-selection.ts';
+import type { QueueList } from '../../src/admin/console/shapes.ts';
 import { useFilters } from '../addresses.ts';
 import { withQuery } from '../api.ts';
-import { formatRate, formatShort } from '../format.ts';
+import { formatCount, formatRate, formatShort } from '../format.ts';
 import { useLive } from '../live.ts';
+import { Pager, useOffset } from '../parts/pager.tsx';
 import { useRowKeys, useShortcut } from '../parts/shortcuts.tsx';
 import { Empty, Failure } from '../parts/states.tsx';
 import { Switch } from '../parts/switch.tsx';
 import { useTitle } from '../parts/title.ts';
 import { useCanChange } from '../session.ts';
 import { CreateQueue } from './create-queue.tsx';
-import { QueueTable } from './queue-table.tsx';
+import { QueueTable, useOrder } from './queue-table.tsx';
 
 const limit = 1000;
 const pauseMs = 2000;
 
-const selections: Record<string, { label: string; has(queue: QueueSummary): boolean }> = {
-  all: { label: 'All', has: () => true },
-  messages: {
-    label: 'With messages',
-    has: (queue) => queue.visible + queue.inFlight + queue.delayed > 0,
-  },
-  retrying: { label: 'Retrying', has: (queue) => queue.retrying > 0 },
-  'dead-letters': {
-    label: 'With dead letters',
-    has: (queue) => (queue.deadLettersWaiting ?? 0) > 0 || queue.hasUncountedDeadLetters,
-  },
-  fifo: { label: 'FIFO', has: (queue) => queue.type === 'fifo' },
-};
+const labels = {
+  all: 'All',
+  messages: 'With messages',
+  retrying: 'Retrying',
+  'dead-letters': 'With dead letters',
+  fifo: 'FIFO',
+} satisfies Partial<Record<Selection, string>>;
 
 export function QueuesPage() {
   useTitle('Queues');
   useRowKeys();
   const { filters, setFilters } = useFilters();
-  const { search = '', show = 'all' } = filters;
-  const { data, error } = useLive<QueueList>(withQuery('queues', { search, limit }), pauseMs);
+  const { search = '', show: wanted = 'all' } = filters;
+  const show = Object.hasOwn(labels, wanted) ? (wanted as Selection) : 'all';
+  const { sort, isReversed: reversed } = useOrder();
+  const offset = useOffset(limit);
+  const { data, error } = useLive<QueueList>(
+    withQuery('queues', { search, show, sort, reversed, offset, limit }),
+    pauseMs,
+  );
   const shown = useRef<QueueList>(undefined);
   shown.current = data ?? shown.current;
   const [isCreating, setIsCreating] = useState(false);
@@ -44,17 +46,25 @@ export function QueuesPage() {
   useShortcut('create', () => setIsCreating(canChange));
 
   const list = shown.current;
-  const selection = (Object.hasOwn(selections, show) && selections[show]) || selections['all'];
   // Filtered here too, so that the table follows each letter at once.
   const queues = (list?.queues ?? []).filter(
-    (queue) => queue.name.toLowerCase().includes(search.toLowerCase()) && selection?.has(queue),
+    (queue) => queue.name.toLowerCase().includes(search.toLowerCase()) && selections[show](queue),
   );
-  const isEmpty = list?.queues.length === 0 && !list.hasMore && search === '';
+  const hasNoMatch = data?.totals.queues === 0;
+  const isEmpty = hasNoMatch && search === '' && show === 'all';
+  const pager = list && (
+    <Pager
+      pageSize={limit}
+      count={list.queues.length}
+      hasMore={list.hasMore}
+      total={list.totals.queues}
+    />
+  );
   return (
     <>
       <div class="head">
         <h1>Queues</h1>
-        {list && !isEmpty && <Totals list={list} queues={queues} />}
+        {list && !isEmpty && <Totals {...list.totals} />}
         {canChange && (
           <button type="button" class="primary" onClick={() => setIsCreating(true)}>
             Create queue
@@ -75,33 +85,31 @@ export function QueuesPage() {
               aria-label="Search by name"
               placeholder="Search by name"
               value={search}
-              onInput={(event) => setFilters({ search: event.currentTarget.value })}
+              onInput={(event) =>
+                setFilters({ search: event.currentTarget.value, page: undefined })
+              }
             />
             <Switch
               label="Show"
-              options={Object.fromEntries(
-                Object.entries(selections).map(([key, { label }]) => [key, label]),
-              )}
+              options={labels}
               value={show}
-              onChange={(key) => setFilters({ show: key === 'all' ? undefined : key })}
+              onChange={(key) =>
+                setFilters({ show: key === 'all' ? undefined : key, page: undefined })
+              }
             />
+            {pager}
           </div>
-          {list && queues.length === 0 ? (
+          {hasNoMatch ? (
             <Empty title="No queue matches">
               <button
                 type="button"
-                onClick={() => setFilters({ search: undefined, show: undefined })}
+                onClick={() => setFilters({ search: undefined, show: undefined, page: undefined })}
               >
                 Show all queues
               </button>
             </Empty>
           ) : (
             <QueueTable queues={queues} />
-          )}
-          {list?.hasMore && (
-            <p class="muted">
-              There are more queues than these, which have the most messages. Search to find others.
-            </p>
           )}
         </>
       )}
@@ -110,27 +118,20 @@ export function QueuesPage() {
   );
 }
 
-function Totals({ list, queues }: { list: QueueList; queues: readonly QueueSummary[] }) {
-  const sum = (figure: (queue: QueueSummary) => number | null) =>
-    queues.reduce((total, queue) => total + (figure(queue) ?? 0), 0);
+function Totals({ queues, visible, inFlight, inPerMinute, outPerMinute }: QueueList['totals']) {
   return (
     <p class="totals">
       <span>
-        <b>
-          {formatShort(queues.length)}
-          {list.hasMore && queues.length === list.queues.length && '+'}
-        </b>{' '}
-        {queues.length === 1 ? 'queue' : 'queues'}
+        <b>{formatCount(queues)}</b> {queues === 1 ? 'queue' : 'queues'}
       </span>
       <span class="visible">
-        <b>{formatShort(sum((queue) => queue.visible))}</b> visible
+        <b>{formatShort(visible)}</b> visible
       </span>
       <span class="in-flight">
-        <b>{formatShort(sum((queue) => queue.inFlight))}</b> in flight
+        <b>{formatShort(inFlight)}</b> in flight
       </span>
       <span>
-        <b>{formatRate(sum((queue) => queue.inPerMinute))}</b> in and{' '}
-        <b>{formatRate(sum((queue) => queue.outPerMinute))}</b> out per minute
+        <b>{formatRate(inPerMinute)}</b> in and <b>{formatRate(outPerMinute)}</b> out per minute
       </span>
     </p>
   );

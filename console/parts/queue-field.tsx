@@ -26,7 +26,7 @@ export function QueueField({
   ...field
 }: QueueFieldProps) {
   const [name, setName] = useState(defaultValue);
-  const { data } = useLive<QueueList>(withQuery('queues', { search: name, limit: 30 }));
+  const { data } = useLive<QueueList>(withQuery('queues', { search: name, show: type, limit: 30 }));
   const listId = useId();
   return (
     <>
@@ -41,11 +41,9 @@ export function QueueField({
         }}
       />
       <datalist id={listId}>
-        {data?.queues
-          .filter((queue) => queue.type === type)
-          .map((queue) => (
-            <option key={queue.name} value={queue.name} />
-          ))}
+        {data?.queues.map((queue) => (
+          <option key={queue.name} value={queue.name} />
+        ))}
       </datalist>
     </>
   );

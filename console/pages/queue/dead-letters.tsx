@@ -71,6 +71,8 @@ function RedriveAll({ name }: { name: string }) {
 }
 
 const shownSources = 12;
+/** The API returns no more than this. */
+const maxSources = 1000;
 
 /** A line with stations: the source queues, this queue, its dead-letter queue. */
 function Route({ queue, policy }: { queue: TabProps['queue']; policy: RedrivePolicy | undefined }) {
@@ -88,7 +90,12 @@ function Route({ queue, policy }: { queue: TabProps['queue']; policy: RedrivePol
                 </a>
               </li>
             ))}
-            {hidden > 0 && <li class="muted">and {plural(hidden, 'other')}</li>}
+            {hidden > 0 && (
+              <li class="muted">
+                and {sourceQueues.length >= maxSources && 'at least '}
+                {plural(hidden, 'other')}
+              </li>
+            )}
           </ul>
           <span class="track">dead letters</span>
         </>

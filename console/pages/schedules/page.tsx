@@ -4,6 +4,7 @@ import { queueAddress, root, useFilters } from '../../addresses.ts';
 import { withQuery } from '../../api.ts';
 import { formatDuration, formatTime, none, secondsSince, secondsUntil } from '../../format.ts';
 import { useLive } from '../../live.ts';
+import { Pager, useOffset } from '../../parts/pager.tsx';
 import { useRowKeys, useShortcut } from '../../parts/shortcuts.tsx';
 import { Empty, Failure } from '../../parts/states.tsx';
 import { Switch } from '../../parts/switch.tsx';
@@ -12,6 +13,9 @@ import { useCanChange } from '../../session.ts';
 import { ActionButtons, ActionDialog, type ChosenAction } from './actions.tsx';
 
 const pauseMs = 5000;
+const limit = 200;
+/** The API accepts no greater offset. */
+const maxOffset = 10_000;
 const kinds = { all: 'All', recurring: 'Recurring', failing: 'Failing' };
 const localZone = new Intl.DateTimeFormat().resolvedOptions().timeZone;
 const columns = ['Name', 'Sends to', 'Repeats', 'Last run', 'Next run'];
@@ -21,7 +25,11 @@ export function SchedulesPage() {
   useRowKeys();
   const { filters, setFilters } = useFilters();
   const { prefix, kind = 'all' } = filters;
-  const { data, error } = useLive<ScheduleList>(withQuery('schedules', { kind, prefix }), pauseMs);
+  const offset = useOffset(limit);
+  const { data, error } = useLive<ScheduleList>(
+    withQuery('schedules', { kind, prefix, offset, limit }),
+    pauseMs,
+  );
   const [chosen, setChosen] = useState<ChosenAction>();
   const canChange = useCanChange();
   const searchField = useRef<HTMLInputElement>(null);
@@ -40,14 +48,21 @@ export function SchedulesPage() {
           placeholder="Name starts with"
           maxLength={256}
           value={prefix ?? ''}
-          onInput={(event) => setFilters({ prefix: event.currentTarget.value })}
+          onInput={(event) => setFilters({ prefix: event.currentTarget.value, page: undefined })}
         />
         <Switch
           label="Show"
           options={kinds}
           value={kind}
-          onChange={(value) => setFilters({ kind: value })}
+          onChange={(value) => setFilters({ kind: value, page: undefined })}
         />
+        {data && (
+          <Pager
+            pageSize={limit}
+            count={data.schedules.length}
+            hasMore={data.hasMore && offset < maxOffset}
+          />
+        )}
       </div>
       {error && <Failure error={error} />}
       {data && data.schedules.length > 0 && (
@@ -77,8 +92,13 @@ export function SchedulesPage() {
           </table>
         </div>
       )}
-      {data?.hasMore && <p class="muted">Search by name to find more schedules.</p>}
-      {data?.schedules.length === 0 && !data.hasMore && (
+      {data?.hasMore && (
+        <p class="muted">
+          There are more schedules. {offset < maxOffset ? 'Choose Next, or search' : 'Search'} by
+          name.
+        </p>
+      )}
+      {data?.schedules.length === 0 && offset === 0 && (
         <Empty title={prefix || kind !== 'all' ? 'No matching schedules' : 'No schedules yet'}>
           <p>
             Create one with <code>trunkline.create_schedule</code>, the library, the command line or

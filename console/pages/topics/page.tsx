@@ -4,6 +4,7 @@ import { root, useFilters } from '../../addresses.ts';
 import { withQuery } from '../../api.ts';
 import { formatCount, plural } from '../../format.ts';
 import { useLive } from '../../live.ts';
+import { Pager, useOffset } from '../../parts/pager.tsx';
 import { useRowKeys, useShortcut } from '../../parts/shortcuts.tsx';
 import { Empty, Failure } from '../../parts/states.tsx';
 import { useTitle } from '../../parts/title.ts';
@@ -16,8 +17,12 @@ export function TopicsPage() {
   useTitle('Topics');
   useRowKeys();
   const { filters, setFilters } = useFilters();
-  const { prefix, topic } = filters;
-  const { data, error } = useLive<TopicList>(withQuery('topics', { prefix, limit }), pauseMs);
+  const { prefix, topic, page } = filters;
+  const offset = useOffset(limit);
+  const { data, error } = useLive<TopicList>(
+    withQuery('topics', { prefix, offset, limit }),
+    pauseMs,
+  );
   const [tested, setTested] = useState<Partial<SubscriptionSummary>>();
   const [isCreating, setIsCreating] = useState(false);
   const canChange = useCanChange();
@@ -48,12 +53,13 @@ export function TopicsPage() {
             aria-label="Name starts with"
             placeholder="Name starts with"
             value={prefix ?? ''}
-            onInput={(event) => setFilters({ prefix: event.currentTarget.value })}
+            onInput={(event) => setFilters({ prefix: event.currentTarget.value, page: undefined })}
           />
+          {data && <Pager pageSize={limit} count={data.topics.length} hasMore={data.hasMore} />}
           {data?.topics.map(({ topicName, subscriptions, failedDeliveries }) => (
             <a
               key={topicName}
-              href={withQuery(`${root}topics`, { prefix, topic: topicName })}
+              href={withQuery(`${root}topics`, { prefix, page, topic: topicName })}
               aria-current={topicName === selected}
               data-row
             >
@@ -66,10 +72,9 @@ export function TopicsPage() {
               </small>
             </a>
           ))}
-          {data?.topics.length === limit && <p class="muted">Search to find more topics.</p>}
         </nav>
         {selected && <Topic key={selected} name={selected} onTest={setTested} />}
-        {data && !selected && (
+        {data && !selected && offset === 0 && (
           <Empty title={prefix ? 'No matching topics' : 'No topics yet'}>
             <p>A topic copies each message to the queues that subscribe to it.</p>
           </Empty>

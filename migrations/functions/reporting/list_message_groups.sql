@@ -4,7 +4,8 @@
 -- the first message is also that of a group that is not blocked.
 --
 -- Costs the same for any number of groups: it looks at a thousand of those that are blocked, namely the ones that stay
--- so for longest, or at the first thousand that p_search finds.
+-- so for longest, or at the first thousand that p_search finds. Only a search that finds more than that also reads
+-- through the blocked groups, so that it misses none of them.
 create or replace function trunkline._list_message_groups(
   p_queue trunkline.queues,
   p_is_blocked boolean,
@@ -30,7 +31,19 @@ as $$
 declare
   v_sent_after constant timestamptz := p_now - make_interval(secs => (p_queue).message_retention_seconds);
   v_ready_from constant timestamptz := (select (progress).visible_from from trunkline._latest_progress((p_queue).id));
+  -- Ids have printable ASCII characters only, which all come before this one.
+  v_search_end constant text := p_search || chr(127);
+  v_is_broad boolean := true;
 begin
+  if p_search <> '' then
+    perform
+    from trunkline.message_group_names as name
+    where name.queue_id = (p_queue).id and name.group_id between p_search and v_search_end
+    order by name.group_id
+    offset 1000
+    limit 1;
+    v_is_broad := found;
+  end if;
   return query
   select
     listed.group_id,
@@ -55,8 +68,9 @@ begin
       (
         select blocked.group_id, blocked.head_id, blocked.visible_at
         from trunkline.message_groups as blocked
-        where p_search = ''
+        where v_is_broad
           and p_is_blocked is not false
+          and starts_with(blocked.group_id || '', p_search)
           and blocked.queue_id = (p_queue).id
           and blocked.emptied_at is null
           and blocked.visible_at > p_now
@@ -84,8 +98,7 @@ begin
           from trunkline.message_group_names as name
           where p_search <> ''
             and name.queue_id = (p_queue).id
-            -- Ids have printable ASCII characters only, which all come before this one.
-            and name.group_id between p_search and p_search || chr(127)
+            and name.group_id between p_search and v_search_end
           order by name.group_id
           limit 1000
         ) as found
@@ -96,7 +109,11 @@ begin
           order by version.changed_at desc
           limit 1
         ) as latest
-        where latest.emptied_at is null and coalesce(p_is_blocked = (latest.visible_at > p_now), true)
+        where latest.emptied_at is null
+          and case
+            when latest.visible_at > p_now then p_is_blocked is not false and not v_is_broad
+            else p_is_blocked is not true
+          end
       )
     ) as known
     cross join lateral trunkline._report_group_head((p_queue).id, known.group_id, known.head_id, v_sent_after) as head

@@ -1,5 +1,5 @@
 -- Returns the figures of queues of an account, for the console: of those whose name contains p_search, whatever the
--- case, or of the one queue with p_queue_name. Those with most messages come first, up to p_limit.
+-- case, or of the one queue with p_queue_name. Those with most messages come first, up to p_limit if it is not null.
 --
 -- One statement for all of them, in which nothing is counted (_queue_figures), so a thousand queues take some tens of
 -- milliseconds at any backlog.

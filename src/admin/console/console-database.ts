@@ -89,17 +89,21 @@ export class ConsoleDatabase {
   }
 
   /** Returns figures of queues of all databases, as {@link QueueStatsReader.list} does. */
-  async listFigures(accountId: string, search: string, limit: number): Promise<QueueStats[]> {
+  async listFigures(accountId: string, search: string): Promise<QueueStats[]> {
     const lists = await this.engine.databases.queryAll((database) =>
-      this.figuresOf(database).list(accountId, search, limit),
+      this.figuresOf(database).list(accountId, search),
     );
-    const [only = [], ...others] = lists;
-    return others.length === 0
-      ? only
-      : lists
-          .flat()
-          .sort((a, b) => countMessages(b) - countMessages(a))
-          .slice(0, limit);
+    return lists.flat();
+  }
+
+  /** Returns the last hour of queues of one account. */
+  async readLastHours(queues: readonly QueueStats[]): Promise<Map<QueueStats, number[]>> {
+    const lists = await this.engine.databases.queryAll((database) =>
+      this.figuresOf(database).lastHours(
+        queues.filter((queue) => (queue.database ?? database.name) === database.name),
+      ),
+    );
+    return new Map(lists.flat());
   }
 
   figuresOf(database: QueueDatabase): QueueStatsReader {
@@ -131,8 +135,4 @@ export class ConsoleDatabase {
     );
     this.#preparing.push(...tries.map(({ ended }) => ended));
   }
-}
-
-function countMessages({ visible, inFlight, delayed }: QueueStats): number {
-  return visible + inFlight + delayed;
 }

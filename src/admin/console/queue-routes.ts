@@ -5,15 +5,25 @@ import { type ConsoleApp, type ConsoleRouteOptions, isAllowed, withQueue } from 
 import type { ConsoleDatabase } from './console-database.ts';
 import type { DeadLetterShare } from './dead-letter-shares.ts';
 import { listMessageGroups } from './message-groups.ts';
+import {
+  type Selection,
+  type SortKey,
+  selections,
+  sortQueues,
+  sortValues,
+  sumQueues,
+} from './queue-selection.ts';
 import type { QueueStats } from './queue-stats.ts';
 import {
   history,
   messageGroups,
   type QueueDetails,
+  type QueueList,
   type QueueSummary,
   queueDetails,
   queueList,
 } from './shapes.ts';
+import { keepAllowed } from './visibility.ts';
 
 const maxListed = 1_000;
 const maxHours = 90 * 24;
@@ -31,24 +41,45 @@ export function addQueueRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): voi
         summary: 'The queues of the account with their figures',
         querystring: Type.Object({
           search: Type.String({ description: 'A part of the name.', default: '', maxLength: 80 }),
+          show: Type.Enum(Object.keys(selections) as Selection[], { default: 'all' }),
+          sort: Type.Enum(Object.keys(sortValues) as SortKey[], {
+            description: 'Figures begin with the highest.',
+            default: 'messages',
+          }),
+          reversed: Type.Boolean({ default: false }),
+          offset: Type.Integer({ default: 0, minimum: 0 }),
           limit: Type.Integer({ default: maxListed, minimum: 1, maximum: maxListed }),
         }),
         response: { 200: queueList },
       },
     },
-    async (request) => {
-      const { search, limit } = request.query;
+    async (request): Promise<QueueList> => {
+      const { search, show, sort, reversed, offset, limit } = request.query;
       const access = accessOf(request);
       const opened = await database();
-      // One more than anybody gets, so that all share a query whatever their limit is.
-      const found = await opened.listFigures(access.accountId, search, maxListed + 1);
-      const seen = found.filter((queue) => isAllowed(access, 'GetQueueAttributes', queue));
+      const seen = await keepAllowed(await opened.listFigures(access.accountId, search), (queue) =>
+        isAllowed(access, 'GetQueueAttributes', queue),
+      );
+      // Dead letters are counted for every queue only if they decide which ones are on the page.
+      const allShares = [show, sort].includes('dead-letters')
+        ? await findShares(opened, access, seen)
+        : undefined;
       const url = baseUrl(request);
-      const listed = seen.slice(0, limit);
-      const shares = await findShares(opened, access, listed);
+      const sources = new Map(
+        seen.map((queue) => [summarize(queue, allShares?.get(queue.name), access, url), queue]),
+      );
+      const matching = [...sources.keys()].filter(selections[show]);
+      const page = sortQueues(matching, sort, reversed)
+        .slice(offset, offset + limit)
+        .flatMap((summary) => sources.get(summary) ?? []);
+      const shares = allShares ?? (await findShares(opened, access, page));
+      const lastHours = await opened.readLastHours(page);
       return {
-        queues: listed.map((queue) => summarize(queue, shares.get(queue.name), access, url)),
-        hasMore: seen.length > limit || found.length > maxListed,
+        queues: page.map((queue) =>
+          summarize(queue, shares.get(queue.name), access, url, lastHours.get(queue)),
+        ),
+        hasMore: matching.length > offset + limit,
+        totals: sumQueues(matching),
       };
     },
   );
@@ -85,6 +116,7 @@ export function addQueueRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): voi
             share,
             access,
             baseUrl(request),
+            (await opened.readLastHours([found])).get(found),
           ),
           // These are exact, and those of the list may be some seconds old.
           visible: Number(attributes['ApproximateNumberOfMessages']),
@@ -154,16 +186,17 @@ export function addQueueRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): voi
 }
 
 /** Leaves out the queues whose dead-letter queue the caller may not see. */
-function findShares(
+async function findShares(
   { deadLetterShares }: ConsoleDatabase,
   access: Access,
   queues: readonly QueueStats[],
 ): Promise<Map<string, DeadLetterShare>> {
-  const permitted = queues.filter(
+  const permitted = await keepAllowed(
+    queues,
     ({ deadLetterQueue }) =>
-      deadLetterQueue && isAllowed(access, 'GetQueueAttributes', deadLetterQueue),
+      deadLetterQueue !== undefined && isAllowed(access, 'GetQueueAttributes', deadLetterQueue),
   );
-  return deadLetterShares.of(access.accountId, permitted);
+  return await deadLetterShares.of(access.accountId, permitted);
 }
 
 /** Names each member, since a copy of the rest would take ten times as long for a thousand queues. */
@@ -172,6 +205,7 @@ function summarize(
   share: DeadLetterShare | undefined,
   access: Access,
   baseUrl: string,
+  lastHour: number[] = [],
 ): QueueSummary {
   return {
     name: queue.name,
@@ -199,6 +233,6 @@ function summarize(
     maxInFlight: queue.maxInFlight,
     maxPerSecond: queue.maxPerSecond,
     limitedBy: queue.limitedBy,
-    lastHour: queue.lastHour,
+    lastHour,
   };
 }

@@ -26,11 +26,9 @@ export interface QueueStats extends Resource {
   maxInFlight: number | null;
   maxPerSecond: number | null;
   limitedBy: 'max_in_flight' | 'max_per_second' | null;
-  lastHour: number[];
 }
 
-interface Row
-  extends Omit<QueueStats, 'database' | 'accountId' | 'policy' | 'deadLetterQueue' | 'lastHour'> {
+interface Row extends Omit<QueueStats, 'database' | 'accountId' | 'policy' | 'deadLetterQueue'> {
   queuePolicy: string | null;
   deadLetterName: string | null;
   deadLetterPolicy: string | null;
@@ -54,6 +52,9 @@ export class QueueStatsReader {
   readonly #database: string | null;
   readonly #lists = new LRUCache<string, QueueStats[], ListQuery>({
     max: 100,
+    // Expired lists stay until they are evicted, so only ten large ones are kept.
+    maxSize: 100_000,
+    sizeCalculation: (queues) => Math.min(queues.length + 1, 10_000),
     ttl: sharedForMs,
     fetchMethod: (_key, _stale, { context }) => this.#read(context),
   });
@@ -64,14 +65,14 @@ export class QueueStatsReader {
     this.#database = database;
   }
 
-  /** Returns queues whose names contain a text, those with most messages first. */
-  async list(accountId: string, search: string, limit: number): Promise<QueueStats[]> {
-    return await this.#fetch({ accountId, search: search.toLowerCase(), name: null, limit });
+  /** Returns all queues whose names contain a text, since only the caller can authorize them before it takes a page. */
+  async list(accountId: string, search: string): Promise<QueueStats[]> {
+    return await this.#fetch({ accountId, search: search.toLowerCase(), name: null });
   }
 
   /** @throws {SqsError} QueueDoesNotExist */
   async find({ accountId, name }: QueueAddress): Promise<QueueStats> {
-    const [queue] = await this.#fetch({ accountId, search: '', name, limit: 1 });
+    const [queue] = await this.#fetch({ accountId, search: '', name });
     if (queue === undefined) {
       throw queueDoesNotExist();
     }
@@ -151,12 +152,30 @@ export class QueueStatsReader {
     ];
   }
 
+  /** Returns the visible messages of the last hour for queues of one account. */
+  async lastHours(queues: readonly QueueStats[]): Promise<[QueueStats, number[]][]> {
+    const accountId = queues[0]?.accountId ?? '';
+    const keyOf = (name: string): string => `${accountId}/${name}`;
+    const known = new Map(queues.map(({ name }) => [name, this.#lastHours.get(keyOf(name))]));
+    const unknown = [...known.keys()].filter((name) => known.get(name) === undefined);
+    if (unknown.length > 0) {
+      for (const [name, visible] of await this.#readLastHours(accountId, unknown)) {
+        this.#lastHours.set(keyOf(name), visible);
+        known.set(name, visible);
+      }
+    }
+    return queues.map((queue) => [
+      queue,
+      [...(known.get(queue.name) ?? []).slice(1), queue.visible],
+    ]);
+  }
+
   async #fetch(query: ListQuery): Promise<QueueStats[]> {
     const key = JSON.stringify(query);
     return (await this.#lists.fetch(key, { context: query })) ?? [];
   }
 
-  async #read({ accountId, search, name, limit }: ListQuery): Promise<QueueStats[]> {
+  async #read({ accountId, search, name }: ListQuery): Promise<QueueStats[]> {
     const rows = await this.#statements.run<Row>(
       `select
         queue_name as name,
@@ -187,21 +206,13 @@ export class QueueStatsReader {
           when is_fifo and visible + in_flight > 0 then trunkline._report_stuck_group(own.id, statement_timestamp())
         end as "stuckGroupId",
         left_to_move::double precision as "leftToMove"
-      from trunkline._list_queue_figures($1, $2, $3, $4)
+      from trunkline._list_queue_figures($1, $2, $3, null)
       cross join lateral (
         select id, tags, paused_at, paused_by, max_in_flight, max_per_second
         from trunkline.queues where account_id = $1 and name = queue_name limit 1
       ) as own`,
-      [accountId, search, name, limit],
+      [accountId, search, name],
     );
-    const keyOf = (queueName: string) => `${accountId}/${queueName}`;
-    const unknown = rows.filter((row) => !this.#lastHours.has(keyOf(row.name)));
-    if (unknown.length > 0) {
-      const names = unknown.map((row) => row.name);
-      for (const [queueName, visible] of await this.#readLastHours(accountId, names)) {
-        this.#lastHours.set(keyOf(queueName), visible);
-      }
-    }
     return rows.map((row) =>
       Object.assign(row, {
         database: this.#database,
@@ -216,7 +227,6 @@ export class QueueStatsReader {
                 policy: row.deadLetterPolicy ?? undefined,
                 tags: row.deadLetterTags ?? undefined,
               },
-        lastHour: [...(this.#lastHours.get(keyOf(row.name)) ?? []).slice(1), row.visible],
       }),
     );
   }
@@ -257,7 +267,6 @@ interface ListQuery {
   search: string;
   /** Null: all. */
   name: string | null;
-  limit: number;
 }
 
 /**

@@ -1,18 +1,11 @@
 import Type from 'typebox';
-import type { Access, Resource } from '../../access/access.ts';
+import type { Resource } from '../../access/access.ts';
 import { loggedOrigin } from '../../api/http/request-parts.ts';
 import type { Engine } from '../../engine/engine.ts';
-import { isUnavailable } from '../../engine/routing/database-set.ts';
 import { Topics } from '../../engine/topics/topics.ts';
 import { SqsError } from '../../sqs/errors.ts';
+import { type ConsoleApp, type ConsoleRouteOptions, requireChanges } from './console-app.ts';
 import {
-  type ConsoleApp,
-  type ConsoleRouteOptions,
-  isAllowed,
-  requireChanges,
-} from './console-app.ts';
-import {
-  type Schedule,
   type ScheduleAction,
   type ScheduleList,
   type ScheduleTarget,
@@ -30,10 +23,10 @@ const actions: { action: ScheduleAction; summary: string; sends: boolean }[] = [
 ];
 
 /** Policies have no actions for schedules, so those of the target apply. */
-function permissionsFor({ queueName }: ScheduleTarget): Record<'view' | 'change' | 'send', string> {
+function permissionsFor({ queueName }: ScheduleTarget): Record<'change' | 'send', string> {
   return queueName === null
-    ? { view: 'sns:GetTopicAttributes', change: 'sns:SetTopicAttributes', send: 'sns:Publish' }
-    : { view: 'GetQueueAttributes', change: 'SetQueueAttributes', send: 'SendMessage' };
+    ? { change: 'sns:SetTopicAttributes', send: 'sns:Publish' }
+    : { change: 'SetQueueAttributes', send: 'SendMessage' };
 }
 
 export function addScheduleRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): void {
@@ -49,14 +42,7 @@ export function addScheduleRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): 
     },
     async (request): Promise<ScheduleList> => {
       const { engine } = await database();
-      const access = accessOf(request);
-      const { limit } = request.query;
-      const query = { ...request.query, limit: limit + 1 };
-      const found = await listSchedules(engine.databases, access.accountId, query);
-      return {
-        schedules: await keepVisible(engine, access, found.slice(0, limit)),
-        hasMore: found.length > limit,
-      };
+      return await listSchedules(engine.databases, accessOf(request), request.query);
     },
   );
 
@@ -103,28 +89,4 @@ async function findResource(
     ? new Topics(databases).find(address)
     : databases.findQueue(address));
   return found ?? address;
-}
-
-/** Looks each target up once. A schedule is left out while its target's policy cannot be read. */
-async function keepVisible(
-  engine: Engine,
-  access: Access,
-  schedules: Schedule[],
-): Promise<Schedule[]> {
-  // Without access keys, no policy applies.
-  if (access.accessKeyId === undefined) {
-    return schedules;
-  }
-  const keyOf = ({ queueName, topicName }: ScheduleTarget) =>
-    `${queueName ?? ''}/${topicName ?? ''}`;
-  const visible = new Set<string>();
-  for (const [key, target] of new Map(schedules.map((one) => [keyOf(one), one]))) {
-    const resource = await findResource(engine, access.accountId, target).catch((error: unknown) =>
-      isUnavailable(error) ? undefined : Promise.reject(error),
-    );
-    if (resource !== undefined && isAllowed(access, permissionsFor(target).view, resource)) {
-      visible.add(key);
-    }
-  }
-  return schedules.filter((one) => visible.has(keyOf(one)));
 }

@@ -8,6 +8,8 @@ const nullableTime = Type.Union([time, Type.Null()]);
 export const scheduleQuery = Type.Object({
   kind: Type.Enum(['all', 'recurring', 'failing'], { default: 'all' }),
   prefix: Type.String({ pattern: storable, maxLength: 256, default: '' }),
+  /** A page costs as much as all those before it. */
+  offset: Type.Integer({ minimum: 0, maximum: 10_000, default: 0 }),
   limit: Type.Integer({ minimum: 1, maximum: 1_000, default: 200 }),
 });
 

@@ -1,17 +1,26 @@
 import { DatabaseError } from 'pg';
+import type { Access } from '../../access/access.ts';
 import { fromDatabaseError } from '../../api/sns/errors.ts';
 import type { QueueDatabase } from '../../engine/queue-database.ts';
 import type { Databases } from '../../engine/routing/databases.ts';
 import { isLocked } from '../../postgres/contention/contention.ts';
 import { SqsError } from '../../sqs/errors.ts';
-import type { Schedule, ScheduleAction, ScheduleQuery, ScheduleTarget } from './schedule-shapes.ts';
+import type { Target } from '../viewer.ts';
+import type {
+  Schedule,
+  ScheduleAction,
+  ScheduleList,
+  ScheduleQuery,
+  ScheduleTarget,
+} from './schedule-shapes.ts';
+import { keepAllowed, keyOfTarget, readViewer } from './visibility.ts';
 
 interface ScheduleKey {
   accountId: string;
   name: string;
 }
 
-/** Each condition has an index in name order, so no list reads more rows than it returns. */
+/** Each condition has an index in name order, so no unrestricted list reads more rows than it returns. */
 const conditions: Record<ScheduleQuery['kind'], string[]> = {
   all: ['failing_since is not null', 'cron is not null', 'true'],
   recurring: ['cron is not null'],
@@ -25,12 +34,17 @@ const functions: Record<ScheduleAction, string> = {
   delete: 'delete_schedule',
 };
 
-/** Takes the account, the bounds of the names and the limit. */
-export function listStatement(kind: ScheduleQuery['kind']): string {
+const inRange = 'account_id collate "C" = $1 and schedule_name collate "C" between $2 and $3';
+
+/** The left side is `keyOfTarget`. `is true` keeps this a filter on the index scan, which the limit can stop. */
+const hasTarget = `(coalesce(queue_name, '/' || topic_name) in (select unnest($5::text[]))) is true`;
+
+/** Takes the account, the bounds of the names, the limit and, if it is restricted, the keys of the targets. */
+export function listStatement(kind: ScheduleQuery['kind'], isRestricted = false): string {
   const lists = conditions[kind].map(
     (condition) => `(
       select * from trunkline.schedule_overview
-      where account_id collate "C" = $1 and schedule_name collate "C" between $2 and $3 and ${condition}
+      where ${inRange} and ${condition} ${isRestricted ? `and ${hasTarget}` : ''}
       order by schedule_name collate "C"
       limit $4
     )`,
@@ -49,15 +63,68 @@ export function listStatement(kind: ScheduleQuery['kind']): string {
     from (${lists.join(' union ')}) as listed`;
 }
 
-/** Lists at least `limit` schedules, if the reachable databases have as many: failing ones, recurring ones, the rest. */
+/** Lists the schedules whose targets the caller may view, with a fixed number of statements. */
 export async function listSchedules(
   databases: Databases,
-  accountId: string,
-  { kind, prefix, limit }: ScheduleQuery,
+  access: Access,
+  { kind, prefix, offset, limit }: ScheduleQuery,
+): Promise<ScheduleList> {
+  const range = [access.accountId, prefix, prefix + '\u{10ffff}'.repeat(256)];
+  const end = offset + limit;
+  const read = (targets?: Target[]): Promise<Schedule[]> =>
+    readSchedules(databases, { kind, range, limit: end + 1, targets });
+  const keepViewable = async <Item extends Target>(items: Item[]): Promise<Item[]> =>
+    keepAllowed(items, (await readViewer(databases, access, items)).mayView);
+
+  let found = await read();
+  if (access.user !== undefined) {
+    const viewable = await keepViewable(found);
+    // No index has the target, so the other schedules are read only if hidden ones took up room on the page.
+    const isCrowdedOut = viewable.length < found.length && found.length > end;
+    found = isCrowdedOut
+      ? await read(await keepViewable(await readTargets(databases, kind, range)))
+      : viewable;
+  }
+  return { schedules: found.slice(offset, end), hasMore: found.length > end };
+}
+
+async function readTargets(
+  databases: Databases,
+  kind: ScheduleQuery['kind'],
+  range: string[],
+): Promise<Target[]> {
+  const lists = await databases.queryAll(({ statements }) =>
+    statements.run<Target>(
+      `select distinct queue_name as "queueName", topic_name as "topicName"
+      from trunkline.schedule_overview
+      where ${inRange} and ${conditions[kind].at(-1)}`,
+      range,
+    ),
+  );
+  return lists.flat();
+}
+
+interface Listing {
+  kind: ScheduleQuery['kind'];
+  /** The account, and the bounds of the names. */
+  range: string[];
+  limit: number;
+  /** Undefined for all. */
+  targets: Target[] | undefined;
+}
+
+/** Reads from the reachable databases: failing schedules, then recurring ones, then the rest. */
+async function readSchedules(
+  databases: Databases,
+  { kind, range, limit, targets }: Listing,
 ): Promise<Schedule[]> {
-  const values = [accountId, prefix, prefix + '\u{10ffff}'.repeat(256), limit];
+  if (targets?.length === 0) {
+    return [];
+  }
+  const statement = listStatement(kind, targets !== undefined);
+  const values = [...range, limit, ...(targets ? [targets.map(keyOfTarget)] : [])];
   const lists = await databases.queryAll(async ({ name, statements }) => {
-    const rows = await statements.run<Omit<Schedule, 'database'>>(listStatement(kind), values);
+    const rows = await statements.run<Omit<Schedule, 'database'>>(statement, values);
     return rows.map((row) => ({ ...row, database: databases.all.length > 1 ? name : null }));
   });
   const rank = ({ status, cron }: Schedule) => {
@@ -66,7 +133,10 @@ export async function listSchedules(
     }
     return cron === null ? 2 : 1;
   };
-  return lists.flat().sort((a, b) => rank(a) - rank(b) || (a.name < b.name ? -1 : 1));
+  return lists
+    .flat()
+    .sort((a, b) => rank(a) - rank(b) || (a.name < b.name ? -1 : 1))
+    .slice(0, limit);
 }
 
 /** @throws {SqsError} ResourceNotFoundException */

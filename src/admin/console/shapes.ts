@@ -65,10 +65,17 @@ export const queueSummary = Type.Object({
 });
 
 export const queueList = Type.Object({
-  /** Those with most messages first. */
   queues: Type.Array(queueSummary),
-  /** Whether more queues match than the limit. A search finds them. */
+  /** Whether there is another page. */
   hasMore: Type.Boolean(),
+  /** Of the matching queues on all pages. */
+  totals: Type.Object({
+    queues: count,
+    visible: count,
+    inFlight: count,
+    inPerMinute: Type.Number(),
+    outPerMinute: Type.Number(),
+  }),
 });
 
 export const queueDetails = Type.Object({

@@ -26,6 +26,7 @@ export function addTopicRoutes(app: ConsoleApp, { database, accessOf }: ConsoleR
         summary: 'Topics, with their numbers of subscriptions and failed deliveries',
         querystring: Type.Object({
           prefix: Type.String({ pattern: storable, default: '' }),
+          offset: Type.Integer({ minimum: 0, maximum: 1_000_000, default: 0 }),
           limit,
         }),
         response: { 200: topicList },
@@ -34,11 +35,14 @@ export function addTopicRoutes(app: ConsoleApp, { database, accessOf }: ConsoleR
     async (request): Promise<TopicList> => {
       const { engine } = await database();
       const access = accessOf(request);
-      const query = { ...request.query, accountId: access.accountId };
-      const topics = await listTopics(engine.databases, query, (topic) =>
-        isAllowed(access, 'sns:GetTopicAttributes', topic),
+      const { prefix, offset } = request.query;
+      const end = offset + request.query.limit;
+      const topics = await listTopics(
+        engine.databases,
+        { accountId: access.accountId, prefix, limit: end + 1 },
+        access.user && ((topic) => isAllowed(access, 'sns:GetTopicAttributes', topic)),
       );
-      return { topics };
+      return { topics: topics.slice(offset, end), hasMore: topics.length > end };
     },
   );
 

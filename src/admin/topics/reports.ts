@@ -2,6 +2,7 @@ import { type RawBuilder, sql } from 'kysely';
 import type { Resource } from '../../access/access.ts';
 import type { Databases } from '../../engine/routing/databases.ts';
 import type { LocatedTopic } from '../../engine/topics/topics.ts';
+import { keepAllowed } from '../console/visibility.ts';
 import type { FailedDelivery, SubscriptionSummary, TopicDetails, TopicSummary } from './shapes.ts';
 
 const shownFailures = 50;
@@ -14,7 +15,7 @@ function isoTime(column: string): RawBuilder<string> {
 export async function listTopics(
   databases: Databases,
   { accountId, prefix, limit }: { accountId: string; prefix: string; limit?: number },
-  isVisible: (topic: Resource) => boolean = () => true,
+  isVisible?: (topic: Resource) => boolean,
 ): Promise<TopicSummary[]> {
   const lists = await databases.queryAll(({ statements }) =>
     statements.typed
@@ -35,7 +36,8 @@ export async function listTopics(
       .where(({ fn, val }) => fn('starts_with', ['topic_name', val(prefix)]))
       .orderBy('failed_deliveries', 'desc')
       .orderBy('topic_name', (order) => order.collate('C'))
-      .limit(limit ?? null)
+      // Topics that the caller may not view must not use up the limit.
+      .limit((isVisible ? undefined : limit) ?? null)
       .$castTo<TopicSummary & { policy: string | null; tags: Resource['tags'] }>()
       .execute(),
   );
@@ -46,12 +48,13 @@ export async function listTopics(
       .reverse()
       .map((topic) => [topic.topicName, topic]),
   );
-  return [...byName.values()]
-    .flatMap(({ policy, tags, ...topic }) =>
-      isVisible({ accountId, name: topic.topicName, policy: policy ?? undefined, tags })
-        ? topic
-        : [],
-    )
+  const visible = await keepAllowed(
+    [...byName.values()],
+    ({ topicName: name, policy, tags }) =>
+      isVisible?.({ accountId, name, policy: policy ?? undefined, tags }) ?? true,
+  );
+  return visible
+    .map(({ policy: _policy, tags: _tags, ...topic }) => topic)
     .sort((a, b) => b.failedDeliveries - a.failedDeliveries || (a.topicName < b.topicName ? -1 : 1))
     .slice(0, limit);
 }

@@ -15,7 +15,7 @@ const topicSummary = Type.Object({
   lastFailedAt: nullableString,
 });
 
-export const topicList = Type.Object({ topics: Type.Array(topicSummary) });
+export const topicList = Type.Object({ topics: Type.Array(topicSummary), hasMore: Type.Boolean() });
 
 const subscription = Type.Object({
   subscriptionArn: Type.String(),

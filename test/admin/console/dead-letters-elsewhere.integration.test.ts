@@ -17,7 +17,7 @@ it('counts by source in a dead-letter queue that lives in another database', asy
   await fail(main.pool, 'billing', 2);
 
   const opened = openDatabases();
-  const queues = await new QueueStatsReader(opened.main.statements, 'main').list(accountId, '', 10);
+  const queues = await new QueueStatsReader(opened.main.statements, 'main').list(accountId, '');
   const queue = { messageCount: 2, retentionSeconds: 3_600, isShared: true };
   await expect
     .poll(async () =>

@@ -1,0 +1,70 @@
+import type { QueueList, QueueSummary } from './shapes.ts';
+
+/** How the list of queues is filtered and sorted. Shared with the console's pages, so it imports only types. */
+
+export const selections = {
+  all: () => true,
+  messages: (queue) => countMessages(queue) > 0,
+  retrying: (queue) => queue.retrying > 0,
+  'dead-letters': (queue) => (queue.deadLettersWaiting ?? 0) > 0 || queue.hasUncountedDeadLetters,
+  standard: (queue) => queue.type === 'standard',
+  fifo: (queue) => queue.type === 'fifo',
+} satisfies Record<string, (queue: QueueSummary) => boolean>;
+
+export const sortValues = {
+  messages: countMessages,
+  name: (queue) => queue.name,
+  type: (queue) => queue.type,
+  visible: (queue) => queue.visible,
+  'in-flight': (queue) => queue.inFlight,
+  delayed: (queue) => queue.delayed,
+  oldest: (queue) => queue.oldestVisibleSeconds,
+  in: (queue) => queue.inPerMinute,
+  out: (queue) => queue.outPerMinute,
+  'dead-letters': (queue) => queue.deadLettersWaiting,
+} satisfies Record<string, (queue: QueueSummary) => string | number | null>;
+
+export type Selection = keyof typeof selections;
+export type SortKey = keyof typeof sortValues;
+
+function countMessages({ visible, inFlight, delayed }: QueueSummary): number {
+  return visible + inFlight + delayed;
+}
+
+const names = new Intl.Collator('en', { numeric: true });
+
+/** Numbers begin with the highest, names with the first. Queues without a figure come last. */
+function compare(a: string | number | null, b: string | number | null): number {
+  if (typeof a === 'string' && typeof b === 'string') {
+    return names.compare(a, b);
+  }
+  return Number(b ?? -1) - Number(a ?? -1);
+}
+
+export function sortQueues(
+  queues: readonly QueueSummary[],
+  key: SortKey,
+  isReversed: boolean,
+): QueueSummary[] {
+  const value = sortValues[key];
+  const direction = isReversed ? -1 : 1;
+  // The collator takes q1 and q01 for equal, and pages need a total order.
+  return queues.toSorted(
+    (a, b) =>
+      direction * compare(value(a), value(b)) ||
+      names.compare(a.name, b.name) ||
+      (a.name < b.name ? -1 : 1),
+  );
+}
+
+export function sumQueues(queues: readonly QueueSummary[]): QueueList['totals'] {
+  const sum = (figure: 'visible' | 'inFlight' | 'inPerMinute' | 'outPerMinute'): number =>
+    queues.reduce((total, queue) => total + (queue[figure] ?? 0), 0);
+  return {
+    queues: queues.length,
+    visible: sum('visible'),
+    inFlight: sum('inFlight'),
+    inPerMinute: sum('inPerMinute'),
+    outPerMinute: sum('outPerMinute'),
+  };
+}
