@@ -3,6 +3,7 @@ import { errorAt, InputError } from '../../config/input/input-error.ts';
 import { inputLimits } from '../../config/input/limits.ts';
 import { fromObject } from '../../config/input/object.ts';
 import { readTextFile } from '../../config/input/text.ts';
+import { findUnusualSpace } from '../../config/input/unusual-spaces.ts';
 import { parseYaml, toData, type YamlNode } from '../../config/input/yaml.ts';
 import type { QueueLimits } from '../../postgres/stores/queue-store.ts';
 import { type Declaration, membersOf, numericKeys, readDeclaration } from './declaration.ts';
@@ -22,6 +23,8 @@ interface QueuesFile {
   /** Not yet validated. */
   topics: YamlNode | undefined;
   schedules: YamlNode | undefined;
+  /** Only a warning, since the file can be read, but the likely cause of any later error. */
+  unusualSpace?: InputError | undefined;
 }
 
 const objectName = 'declarations';
@@ -40,14 +43,15 @@ export function readQueuesFile(source: string | URL | object): QueuesFile {
   }
   const path = typeof source === 'string' ? source : fileURLToPath(source);
   const text = readTextFile(path, inputLimits.queuesFileMiB);
+  const unusualSpace = findUnusualSpace(text, path);
   try {
-    return sectionsOf(parseYaml(text, path), path);
+    return { ...sectionsOf(parseYaml(text, path), path), unusualSpace };
   } catch (error) {
     throw elasticMqSyntax.test(text)
       ? new InputError(
           `${path} looks like an ElasticMQ configuration, which Trunkline does not read. Start ElasticMQ with it and run: trunkline copy --from <ElasticMQ URL> --to <Trunkline URL>`,
         )
-      : error;
+      : (unusualSpace ?? error);
   }
 }
 

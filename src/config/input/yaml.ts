@@ -10,8 +10,9 @@ import {
   Parser,
   type YAMLMap,
 } from 'yaml';
-import { errorAt, type InputError } from './input-error.ts';
+import { errorAt, InputError } from './input-error.ts';
 import { inputLimits, mebibyte, tooDeep } from './limits.ts';
+import { findUnusualSpace } from './unusual-spaces.ts';
 
 /** A value with aliases and merge keys resolved. */
 export interface YamlNode {
@@ -40,6 +41,9 @@ export function parseYaml(text: string, source: string): YamlNode {
   Error.stackTraceLimit = 0;
   try {
     return new YamlReader(source).read(text);
+  } catch (error) {
+    // The library notices such a space only on another line, or as another mistake.
+    throw (error instanceof InputError && findUnusualSpace(text, source)) || error;
   } finally {
     Error.stackTraceLimit = stackTraceLimit;
   }
@@ -51,6 +55,17 @@ const commonMistakes: readonly [RegExp, string][] = [
   [/^\/\//, 'Comments start with #, not //.'],
   [/^\u00A0|^.*:\u00A0/, 'Replace the no-break space (U+00A0) with a plain space.'],
 ];
+
+/** A value that starts with a reserved character, or with a `*` that no alias name follows. */
+const needsQuotes = /(?:^ *- +|: +|[[,] *)(?:[@`%]|\*(?![\w-]))/;
+
+function findMistake(text: string, offset: number): string | undefined {
+  const rest = text.slice(offset);
+  const mistake = commonMistakes.find(([form]) => form.test(rest))?.[1];
+  const [line = ''] = text.slice(text.lastIndexOf('\n', offset - 1) + 1).split('\n', 1);
+  const start = needsQuotes.exec(line.replace(/"[^"]*"|'[^']*'|\s#.*/g, '""'))?.[0].at(-1);
+  return mistake ?? (start && `A value that starts with ${start} must be in quotes.`);
+}
 
 /** Returns plain data. What looks like a number stays as typed, unless `numericKeys` matches its key. */
 export function toData({ value, text }: YamlNode, numericKeys?: RegExp, key = ''): unknown {
@@ -94,10 +109,9 @@ class YamlReader {
     for (const { errors, warnings, contents } of composer.compose(this.#tokens(text))) {
       const error = errors[0] ?? warnings.find(({ code }) => code === 'TAG_RESOLVE_FAILED');
       if (error !== undefined) {
-        const mistake = commonMistakes.find(([form]) => form.test(text.slice(error.pos[0])));
         throw this.#error(
           error.pos[0],
-          mistake?.[1] ?? `${error.message.replace(/(?<=\w): .*/s, '')}.`,
+          findMistake(text, error.pos[0]) ?? `${error.message.replace(/(?<=\w): .*/s, '')}.`,
         );
       }
       const node = this.#resolve(contents, 0);
@@ -150,7 +164,7 @@ class YamlReader {
           offset,
           target
             ? 'This alias refers to a value that contains it.'
-            : 'This alias has no anchor. Quote a value that starts with *.',
+            : 'This alias has no anchor. A value that starts with * must be in quotes.',
         );
       }
       this.#countExpansion(target, depth, offset);

@@ -71,6 +71,52 @@ queues: { q: &q { tags: { a: 0, <<: [*one, *two] } }, ${copies} }\n---\n`),
     expect(queues[500]?.tags).toEqual({ a: '0', b: '1', c: '2' });
   });
 
+  it.each(['10.0', '1e1', '1.0E+1', '+10', '10.', '010', '"10"'])(
+    'reads %s as a limit of 10',
+    (ten) => {
+      const file = fileOf(
+        `queues: { a: { limits: { maxInFlight: ${ten}, maxPerSecond: ${ten} } } }`,
+      );
+      expect(readQueuesFile(file).queues[0]?.limits).toEqual({ maxInFlight: 10, maxPerSecond: 10 });
+    },
+  );
+
+  it('keeps no-break spaces in text, and warns about one at the edge of a plain value', () => {
+    const tags =
+      'queues:\n  a:\n    tags: # \u00A0\n      b: 5\u00A0kg\n      c: "\u00A0"\n      d: |-\n        \u00A0e\n';
+    expect(readQueuesFile(fileOf(tags))).toMatchObject({
+      queues: [{ tags: { b: '5\u00A0kg', c: '\u00A0', d: '\u00A0e' } }],
+      unusualSpace: undefined,
+    });
+    const { unusualSpace } = readQueuesFile(fileOf(`${tags}      f: g\u00A0\n`));
+    expect(unusualSpace?.message).toContain('file:8: Replace the no-break space');
+  });
+
+  it.each([
+    'queues:\n  a:\n    tags:\n      b: c\n    limits: { maxInFlight: 1 }\n  d: {}\ntopics:\n  e:\n    subscriptions:\n      - a\n      - d\n',
+    '{\n  "queues": {\n    "a": { "tags": { "b": "c" } },\n    "d": {}\n  }\n}\n',
+  ])('names the line of a no-break space in place of any space of %j', (text) => {
+    for (const { index } of text.matchAll(/ /g)) {
+      const file = fileOf(`${text.slice(0, index)}\u00A0${text.slice(index + 1)}`);
+      const line = text.slice(0, index).split('\n').length;
+      expect(() => {
+        throw readQueuesFile(file).unusualSpace;
+      }, `offset ${index}`).toThrow(`file:${line}: Replace the no-break space`);
+    }
+  });
+
+  it.each([
+    ['*', '\n    cron: */10 * * * *\n    queueName: a'],
+    ['*', '\n    cron: * * * * *'],
+    ['*', '\n    cron: */10 8-18 * * MON # "weekly"'],
+    ['*', '\n    { queueName: a, cron: */10 * * * * }'],
+    ['@', '\n    cron: @hourly'],
+  ])('advises quotes for a value that starts with %s', (start, schedule) => {
+    expect(() => readQueuesFile(fileOf(`schedules:\n  poll:${schedule}\n`))).toThrow(
+      `file:3: A value that starts with ${start} must be in quotes.`,
+    );
+  });
+
   const chain = (length: number, width: number): string =>
     [
       '- &a0 x',
@@ -92,6 +138,7 @@ queues: { q: &q { tags: { a: 0, <<: [*one, *two] } }, ${copies} }\n---\n`),
     ['limit of 300000 lines', '\n'.repeat(300_001)],
     ['file:1: Remove the Markdown', '```yaml\nqueues: {}\n```'],
     ['file:2: Replace the no-break space', 'queues:\n  a:\u00A0b\n  c: {}'],
+    ['file:3: Replace the Unicode space (U+2003)', 'queues:\n  a: {}\n\u2003 b: {}'],
     ['file:1: An escape sequence', 'queues: { "\\ud800": {} }'],
     ['trunkline copy', 'queues {\n  orders { delay = 5 seconds }\n}'],
   ])('is refused: %s', (message, content) => {
