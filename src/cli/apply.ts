@@ -32,6 +32,7 @@ export function applyCommand(parser: Argv<{ json: boolean }>) {
         const changes = await applyQueuesFile(file, config, connectionString, {
           isDryRun,
           warnsOfMaintenance: true,
+          overridesLimits: true,
           log: remark,
         });
         const text = changes.map(describeChange).join('\n') || 'The queues are as the file says.';

@@ -494,6 +494,7 @@ export interface TrunklineQueues {
   counted_since_version: number | null;
   created_at: Generated<Timestamp>;
   dead_letter_target_arn: string | null;
+  declared_limits: Json | null;
   deduplication_scope: Generated<string>;
   delay_seconds: Generated<number>;
   detour_id: Int8 | null;

@@ -32,6 +32,8 @@ type Log = (message: string) => void;
 export interface ApplyQueuesOptions {
   /** Whether to check and report the changes without making them. */
   dryRun?: boolean | undefined;
+  /** Whether to restore limits that were changed outside the declarations, as `trunkline apply` does. */
+  overrideLimits?: boolean | undefined;
   /** Gets warnings. */
   log?: Log | undefined;
 }
@@ -60,7 +62,7 @@ export async function migrate(
 }
 
 /**
- * Creates and changes what is declared, atomically, as `trunkline apply` does. It deletes nothing. Any number of
+ * Creates and changes what is declared, atomically, as a server does at startup. It deletes nothing. Any number of
  * processes may call this at once.
  *
  * @param declarations the path or URL of a queues file, or its content as an object
@@ -69,7 +71,7 @@ export async function migrate(
 export async function applyQueues(
   connectionString: string,
   declarations: Declarations | string | URL,
-  { dryRun = false, log = () => {} }: ApplyQueuesOptions = {},
+  { dryRun = false, overrideLimits = false, log = () => {} }: ApplyQueuesOptions = {},
 ): Promise<string[]> {
   const problem =
     typeof connectionString === 'string'
@@ -90,6 +92,7 @@ export async function applyQueues(
   const config = { ...stored, databases: undefined, directDatabaseUrl: undefined };
   const changes = await applyQueuesFile(declarations, config, connectionString, {
     isDryRun: dryRun,
+    overridesLimits: overrideLimits,
     log,
   });
   return changes.map(describeChange);

@@ -11,12 +11,17 @@ import { planSchedules } from '../schedules/plan-schedules.ts';
 import { logUndeclaredSchedules } from '../schedules/undeclared-schedules.ts';
 import { readTopics } from '../topics/declared-topics.ts';
 import { planTopics } from '../topics/plan-topics.ts';
-import { applyQueues, attributeTexts, type QueueChange } from './apply.ts';
+import { type ApplyOptions, applyQueues, attributeTexts, type QueueChange } from './apply.ts';
 import { requireValidTags } from './check-tags.ts';
 import { type DeclaredQueue, readQueuesFile } from './queues-file.ts';
 import { retentionWarnings } from './retention-warnings.ts';
 import { prepareStandIns } from './stand-ins.ts';
 import type { Step } from './steps.ts';
+
+interface FileOptions extends Pick<ApplyOptions, 'isDryRun' | 'overridesLimits'> {
+  warnsOfMaintenance?: boolean;
+  log(message: string): void;
+}
 
 /** What one transaction applies. */
 interface Batch {
@@ -35,13 +40,12 @@ export async function applyQueuesFile(
   source: Parameters<typeof readQueuesFile>[0],
   config: Pick<Config, 'databases' | 'directDatabaseUrl' | 'region' | 'inFlightLimits'>,
   connectionString: string,
-  {
-    isDryRun = false,
-    warnsOfMaintenance = false,
-    log,
-  }: { isDryRun?: boolean; warnsOfMaintenance?: boolean; log(message: string): void },
+  { isDryRun = false, overridesLimits = false, warnsOfMaintenance = false, log }: FileOptions,
 ): Promise<QueueChange[]> {
   const file = readQueuesFile(source);
+  if (file.unusualSpace) {
+    log(`Warning: ${file.unusualSpace.message}`);
+  }
   const topics = readTopics(file.topics, file.path);
   const schedules = readSchedules(file.schedules, file.path);
   const all = mapDatabases(databasesOf(config, connectionString), (settings) => {
@@ -88,6 +92,8 @@ export async function applyQueuesFile(
           ...(await applyQueues(home.pools.requests, queues, {
             ...server,
             isDryRun,
+            overridesLimits,
+            log,
             before,
             ...(steps.length > 0 && { after }),
           })),

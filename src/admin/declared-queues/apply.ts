@@ -13,7 +13,7 @@ import { typedDatabase } from '../../postgres/statements/typed-database.ts';
 import { queueArn } from '../../sqs/queue-address.ts';
 import { requireValidTags } from './check-tags.ts';
 import type { Declaration } from './declaration.ts';
-import { limitChanges } from './limits.ts';
+import { planLimits, recordLimits } from './limits.ts';
 import type { DeclaredQueue } from './queues-file.ts';
 
 /** What differs between a declared queue and the present one. */
@@ -38,6 +38,10 @@ export interface ApplyOptions {
   region: string;
   /** Whether to undo the changes, after the database has checked them. */
   isDryRun?: boolean;
+  /** Whether to set a limit even if its value in the file has not changed, which undoes an operator's change. */
+  overridesLimits?: boolean;
+  /** Gets notices about limits that were changed outside the file. */
+  log?(message: string): void;
   /** These run in the same transaction. */
   before?(executor: Executor): Promise<void>;
   after?(executor: Executor): Promise<void>;
@@ -56,12 +60,14 @@ class DryRunEnd extends Error {}
 export async function applyQueues(
   pool: Pool,
   declared: readonly DeclaredQueue[],
-  { isDryRun = false, before, after, ...server }: ApplyOptions,
+  { isDryRun = false, overridesLimits = false, log, before, after, ...server }: ApplyOptions,
 ): Promise<QueueChange[]> {
   await requireValidTags(pool, declared);
   const trunkline = new Trunkline(pool);
   const present = new Set(await trunkline.listQueues());
   const changes: (QueueChange & { declared: DeclaredQueue })[] = [];
+  const limitOptions = { accountId: server.accountId, overridesLimits };
+  const notices = new Map<string, string[]>();
   for (const queue of declared) {
     const queueName = queue.name;
     const isNew = !present.has(queueName);
@@ -76,9 +82,12 @@ export async function applyQueues(
       Object.is,
     );
     const archive = await archiveChange(pool, server.accountId, queue);
-    const limits = await limitChanges(pool, server.accountId, queue);
-    if (isNew || attributes.length > 0 || tags.length > 0 || archive || limits) {
-      changes.push({ name: queueName, isNew, attributes, tags, archive, limits, declared: queue });
+    const plan = await planLimits(pool, queue, limitOptions);
+    notices.set(queueName, plan.notices);
+    const limits = plan.needsRecord || plan.changes.length > 0 ? plan.changes : undefined;
+    const change = { name: queueName, isNew, attributes, tags, archive, limits, declared: queue };
+    if (limits || isChange(change)) {
+      changes.push(change);
     }
   }
   if (changes.length > 0 || after) {
@@ -92,7 +101,8 @@ export async function applyQueues(
           await at(queue, trunkline.createQueue({ queueName, attributes }, transaction));
         }
       }
-      for (const { name: queueName, declared: queue, ...change } of changes) {
+      for (const change of changes) {
+        const { name: queueName, declared: queue } = change;
         if (change.attributes.length > 0) {
           // The database checks names and values.
           const attributes: SettableQueueAttributes = valuesOf(change.attributes);
@@ -106,7 +116,15 @@ export async function applyQueues(
           );
         }
         if (change.limits) {
-          await at(queue, trunkline.setQueueLimits({ queueName, ...queue.limits }, transaction));
+          // Another server may have applied the file meanwhile, and an operator may have changed a limit after that.
+          await executor.query('select from trunkline._lock_queue($1)', [queueName]);
+          const plan = await planLimits(executor, queue, limitOptions);
+          notices.set(queueName, plan.notices);
+          change.limits = plan.changes.length > 0 ? plan.changes : undefined;
+          if (change.limits) {
+            await at(queue, trunkline.setQueueLimits({ queueName, ...plan.limits }, transaction));
+          }
+          await recordLimits(executor, queue, server.accountId);
         }
         if (change.tags.length > 0) {
           const tags = valuesOf(change.tags);
@@ -124,7 +142,14 @@ export async function applyQueues(
       }
     });
   }
-  return changes.map(({ declared: _declared, ...change }) => change);
+  for (const notice of [...notices.values()].flat()) {
+    log?.(notice);
+  }
+  return changes.filter(isChange).map(({ declared: _declared, ...change }) => change);
+}
+
+function isChange({ isNew, attributes, tags, archive, limits = [] }: QueueChange): boolean {
+  return isNew || archive !== undefined || attributes.length + tags.length + limits.length > 0;
 }
 
 /** Processes that start together would deadlock on each other's queues. A later one repeats the changes harmlessly. */

@@ -1,16 +1,19 @@
-import type { Pool } from 'pg';
+import type { Executor } from '../../client/index.ts';
 import { errorAt } from '../../config/input/input-error.ts';
 import type { YamlNode } from '../../config/input/yaml.ts';
-import { typedDatabase } from '../../postgres/statements/typed-database.ts';
 import type { QueueLimits } from '../../postgres/stores/queue-store.ts';
 import { membersOf } from './declaration.ts';
 
 const forms = {
-  maxInFlight: { pattern: /^\d{1,15}$/, expected: 'a whole number' },
-  maxPerSecond: { pattern: /^\d{0,15}\.?\d{1,25}(e[+-]?\d{1,2})?$/i, expected: 'a number' },
+  maxInFlight: { isValid: Number.isSafeInteger, expected: 'a whole number' },
+  maxPerSecond: { isValid: Number.isFinite, expected: 'a number' },
 };
 
-const names = Object.keys(forms) as (keyof QueueLimits)[];
+type LimitName = keyof QueueLimits;
+
+const names = Object.keys(forms) as LimitName[];
+
+const decimal = /^\+?(\d+(\.\d*)?|\.\d+)(e[+-]?\d+)?$/i;
 
 /** Reads the `limits` of a queue. The database checks their range. */
 export function readLimits(node: YamlNode | undefined, path: string): Partial<QueueLimits> {
@@ -21,34 +24,106 @@ export function readLimits(node: YamlNode | undefined, path: string): Partial<Qu
     if (member?.value === null) {
       limits[name] = null;
     } else if (member !== undefined) {
-      const { pattern, expected } = forms[name];
-      if (!pattern.test(member.text ?? '')) {
+      const { isValid, expected } = forms[name];
+      const limit = decimal.test(member.text ?? '') ? Number(member.text) : Number.NaN;
+      if (!isValid(limit)) {
         throw errorAt(path, member.line, `${name} must be ${expected} above zero, or null.`);
       }
-      limits[name] = Number(member.text);
+      limits[name] = limit;
     }
   }
   return limits;
 }
 
-/** Returns undefined if the queue has the declared limits. */
-export async function limitChanges(
-  pool: Pool,
-  accountId: string,
-  { name: queueName, limits = {} }: { name: string; limits?: Partial<QueueLimits> },
-) {
-  const declared = names.filter((name) => limits[name] !== undefined);
-  if (declared.length === 0) {
-    return undefined;
+interface LimitedQueue {
+  name: string;
+  limits?: Partial<QueueLimits>;
+}
+
+interface StoredLimits extends Partial<QueueLimits> {
+  /** A limit is `unknown` if it was set before declarations were recorded. */
+  declared?: Partial<Record<LimitName, number | null | 'unknown'>> | null;
+}
+
+export interface LimitPlan {
+  /** The limits to set. */
+  limits: Partial<QueueLimits>;
+  changes: { name: string; before: string | undefined; after: string }[];
+  /** Whether the file declares other values than those last recorded. */
+  needsRecord: boolean;
+  /** One for each limit that was changed outside the file. */
+  notices: string[];
+}
+
+/**
+ * Decides which of a queue's declared limits to set.
+ *
+ * @param overridesLimits whether to set a limit even if its value in the file has not changed
+ */
+export async function planLimits(
+  executor: Executor,
+  { name: queueName, limits = {} }: LimitedQueue,
+  { accountId, overridesLimits }: { accountId: string; overridesLimits: boolean },
+): Promise<LimitPlan> {
+  const plan: LimitPlan = { limits: {}, changes: [], needsRecord: false, notices: [] };
+  let stored: StoredLimits | undefined;
+  for (const name of names) {
+    const wanted = limits[name];
+    if (wanted === undefined) {
+      continue;
+    }
+    stored ??= await readStoredLimits(executor, accountId, queueName);
+    const present = stored[name] ?? null;
+    const declared = stored.declared?.[name];
+    plan.needsRecord ||= declared !== wanted;
+    if (present === wanted) {
+      continue;
+    }
+    // A limit of unknown origin may be an operator's, so the file can tighten it but not loosen it.
+    const isFileChanged =
+      declared === 'unknown' ? (wanted ?? Infinity) < (present ?? Infinity) : declared !== wanted;
+    const situation = `${queueName}: ${name} was ${present === null ? 'removed' : `set to ${present}`} outside the file`;
+    if (!isFileChanged && !overridesLimits) {
+      plan.notices.push(
+        declared === 'unknown'
+          ? `${queueName}: ${name} stays at ${present}, because it may have been set outside the file. Run \`trunkline apply\` to use the file's value, ${wanted}.`
+          : `${situation}, and stays that way. Run \`trunkline apply\` to restore the file's value, ${wanted}.`,
+      );
+      continue;
+    }
+    plan.limits[name] = wanted;
+    plan.changes.push({ name, before: present?.toString(), after: `${wanted}` });
+    if (declared === 'unknown' ? !isFileChanged : present !== (declared ?? null)) {
+      plan.notices.push(`${situation}. The file's value, ${wanted}, overrides that.`);
+    }
   }
-  const present = await typedDatabase(pool)
-    .selectFrom('trunkline.queues')
-    .select(['max_in_flight as maxInFlight', 'max_per_second as maxPerSecond'])
-    .where('account_id', '=', accountId)
-    .where('name', '=', queueName)
-    .executeTakeFirst();
-  const changes = declared
-    .filter((name) => limits[name] !== (present?.[name] ?? null))
-    .map((name) => ({ name, before: present?.[name]?.toString(), after: `${limits[name]}` }));
-  return changes.length > 0 ? changes : undefined;
+  return plan;
+}
+
+async function readStoredLimits(
+  executor: Executor,
+  accountId: string,
+  queueName: string,
+): Promise<StoredLimits> {
+  const { rows } = await executor.query(
+    `select max_in_flight as "maxInFlight", max_per_second as "maxPerSecond", declared_limits as declared
+    from trunkline.queues
+    where account_id = $1 and name = $2`,
+    [accountId, queueName],
+  );
+  return rows[0] ?? {};
+}
+
+/** An omitted limit keeps its record, since another program may declare the same queue without its limits. */
+export async function recordLimits(
+  executor: Executor,
+  { name, limits = {} }: LimitedQueue,
+  accountId: string,
+): Promise<void> {
+  await executor.query(
+    `update trunkline.queues
+    set declared_limits = coalesce(declared_limits, '{}') || $3::jsonb
+    where account_id = $1 and name = $2`,
+    [accountId, name, JSON.stringify(limits)],
+  );
 }

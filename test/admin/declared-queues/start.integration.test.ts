@@ -41,3 +41,20 @@ it('a server does not start with a wrong file, and names the line', async () => 
   );
   expect(exitCode).toBe(1);
 });
+
+it('a server keeps a limit that an operator lowered, and apply restores it', async () => {
+  const TRUNKLINE_QUEUES_FILE = fileOf(
+    '{ "queues": { "sms": { "limits": { "maxInFlight": 8.0 } } } }',
+  );
+  const environment = { DATABASE_URL: database.url, TRUNKLINE_QUEUES_FILE };
+  await runCli(['apply', TRUNKLINE_QUEUES_FILE], environment);
+  await runCli(['limits', 'sms', '--max-in-flight', '1'], environment);
+  const server = await startServerProcess(compiled, environment);
+  expect(server.output()).toContain('sms: maxInFlight was set to 1 outside the file, and stays');
+  await server.kill('SIGTERM');
+  expect(await runCli(['apply', TRUNKLINE_QUEUES_FILE], environment)).toEqual({
+    output: '~ sms\n    maxInFlight: 1 → 8\n',
+    errors: expect.stringContaining("The file's value, 8, overrides that."),
+    exitCode: 0,
+  });
+});
