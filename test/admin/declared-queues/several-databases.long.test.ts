@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { useCluster } from '../../engine/routing/cluster.ts';
+import { runCli } from '../../support/command.ts';
 import { applyText } from './apply-text.ts';
 
 const cluster = useCluster();
@@ -46,5 +47,20 @@ it('skips a topic that an unreachable database might have', async () => {
   cluster.setDown('c');
   expect(await apply('topics: { unknown: {} }')).toEqual([
     'Skipped the topic unknown, because a database is unreachable.',
+  ]);
+});
+
+it("keeps an operator's limit after the queue has moved", async () => {
+  const file = 'queues: { mail: { limits: { maxInFlight: 10 } } }';
+  await create('mail', 'b');
+  await apply(file);
+  await sql('b', `select trunkline.set_queue_limits('mail', 2)`);
+  const moved = await runCli(['queues', 'move', 'mail', '--to', 'c'], cluster.environment());
+  expect(moved.exitCode).toBe(0);
+  expect(await apply(file)).toEqual([
+    expect.stringContaining('set to 2 outside the file, and stays'),
+  ]);
+  expect(await sql('c', `select max_in_flight from trunkline.queues where name = 'mail'`)).toEqual([
+    { max_in_flight: 2 },
   ]);
 });
