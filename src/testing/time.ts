@@ -65,7 +65,7 @@ export async function planCronRuns(client: PoolClient, aheadSeconds: number): Pr
   await client.query(
     `update trunkline.schedules
     set (due_at, attempt_at) = (
-      select next, next
+      select coalesce(next, due_at), coalesce(next, attempt_at)
       from trunkline._next_cron_time(trunkline._parse_cron(cron), time_zone, now() + make_interval(secs => $1)) as next
     )
     where cron is not null and attempt_at is not null and failing_since is null`,

@@ -290,6 +290,13 @@ describe('advanceTime', () => {
     expect(times.map((time) => (time - Number(times[0])) / 86_400_000)).toEqual([0, 1, 2, 3, 4]);
   });
 
+  it('sends a schedule once if time has already passed its last year', async () => {
+    await database.advanceTime(4 * 365 * 86_400);
+    await schedule('last', `cron => 'cron(0 0 1 1 ? ${new Date().getUTCFullYear() + 2})'`);
+    await database.advanceTime(3 * 365 * 86_400);
+    expect(await drained()).toEqual(['last deleted']);
+  });
+
   it('wakes a receive that is waiting', async () => {
     await send('later', { delaySeconds: 900 });
     const waiting = receive(database.endpoint, 'orders', { WaitTimeSeconds: 20 });
