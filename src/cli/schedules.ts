@@ -88,7 +88,7 @@ function listCommand(parser: Parser): void {
 const fieldOptions = {
   queue: singleString('The queue to send to'),
   topic: singleString('The topic to publish to'),
-  cron: singleString('Five fields, such as "0 3 * * *"'),
+  cron: singleString('A cron expression, such as "0 3 * * *" or @daily'),
   'time-zone': singleString('The IANA zone of --cron; UTC for a new schedule'),
   'missed-runs': {
     choices: ['once', 'skip'],

@@ -32,6 +32,7 @@ begin
       continue;
     end;
     continue when v_next is null or v_next = v_group.due_at;
+    -- changed_at stays, because it is part of the key by which a logical replica finds the row.
     update trunkline.schedules
     set due_at = v_next, attempt_at = case when paused_at is null then v_next end
     where ctid = any (v_group.tids);

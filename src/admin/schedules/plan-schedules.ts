@@ -1,3 +1,4 @@
+import { Trunkline } from '../../client/index.ts';
 import type { CreateScheduleRequest, Schedule } from '../../client/schedules/requests.ts';
 import { InputError } from '../../config/input/input-error.ts';
 import { isUnavailable } from '../../engine/routing/database-set.ts';
@@ -57,6 +58,11 @@ async function planSchedule(
   if (present && present.home !== home) {
     throw new InputError(`${place}: ${name}: ${otherDatabaseProblem}`);
   }
+  if (!present && (await hasEnded(new Trunkline(home.pools.requests), request))) {
+    // A schedule removes itself after its last year, which must not keep servers from starting.
+    log(`${place}: ${name}: Skipped, because the cron expression never fires again.`);
+    return [];
+  }
   if (present && request.owner === undefined) {
     const { rows } = await home.pools.requests.query('select current_user as owner');
     attributes.push(...changesBetween({ owner: present.schedule.createdBy }, rows[0]));
@@ -74,6 +80,17 @@ async function planSchedule(
       },
     },
   ];
+}
+
+async function hasEnded(
+  trunkline: Trunkline,
+  { cron, timeZone }: CreateScheduleRequest,
+): Promise<boolean> {
+  if (cron === undefined) {
+    return false;
+  }
+  const times = await trunkline.cronTimes({ cron, timeZone, count: 1 });
+  return times.length === 0;
 }
 
 function withoutDefaults(schedule: CreateScheduleRequest | Schedule): Record<string, string> {

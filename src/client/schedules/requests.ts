@@ -9,7 +9,7 @@ export type ScheduleTarget =
   | { topicName: string; queueName?: undefined; subject?: string | undefined };
 
 export interface Recurrence {
-  /** Minute, hour, day of month, month and day of week. */
+  /** Five fields such as `0 3 * * *`, a macro such as `@daily`, or EventBridge's `cron(...)`. */
   cron: string;
   /** An IANA name; UTC by default. */
   timeZone?: string | undefined;

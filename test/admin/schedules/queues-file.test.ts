@@ -46,6 +46,14 @@ it('previews, creates and updates schedules, and leaves them paused', async () =
   });
 });
 
+it('skips a schedule whose last year is over, and applies the rest', async () => {
+  const ended = '{ queueName: rest, messageBody: x, cron: "cron(0 0 1 1 ? 2020)" }';
+  expect(await apply(`queues: { rest: {} }\nschedules:\n  ended: ${ended}`)).toContainEqual(
+    expect.stringMatching(/:3: ended: Skipped, because .* never fires again/),
+  );
+  expect(await trunkline.listQueues()).toContain('rest');
+});
+
 it.each([
   ['{ queueName: other, messageBody: x }', /:3: The schedule wrong needs cron and messageBody/],
   ['{ queueName: other, messageBody: x, sendAt: 2030-01-01 }', /:3: Only .* Found "sendAt"/],
