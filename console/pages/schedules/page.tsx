@@ -2,7 +2,14 @@ import { useRef, useState } from 'preact/hooks';
 import type { Schedule, ScheduleList } from '../../../src/admin/console/schedule-shapes.ts';
 import { queueAddress, root, useFilters } from '../../addresses.ts';
 import { withQuery } from '../../api.ts';
-import { formatDuration, formatTime, none, secondsSince, secondsUntil } from '../../format.ts';
+import {
+  formatDuration,
+  formatTime,
+  none,
+  plural,
+  secondsSince,
+  secondsUntil,
+} from '../../format.ts';
 import { useLive } from '../../live.ts';
 import { Pager, useOffset } from '../../parts/pager.tsx';
 import { useRowKeys, useShortcut } from '../../parts/shortcuts.tsx';
@@ -122,6 +129,13 @@ function ScheduleCells({ schedule }: { schedule: Schedule }) {
         {status === 'failing' && (
           <small class="dead">
             Failing since {formatTime(schedule.failingSince)}. {schedule.lastError}
+          </small>
+        )}
+        {schedule.isOverdue && <small class="dead">Overdue. Check that maintenance runs.</small>}
+        {schedule.lastSkippedAt !== null && (
+          <small>
+            {plural(schedule.skippedRuns, 'run')} skipped, last at{' '}
+            {formatTime(schedule.lastSkippedAt)}
           </small>
         )}
       </th>

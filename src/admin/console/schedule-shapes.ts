@@ -27,6 +27,11 @@ const schedule = Type.Object({
   lastRunAt: nullableTime,
   failingSince: nullableTime,
   lastError: nullableString,
+  /** Whether maintenance is late in sending it. */
+  isOverdue: Type.Boolean(),
+  /** Runs that were omitted because `missed_runs` is `skip`. */
+  skippedRuns: Type.Integer(),
+  lastSkippedAt: nullableTime,
 });
 
 export const scheduleList = Type.Object({

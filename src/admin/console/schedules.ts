@@ -59,7 +59,10 @@ export function listStatement(kind: ScheduleQuery['kind'], isRestricted = false)
       to_json(next_run_at) as "nextRunAt",
       to_json(last_run_at) as "lastRunAt",
       to_json(failing_since) as "failingSince",
-      last_error as "lastError"
+      last_error as "lastError",
+      is_overdue as "isOverdue",
+      skipped_runs::double precision as "skippedRuns",
+      to_json(last_skipped_at) as "lastSkippedAt"
     from (${lists.join(' union ')}) as listed`;
 }
 

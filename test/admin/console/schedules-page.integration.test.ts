@@ -38,6 +38,17 @@ it.runIf(hasBrowser)('shows schedules, and pauses, resumes, sends and deletes th
   await page.getByText('No matching schedules').waitFor();
 });
 
+it.runIf(hasBrowser)('marks overdue schedules and skipped runs', async () => {
+  await createSchedules(database.pool);
+  await database.pool.query(`
+    update trunkline.schedules set attempt_at = now() - interval '8 minutes' where name = 'nightly';
+    update trunkline.schedules set skipped_runs = 3, last_skipped_at = now() where name = 'monthly'`);
+  const page = await browser.open(`${await consoleUrl(database)}schedules`);
+  await page.getByRole('rowheader', { name: 'nightly Overdue' }).waitFor();
+  await page.getByRole('rowheader', { name: 'monthly 3 runs skipped' }).waitFor();
+  expect(await page.getByText(/Overdue|skipped/).count()).toBe(2);
+});
+
 it.runIf(hasBrowser)('offers no changes to schedules or topics when read-only', async () => {
   await createSchedules(database.pool);
   const page = await browser.open(
