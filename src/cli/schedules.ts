@@ -318,7 +318,8 @@ function formatStatus(one: Schedule & Lateness): string {
   const status = [
     one.status,
     one.isOverdue && 'overdue',
-    one.lastSkippedAt && `${one.skippedRuns} skipped until ${one.lastSkippedAt.toISOString()}`,
+    one.lastSkippedAt &&
+      `${one.skippedRuns} skipped, the last at ${one.lastSkippedAt.toISOString()}`,
   ]
     .filter(Boolean)
     .join(', ');

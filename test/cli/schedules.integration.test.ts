@@ -63,7 +63,7 @@ it('lists overdue schedules and skipped runs', async () => {
     select trunkline.create_schedule('late', 'late', message_body => 'x', send_at => now() - interval '8 minutes');
     update trunkline.schedules set skipped_runs = 3, last_skipped_at = '2020-01-01Z' where name = 'late'`,
   );
-  expect(await run('list late')).toContain('active, overdue, 3 skipped until 2020-01-01');
+  expect(await run('list late')).toContain('active, overdue, 3 skipped, the last at 2020-01-01');
 });
 
 it("passes on the database's warnings", async () => {

@@ -84,6 +84,7 @@ declare
   v_error text;
   v_timing text;
   v_times record;
+  v_counted text[] := '{}';
   -- This batch's FIFO runs: those to send, those that fail or are skipped, and the retry times of blocked ones by TID.
   v_fifo_tids tid[] := '{}';
   v_omitted_tids tid[] := '{}';
@@ -134,8 +135,9 @@ begin
         v_timing := concat_ws(' ', v_due.cron, v_due.time_zone, v_due.due_at, v_due.missed_runs);
         v_times := trunkline._due_run_times(v_due.cron, v_due.time_zone, v_due.due_at, p_now);
         -- Skipped runs are counted one by one, and at most one is due per minute.
-        if v_due.missed_runs = 'skip' and v_times.due_at > v_due.due_at then
-          v_weight := v_weight + least(extract(epoch from v_times.due_at - v_due.due_at) / 60, 1000);
+        if v_due.missed_runs = 'skip' and v_times.due_at > v_due.due_at and v_timing <> all (v_counted) then
+          v_counted := v_counted || v_timing;
+          v_weight := v_weight + least(extract(epoch from v_times.due_at - v_due.due_at) / 60, 100);
         end if;
       end if;
       v_run.error := v_times.error;
@@ -173,7 +175,7 @@ begin
         -- The run is retried right after the earlier one. Most locks are brief, so its own backoff starts at zero.
         v_run.retry_at := coalesce(
           (v_blocked ->> v_previous.tid::text)::timestamptz,
-          case when v_previous.attempt_at > p_now then v_previous.attempt_at end,
+          case when v_previous.attempt_at > v_due.attempt_at then v_previous.attempt_at end,
           p_now + least(greatest((p_now - v_due.failing_since) / 4, '0'), '5 minutes')
         );
       elsif not trunkline._lock_schedule_group(

@@ -1,4 +1,4 @@
--- Returns how many runs lie between a first one and p_until, and the last of them. It counts no further than 1,000.
+-- Returns how many runs lie between a first one and p_until, and the last of them. It counts no further than 100.
 create or replace function trunkline._skipped_runs(
   p_cron text,
   p_time_zone text,
@@ -17,7 +17,7 @@ declare
 begin
   last_at := coalesce(trunkline._latest_cron_time(v_cron, p_time_zone, p_first_at, p_until), p_first_at);
   count := 1;
-  while v_at < last_at and count < 1000 loop
+  while v_at < last_at and count < 100 loop
     v_at := trunkline._next_cron_time(v_cron, p_time_zone, v_at);
     count := count + 1;
   end loop;

@@ -40,11 +40,11 @@ it('shows the runs that were skipped, also before one that was sent', async () =
   expect(await dueTimes(pool, queue_name)).toEqual([hour(0), hour(5), hour(6)]);
 });
 
-it('counts at most 1,000 runs of one outage, and none that were merged', async () => {
+it('counts at most 100 runs of one outage, and none that were merged', async () => {
   const [skip, once] = [await hourly('skip'), await hourly('once')];
   await sendDue(pool, skip.hour(5_000.5));
   expect(await overview(pool, skip.name)).toMatchObject({
-    skipped_runs: '1000',
+    skipped_runs: '100',
     last_skipped_at: skip.hour(5_000),
   });
   expect(await overview(pool, once.name)).toMatchObject({ skipped_runs: '0' });

@@ -136,6 +136,19 @@ it('keeps many batches of one group in order, and retries them less and less oft
   expect(await stored(queue)).toEqual(['b1', ...names]);
 });
 
+it('follows an earlier schedule at once if it only came first in the scan', async () => {
+  const { queue, target } = await fifoTarget('queue');
+  await add(target, 'a1');
+  await add(target, 'a2');
+  await pool.query(
+    `update trunkline.schedules
+    set is_blocked = true, failing_since = due_at, attempt_at = due_at + case name when 'a1' then interval '1s' else '0' end`,
+  );
+  await sendDue(pool, later(newYear, 600));
+  await sendDue(pool, later(newYear, 600));
+  expect(await stored(queue)).toEqual(['a1', 'a2']);
+});
+
 it('is not held up by an earlier run that is skipped or fails', async () => {
   const { queue, target } = await fifoTarget('queue');
   const group = { ...target, message_group_id: 'a' };
