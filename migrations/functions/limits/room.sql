@@ -49,6 +49,8 @@ returns trunkline.room
 language plpgsql
 set search_path = pg_catalog, pg_temp
 as $$
+declare
+  v_is_first constant boolean := p_room.unsettled_before is null;
 begin
   -- Once the receives that began without the limit have ended, one more count finds all their messages.
   if not p_room.is_settled then
@@ -62,17 +64,18 @@ begin
       p_room := trunkline._find_room(p_queue, p_room.messages, p_now);
       p_room.unsettled_before := null;
       p_room.is_settled := true;
-    else
-      -- A message from before the limit may look visible while an open transaction extends its timeout.
-      p_room.lapsed_ids := array(
-        select message.id from trunkline.limited_receives as logged, unnest(logged.ids) as part (ids), lateral (
-          select id from trunkline.messages
-          where queue_id = p_queue.id and id >= lower(part.ids) and id < upper(part.ids) and receipt_nonce is not null
-          order by id
-        ) as message
-        where (logged.queue_key, logged.seat, logged.version) = (p_room.queue_key, 0, p_queue.counted_since_version)
-        union select unnest(p_room.lapsed_ids) except select unnest(p_room.held_ids)
-      );
+    elsif v_is_first then
+      -- A message from before the limit may look visible while an open transaction extends its timeout. Later counts
+      -- find it in this one's list.
+      select array_agg(message.id) into p_room.lapsed_ids
+      from trunkline.limited_receives as logged, unnest(
+        logged.ids - (select coalesce(range_agg(int8range(id, id + 1)), '{}') from unnest(p_room.held_ids) as id)
+      ) as part (ids), lateral (
+        select id from trunkline.messages
+        where queue_id = p_queue.id and id >= lower(part.ids) and id < upper(part.ids) and receipt_nonce is not null
+        order by id
+      ) as message
+      where (logged.queue_key, logged.seat, logged.version) = (p_room.queue_key, 0, p_queue.counted_since_version);
     end if;
   end if;
   if p_room.lapsed_ids is not null then

@@ -51,7 +51,7 @@ begin
     insert into trunkline.limited_receives (queue_key, seat, version, messages, received_at, ids)
     select
       trunkline._limits_key(v_queue.receipt_key), 0, coalesce(v_queue.limits_version, 0) + 1, 0, now(),
-      range_agg(int8range(held.id, held.id + 16))
+      range_agg(int8range(held.id, held.id + 1))
     from unnest(
       case when p_max_in_flight is not null then (trunkline._count_held(v_queue, null, clock_timestamp())).held_ids end
     ) as held (id)

@@ -170,6 +170,18 @@ describe('An open transaction', () => {
     },
   );
 
+  it('keeps such a slot after the first count', async () => {
+    const queue = await LimitedQueue.create(pool, {});
+    await queue.receive({ limit: 1, timeout: 60 });
+    const [handle = ''] = await queue.receive({ limit: 1 });
+    await queue.setLimits({ maxInFlight: 3 });
+    const open = await openTransaction();
+    expect(await queue.changeVisibility(handle, 30, 29, open.client)).toBe('changed');
+    await queue.delete(await queue.receive({ limit: 1, at: 31 }));
+    expect(await queue.count({ at: 32 })).toBe(1);
+    await open.rollback();
+  });
+
   it('does not wake long polls for a slot that it has taken', async () => {
     const queue = await LimitedQueue.create(pool, { maxInFlight: 1 });
     await queue.delete(await queue.receive());

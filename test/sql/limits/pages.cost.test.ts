@@ -118,3 +118,35 @@ it('reads no more pages at its limit beside 20,000 delayed messages', async () =
   await measure();
   expect(await measure()).toBeLessThan(before + 10);
 });
+
+it('reads a few counts at most while a writer from before the first limit is open', async () => {
+  const session = await openSession(database);
+  const queue = await LimitedQueue.create(pool, {}, 'standard', 0);
+  await queue.sendScattered(3_100);
+  const receive = (count: number) =>
+    pagesOf(session, 'from trunkline.receive_message($1, $2, 600)', [queue.name, count]);
+  for (let count = 0; count < 3; count += 1) {
+    await receive(1_000);
+  }
+  const counting = `trunkline._count_hidden_messages((trunkline._find_queue($1, 'any')).id, now())`;
+  await pagesOf(session, counting, [queue.name]);
+  const budget = 1_000 + 3 * (await pagesOf(session, counting, [queue.name]));
+
+  const writer = await openSession(database);
+  await writer.query('begin');
+  await writer.query(`select trunkline.send_message($1, 'open')`, [queue.name]);
+  await queue.setLimits({ maxInFlight: 10_000 });
+  await session.query('begin');
+  await receive(1);
+  await session.query('rollback');
+  expect(await receive(1)).toBeLessThan(budget);
+
+  await pool.query(
+    `delete from trunkline.messages
+    where queue_id = (trunkline._find_queue($1, 'any')).id and receipt_nonce is not null`,
+    [queue.name],
+  );
+  await receive(1);
+  expect(await receive(1)).toBeLessThan(budget);
+  await writer.query('rollback');
+});
