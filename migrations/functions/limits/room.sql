@@ -64,6 +64,14 @@ begin
       p_room := trunkline._find_room(p_queue, p_room.messages, p_now);
       p_room.unsettled_before := null;
       p_room.is_settled := true;
+    elsif v_is_first and p_queue.counted_since_version is null then
+      -- A limit from before the log has no list. A timeout that is being extended ends after the commit horizon.
+      p_room.lapsed_ids := array((
+        select id from trunkline.messages
+        where queue_id = p_queue.id and visible_at > '-infinity' and receipt_nonce is not null
+          and visible_at >= least(p_now, (select horizon_at from trunkline.commit_horizon order by version desc limit 1))
+        order by visible_at
+      ) except select unnest(p_room.held_ids));
     elsif v_is_first then
       -- A message from before the limit may look visible while an open transaction extends its timeout. Later counts
       -- find it in this one's list.

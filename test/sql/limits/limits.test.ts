@@ -182,6 +182,23 @@ describe('An open transaction', () => {
     await open.rollback();
   });
 
+  it.each(['standard', 'fifo'] as const)(
+    'keeps a slot by extending a timeout from before an upgrade: %s',
+    async (kind) => {
+      const queue = await LimitedQueue.create(pool, {}, kind);
+      const [handle = ''] = await queue.receive({ limit: 1 });
+      // A limit that 0.5.1 has set has no version and no rows in the log.
+      await pool.query('update trunkline.queues set max_in_flight = 1 where name = $1', [
+        queue.name,
+      ]);
+      const open = await openTransaction();
+      expect(await queue.changeVisibility(handle, 30, 29, open.client)).toBe('changed');
+      expect(await queue.count({ at: 31 })).toBe(0);
+      await open.rollback();
+      expect(await queue.count({ at: 31 })).toBe(1);
+    },
+  );
+
   it('does not wake long polls for a slot that it has taken', async () => {
     const queue = await LimitedQueue.create(pool, { maxInFlight: 1 });
     await queue.delete(await queue.receive());
