@@ -388,6 +388,24 @@ describe.each([
     expect(most).toBe(1);
   });
 
+  it('starts last attempts together if a message from a crash has ended their receive', async () => {
+    const queueName = await openWithAttempts(2, type);
+    await sendToGroups(queueName, numbered(4), 4);
+    const messages = await trunkline.receiveMessages({ queueName, maxNumberOfMessages: 4 });
+    for (const { receiptHandle, body } of messages) {
+      await (body === '3'
+        ? trunkline.changeMessageVisibility({ queueName, receiptHandle, visibilityTimeout: 0 })
+        : trunkline.failMessage({ queueName, receiptHandle, error: 'No.', retryInSeconds: 0 }));
+    }
+    const batches: string[][] = [];
+    startConsumer({
+      source: sourceOf(queueName),
+      batchHandler: async (batch) => void batches.push(bodiesOf(batch).toSorted()),
+    });
+    await untilEmpty(queueName);
+    expect(batches).toEqual([['0', '1', '2'], ['3']]);
+  });
+
   it('does not gather a last attempt', async () => {
     const queueName = await openWithAttempts(1, type);
     await sendToGroups(queueName, ['1', '2'], 2);

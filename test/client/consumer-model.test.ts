@@ -5,6 +5,9 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import fc from 'fast-check';
 import { beforeAll, expect, it, vi } from 'vitest';
+import { Delivery } from '../../src/client/consumer/delivery.ts';
+import { Waiting } from '../../src/client/consumer/waiting.ts';
+import type { Message } from '../../src/client/index.ts';
 import { runLength } from '../support/run-length.ts';
 import { useConsumedQueues } from './consumed-queues.ts';
 
@@ -222,3 +225,47 @@ it.concurrent.for(runs)(
     ).toEqual([]);
   },
 );
+
+// The processes rarely have a group waiting for its handler while a batch gathers, so this drives the waiting directly.
+it('starts the messages of a FIFO group, and those of a receive that came alone, in one batch', () => {
+  const batchSize = 4;
+  const group = fc.constantFrom('a', 'b', 'c', 'd');
+  const step = fc.record({
+    busy: fc.uniqueArray(group, { maxLength: 2 }),
+    received: fc.array(group, { maxLength: batchSize }),
+    isAlone: fc.constantFrom(true, false, false, false),
+    hasFreeSlot: fc.boolean(),
+  });
+  const property = fc.property(fc.array(step, { minLength: 5 }), (steps) => {
+    const busyGroups = new Set<string>();
+    const waiting = new Waiting({ batchSize, canGiveBack: false, busyGroups, onDue() {} });
+    const units: Delivery[][] = [];
+    const batches: Delivery[][] = [];
+    for (const { busy, received, isAlone, hasFreeSlot } of steps) {
+      busyGroups.clear();
+      for (const name of busy) {
+        busyGroups.add(name);
+      }
+      waiting.unblock();
+      const deliveries = received.map(
+        (messageGroupId) => new Delivery({ messageGroupId, sequenceNumber: '1' } as Message, 0, 30),
+      );
+      waiting.add(deliveries, { gatherMs: 300_000, hasSlots: true, isAlone });
+      for (const name of new Set(received)) {
+        units.push(deliveries.filter(({ fifoGroup }) => isAlone || fifoGroup === name));
+      }
+      batches.push(hasFreeSlot ? waiting.take() : []);
+    }
+    busyGroups.clear();
+    waiting.unblock();
+    waiting.endGathering();
+    batches.push(...units.map(() => waiting.take()));
+    waiting.watch();
+
+    const batchOf = (delivery: Delivery) => batches.findIndex((batch) => batch.includes(delivery));
+    expect(waiting.isEmpty).toBe(true);
+    expect(units.filter((unit) => new Set(unit.map(batchOf)).size > 1)).toEqual([]);
+    expect(batches.filter(({ length }) => length > batchSize)).toEqual([]);
+  });
+  fc.assert(property, { numRuns: runLength({ quick: 200, full: 5_000 }) });
+});

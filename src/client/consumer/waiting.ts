@@ -4,7 +4,7 @@ import type { Delivery } from './delivery.ts';
 /** How long a message that is ready to start may wait, if giving it back costs nothing. */
 export const maxWaitMs = 250;
 
-/** A message, or those of one FIFO group. They start together, because a failure holds back only its own batch. */
+/** Messages that start together. Those of a FIFO group have to, because a failure holds back only its own batch. */
 interface Entry {
   deliveries: Delivery[];
   bytes: number;
@@ -73,7 +73,9 @@ export class Waiting {
     const { batchSize } = this.#options;
     const nowMs = performance.now();
     const entries: Entry[] = [];
-    for (const unit of byGroup(deliveries)) {
+    // The receive has reserved one slot for a batch, and its last attempts must not wait for another.
+    const units = isAlone && batchSize !== undefined ? [deliveries] : byGroup(deliveries);
+    for (const unit of units) {
       const isBlocked = this.#isBlocked(unit);
       const dueAtMs = isAlone || isBlocked ? nowMs : nowMs + gatherMs;
       const entry = { deliveries: unit, bytes: bytesOf(unit), dueAtMs, isAlone };
