@@ -312,3 +312,21 @@ describe('The turn of Lambda handlers', () => {
     expect((await counts(busy)).visible).toBeGreaterThan(190);
   });
 });
+
+it("fails a listed message through a wrapper's asynchronous fail", async () => {
+  const queueName = await openQueue();
+  await send(queueName, ['1']);
+  const lambda = fromLambda(async ({ Records }) => ({
+    batchItemFailures: Records.map(({ messageId }) => ({ itemIdentifier: messageId })),
+  }));
+  const { history } = startConsumer({
+    source: sourceOf(queueName),
+    backoff: () => 3_600,
+    batchHandler: (messages, context) =>
+      lambda(messages, {
+        ...context,
+        fail: (message, error) => sleep(1).then(() => context.fail(message, error)),
+      }),
+  });
+  await expect.poll(() => history).toContain('failed 1');
+});

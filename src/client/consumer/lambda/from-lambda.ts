@@ -34,7 +34,11 @@ export function fromLambda(handler: LambdaHandler, options: LambdaOptions = {}):
     gateOf(context)?.pass();
     const failed = failedIds(await invoke(handler, options, messages, context), messages);
     for (const message of messages.filter(({ messageId }) => failed.has(messageId))) {
-      context.fail(message, new Error('The handler listed the message in batchItemFailures.'));
+      // A wrapper's own `fail` may be asynchronous.
+      await context.fail(
+        message,
+        new Error('The handler listed the message in batchItemFailures.'),
+      );
     }
   };
   if (options.isConcurrent) {
