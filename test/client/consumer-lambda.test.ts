@@ -255,6 +255,25 @@ describe('The turn of Lambda handlers', () => {
     await expect.poll(() => history).toContain('deleted 1');
   });
 
+  it('is not taken twice behind a wrapper that only sometimes passes its context on', async () => {
+    const queueName = await openQueue();
+    await send(queueName, ['1', '2']);
+    const lambda = fromLambda(async () => {});
+    let calls = 0;
+    const { history } = startConsumer({
+      source: sourceOf(queueName),
+      batchSize: 1,
+      concurrency: 1,
+      batchHandler(messages, context) {
+        const { signal, fail, isHeldBack, timeoutMs } = context;
+        const own = { signal: AbortSignal.any([signal]), fail, isHeldBack, queueName, timeoutMs };
+        calls += 1;
+        return lambda(messages, calls === 1 ? context : own);
+      },
+    });
+    await expect.poll(() => history).toEqual(expect.arrayContaining(['deleted 1', 'deleted 2']));
+  });
+
   it('is kept until every invocation of a call has ended', async () => {
     const queueName = await openQueue();
     await send(queueName, ['1', '2']);

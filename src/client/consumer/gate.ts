@@ -28,6 +28,12 @@ export function gateOf(context: unknown): Gate | undefined {
   return gate?.isOver ? undefined : gate;
 }
 
+/** The batch calls that have not ended, each with the receipt handles of its messages. */
+export const openBatches: Map<Gate, ReadonlyMap<unknown, unknown>> = perProcess(
+  'openBatches',
+  () => new Map(),
+);
+
 const needingTurn = perProcess('needingTurn', () => new WeakSet<object>());
 
 /**

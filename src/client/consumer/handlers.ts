@@ -4,7 +4,7 @@ import type { Message } from '../message.ts';
 import type { Batch } from './batch.ts';
 import type { Delivery } from './delivery.ts';
 import { HandlerFailure } from './errors.ts';
-import { type Gate, gateKey } from './gate.ts';
+import { type Gate, gateKey, openBatches } from './gate.ts';
 import type { HandlerCall } from './handler-call.ts';
 import {
   type BatchContext,
@@ -111,10 +111,12 @@ function forBatches<Transaction>(
               }
             },
           );
+    openBatches.set(call, byHandle);
     try {
       await (tracing?.handleBatch?.(queueName, messages, run) ?? run());
     } finally {
       isOver = true;
+      openBatches.delete(call);
     }
   };
 }

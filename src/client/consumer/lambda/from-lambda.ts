@@ -1,6 +1,6 @@
 import type { Message } from '../../message.ts';
 import { abortable } from '../../waits.ts';
-import { type Gate, gateOf, lambdaTurn, markNeedsTurn } from '../gate.ts';
+import { type Gate, gateOf, lambdaTurn, markNeedsTurn, openBatches } from '../gate.ts';
 import type { BatchContext, BatchHandler } from '../options.ts';
 import {
   type Callback,
@@ -49,11 +49,21 @@ export function fromLambda(handler: LambdaHandler, options: LambdaOptions = {}):
     if (gate !== undefined) {
       return await gate.inTurn(() => handle(messages, context));
     }
-    await lambdaTurn().acquire();
-    try {
+    // A wrapper may have hidden the gate of a call that already holds the turn.
+    const [hidden] =
+      [...openBatches].find(([, handles]) => handles.has(messages[0]?.receiptHandle)) ?? [];
+    const handleUntilAborted = async (): Promise<void> => {
+      hidden?.pass();
       context.signal.throwIfAborted();
       // An invocation that hangs must not keep its turn.
       await abortable(handle(messages, context), context.signal);
+    };
+    if (hidden !== undefined) {
+      return await hidden.inTurn(handleUntilAborted);
+    }
+    await lambdaTurn().acquire();
+    try {
+      await handleUntilAborted();
     } finally {
       lambdaTurn().release();
     }
