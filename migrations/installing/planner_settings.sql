@@ -16,7 +16,7 @@ declare
       '_check_due_messages _end_move _find_noisy_groups _finish_receive _has_more_traffic_than _low_water_marks
       _given_back_low_water_mark _receive_messages_for_consumer
       _cancel_keyed_message _merge_keyed_copy _reap_message_keys _require_no_keys _store_keyed_message
-      _reap_delivery_failures _reap_spent_tokens _report_reached_limit _set_queue_limits
+      _reap_delivery_failures _reap_spent_tokens _report_reached_limit
       _claim_schedule_runs _lock_schedule list_schedules
       _count_hidden_messages _number_messages _try_to_add_to_group
       _count_by_source _count_retries _locate_messages _message_sources

@@ -64,26 +64,14 @@ begin
       p_room := trunkline._find_room(p_queue, p_room.messages, p_now);
       p_room.unsettled_before := null;
       p_room.is_settled := true;
-    elsif v_is_first and p_queue.counted_since_version is null then
-      -- A limit from before the log has no list. A timeout that is being extended ends after the commit horizon.
+    elsif v_is_first then
+      -- The log lacks messages from before the limit. A timeout that is being extended ends after the commit horizon.
       p_room.lapsed_ids := array((
         select id from trunkline.messages
         where queue_id = p_queue.id and visible_at > '-infinity' and receipt_nonce is not null
           and visible_at >= least(p_now, (select horizon_at from trunkline.commit_horizon order by version desc limit 1))
         order by visible_at
       ) except select unnest(p_room.held_ids));
-    elsif v_is_first then
-      -- A message from before the limit may look visible while an open transaction extends its timeout. Later counts
-      -- find it in this one's list.
-      select array_agg(message.id) into p_room.lapsed_ids
-      from trunkline.limited_receives as logged, unnest(
-        logged.ids - (select coalesce(range_agg(int8range(id, id + 1)), '{}') from unnest(p_room.held_ids) as id)
-      ) as part (ids), lateral (
-        select id from trunkline.messages
-        where queue_id = p_queue.id and id >= lower(part.ids) and id < upper(part.ids) and receipt_nonce is not null
-        order by id
-      ) as message
-      where (logged.queue_key, logged.seat, logged.version) = (p_room.queue_key, 0, p_queue.counted_since_version);
     end if;
   end if;
   if p_room.lapsed_ids is not null then

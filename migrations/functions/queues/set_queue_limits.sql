@@ -46,15 +46,10 @@ begin
         when queue.max_in_flight is null then coalesce(queue.limits_version, 0) + 1 else queue.counted_since_version
       end
   where queue.id = p_queue_id;
-  if v_queue.max_in_flight is null and (v_queue.max_per_second is null or p_max_in_flight is not null) then
-    -- _confirm_no_limits conflicts with this row. It also lists the held messages for _complete_count.
-    insert into trunkline.limited_receives (queue_key, seat, version, messages, received_at, ids)
-    select
-      trunkline._limits_key(v_queue.receipt_key), 0, coalesce(v_queue.limits_version, 0) + 1, 0, now(),
-      range_agg(int8range(held.id, held.id + 1))
-    from unnest(
-      case when p_max_in_flight is not null then (trunkline._count_held(v_queue, null, clock_timestamp())).held_ids end
-    ) as held (id)
+  if v_queue.max_in_flight is null and v_queue.max_per_second is null then
+    -- _confirm_no_limits conflicts with this row.
+    insert into trunkline.limited_receives (queue_key, seat, version, messages, received_at)
+    values (trunkline._limits_key(v_queue.receipt_key), 0, coalesce(v_queue.limits_version, 0) + 1, 0, now())
     on conflict do nothing;
   end if;
   -- An empty count delta wakes long polls.
