@@ -28,6 +28,13 @@ it('shares state between a pg Pool and the ORMs on it', () => {
   expect(stateOf(new Pool())).not.toBe(stateOf(pool));
 });
 
+it('rejects a Drizzle database without its sql tag', () => {
+  // @ts-expect-error The second argument is missing.
+  expect(() => fromDrizzle(drizzle(new Pool()))).toThrow(
+    new TypeError('fromDrizzle needs the sql tag of drizzle-orm: fromDrizzle(db, sql).'),
+  );
+});
+
 it.each([
   ['Drizzle on pg', () => fromDrizzle(drizzle(new Pool({ max: 7 })), sql), undefined],
   ['postgres.js', () => fromPostgresJs(postgres({ max: 7 })), undefined],

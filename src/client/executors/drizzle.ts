@@ -17,6 +17,9 @@ export function fromDrizzle<Query, Transaction extends DrizzleExecutor<Query>>(
   database: DrizzleDatabase<Query, Transaction>,
   sql: (strings: TemplateStringsArray, ...values: unknown[]) => Query,
 ): Connection<Transaction> {
+  if (typeof sql !== 'function') {
+    throw new TypeError('fromDrizzle needs the sql tag of drizzle-orm: fromDrizzle(db, sql).');
+  }
   const executor = (on: DrizzleExecutor<Query>): Executor => ({
     async query(text, values) {
       const { parts, ordered } = splitAtPlaceholders(text, values);
