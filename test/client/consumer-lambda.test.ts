@@ -8,6 +8,7 @@ import {
   fromLambda,
   type LambdaHandler,
   type LambdaOptions,
+  RetryLaterError,
 } from '../../src/client/index.ts';
 import { gate, startConsumer } from '../support/consuming.ts';
 import { numbered, useConsumedQueues } from './consumed-queues.ts';
@@ -272,6 +273,45 @@ describe('The turn of Lambda handlers', () => {
       },
     });
     await expect.poll(() => history).toEqual(expect.arrayContaining(['deleted 1', 'deleted 2']));
+  });
+
+  it('is not taken twice behind a wrapper that has filtered out every message', async () => {
+    const queueName = await openQueue();
+    await send(queueName, ['1', 'ping', '2']);
+    const lambda = fromLambda(async () => {});
+    const { history } = startConsumer({
+      source: sourceOf(queueName),
+      batchSize: 1,
+      concurrency: 1,
+      batchHandler: (messages, { signal, fail, isHeldBack, timeoutMs }) =>
+        lambda(
+          messages.filter(({ body }) => body !== 'ping'),
+          { signal: AbortSignal.any([signal]), fail, isHeldBack, queueName, timeoutMs },
+        ),
+    });
+    await expect.poll(() => history).toEqual(expect.arrayContaining(['deleted ping', 'deleted 2']));
+  });
+
+  it('reaches a transactional handler while other consumers are always in line', async () => {
+    for (const body of numbered(3)) {
+      const busy = await openQueue();
+      await send(busy, [body]);
+      await startConsumer({
+        source: sourceOf(busy),
+        batchHandler: fromLambda(async () => {
+          await sleep(300);
+          throw new RetryLaterError(0);
+        }),
+      }).saw(`released ${body}`);
+    }
+    const queueName = await openQueue();
+    await send(queueName, ['1']);
+    const lambda = fromLambda(async () => {});
+    const { history } = startConsumer({
+      source: sourceOf(queueName),
+      transactionalBatchHandler: (messages, _transaction, context) => lambda(messages, context),
+    });
+    await expect.poll(() => history).toContain('deleted 1');
   });
 
   it('is kept until every invocation of a call has ended', async () => {

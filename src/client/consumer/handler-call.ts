@@ -25,6 +25,11 @@ export interface CallScope {
   reporter: Reporter;
   /** Whether giving a message back costs it nothing. */
   canGiveBack: boolean;
+  /**
+   * How long a call waits for the Lambda turn, if its slot does not include it. A call that gives up loses its place in
+   * the line, so the next one waits twice as long, or a transactional handler might never get a turn.
+   */
+  turnWaitMs: number;
   /** A wrapper has hidden from the consumer that its handler needs the Lambda turn. */
   onTurnNeeded(): void;
 }
@@ -249,8 +254,9 @@ export class HandlerCall implements Gate {
       return;
     }
     clearTimeout(this.#timer);
-    const limitMs = this.#scope.canGiveBack ? maxWaitMs : Number.POSITIVE_INFINITY;
+    const limitMs = this.#scope.canGiveBack ? this.#scope.turnWaitMs : Number.POSITIVE_INFINITY;
     const isGranted = await endsWithin(abortable(granted, this.signal), limitMs).catch(() => false);
+    this.#scope.turnWaitMs = isGranted ? maxWaitMs : 2 * limitMs;
     this.#startTimer();
     if (!isGranted) {
       void granted.then(() => lambdaTurn().release());

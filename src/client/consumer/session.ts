@@ -21,7 +21,7 @@ import { Receiver } from './receiver.ts';
 import type { Reporter } from './reporter.ts';
 import { type Slot, Slots } from './slots.ts';
 import type { Exchange, ExchangeReport, MinimalSource, TransactionPermits } from './source.ts';
-import { Waiting } from './waiting.ts';
+import { maxWaitMs, Waiting } from './waiting.ts';
 
 /** How long a stop waits for the messages of abandoned handlers to be released, and for background statements. */
 const cleanupTimeoutMs = 1_000;
@@ -141,7 +141,14 @@ export class Session<Transaction> {
     this.#isolation = new Isolation(settings);
     this.#callHandler = toCallHandler(options, settings);
     const onTurnNeeded = (): void => this.#slots.includeTurn();
-    this.#scope = { settings, heartbeat, reporter, canGiveBack: canExchange, onTurnNeeded };
+    this.#scope = {
+      settings,
+      heartbeat,
+      reporter,
+      canGiveBack: canExchange,
+      turnWaitMs: maxWaitMs,
+      onTurnNeeded,
+    };
     this.#deletions = deletions;
     this.#outcomes = new Outcomes({ source, settings, reporter, calls, heartbeat, deletions });
     this.#advance();

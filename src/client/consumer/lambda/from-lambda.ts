@@ -49,9 +49,15 @@ export function fromLambda(handler: LambdaHandler, options: LambdaOptions = {}):
     if (gate !== undefined) {
       return await gate.inTurn(() => handle(messages, context));
     }
-    // A wrapper may have hidden the gate of a call that already holds the turn.
+    // A wrapper may have hidden the gate of a call that already holds the turn. Only its messages can identify that
+    // call, and Lambda never invokes a function without any.
+    if (messages.length === 0) {
+      return;
+    }
     const [hidden] =
-      [...openBatches].find(([, handles]) => handles.has(messages[0]?.receiptHandle)) ?? [];
+      [...openBatches].find(([, handles]) =>
+        messages.some(({ receiptHandle }) => handles.has(receiptHandle)),
+      ) ?? [];
     const handleUntilAborted = async (): Promise<void> => {
       hidden?.pass();
       context.signal.throwIfAborted();
