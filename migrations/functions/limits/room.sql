@@ -64,7 +64,8 @@ begin
       p_room := trunkline._find_room(p_queue, p_room.messages, p_now);
       p_room.unsettled_before := null;
       p_room.is_settled := true;
-    elsif v_is_first then
+    end if;
+    if v_is_first and p_room.held_ids is not null then
       -- The log lacks messages from before the limit. A timeout that is being extended ends after the commit horizon.
       p_room.lapsed_ids := array((
         select id from trunkline.messages

@@ -199,6 +199,20 @@ describe('An open transaction', () => {
     },
   );
 
+  it('keeps such a slot from a receive whose transaction is older', async () => {
+    const queue = await LimitedQueue.create(pool, {});
+    const [handle = ''] = await queue.receive({ limit: 1 });
+    await pool.query('update trunkline.queues set max_in_flight = 1 where name = $1', [queue.name]);
+    const older = await openTransaction();
+    await older.client.query('select pg_current_xact_id()');
+    const open = await openTransaction();
+    expect(await queue.changeVisibility(handle, 30, 29, open.client)).toBe('changed');
+    expect(await queue.count({ at: 31, on: older.client })).toBe(0);
+    await open.rollback();
+    expect(await queue.count({ at: 31, on: older.client })).toBe(1);
+    await older.rollback();
+  });
+
   it('does not wake long polls for a slot that it has taken', async () => {
     const queue = await LimitedQueue.create(pool, { maxInFlight: 1 });
     await queue.delete(await queue.receive());
