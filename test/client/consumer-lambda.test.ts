@@ -275,7 +275,10 @@ describe('The turn of Lambda handlers', () => {
     await expect.poll(() => history).toEqual(expect.arrayContaining(['deleted 1', 'deleted 2']));
   });
 
-  it('is not taken twice behind a wrapper that has filtered out every message', async () => {
+  it.each([
+    ['filtered out every message', []],
+    ['replaced every receipt handle', [{ receiptHandle: 'own' }]],
+  ])('is not taken twice behind a wrapper that has %s', async (_case, replacements) => {
     const queueName = await openQueue();
     await send(queueName, ['1', 'ping', '2']);
     const lambda = fromLambda(async () => {});
@@ -285,11 +288,42 @@ describe('The turn of Lambda handlers', () => {
       concurrency: 1,
       batchHandler: (messages, { signal, fail, isHeldBack, timeoutMs }) =>
         lambda(
-          messages.filter(({ body }) => body !== 'ping'),
+          messages.flatMap((message) =>
+            message.body === 'ping' ? replacements.map((own) => ({ ...message, ...own })) : message,
+          ),
           { signal: AbortSignal.any([signal]), fail, isHeldBack, queueName, timeoutMs },
         ),
     });
     await expect.poll(() => history).toEqual(expect.arrayContaining(['deleted ping', 'deleted 2']));
+  });
+
+  it('keeps an invocation without a gate from overlapping with others', async () => {
+    const queueName = await openQueue();
+    await send(queueName, numbered(5));
+    let running = 0;
+    const seen: number[] = [];
+    const lambda = fromLambda(async () => {
+      seen.push(++running);
+      await sleep(20);
+      running -= 1;
+    });
+    startConsumer({
+      source: sourceOf(queueName),
+      batchSize: 1,
+      concurrency: 1,
+      batchHandler: async (messages, context) => {
+        const { fail, isHeldBack, timeoutMs } = context;
+        const own = {
+          signal: new AbortController().signal,
+          fail,
+          isHeldBack,
+          queueName,
+          timeoutMs,
+        };
+        await Promise.all([lambda(messages, context), lambda([], own)]);
+      },
+    });
+    await expect.poll(() => seen).toEqual(Array(10).fill(1));
   });
 
   it('reaches a transactional handler while other consumers are always in line', async () => {

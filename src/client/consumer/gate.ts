@@ -1,4 +1,5 @@
 import { perProcess } from '../copies.ts';
+import type { Message } from '../message.ts';
 import { Semaphore } from './semaphore.ts';
 
 /**
@@ -6,6 +7,7 @@ import { Semaphore } from './semaphore.ts';
  * anything before it calls the application's handler has to pass the gate again.
  */
 export interface Gate {
+  readonly signal: AbortSignal;
   /** Whether the call has ended in the ordinary way, so that the consumer has no say in what its handler goes on to do. */
   readonly isOver: boolean;
   /** Whether a message has failed in a transaction, so that the consumer will repeat the call with the other messages. */
@@ -21,10 +23,14 @@ export interface Gate {
 export const gateKey: unique symbol = Symbol.for('trunkline.gate');
 
 /** Returns undefined if no consumer is waiting for the handler, as in an application's unit test. */
-export function gateOf(context: unknown): Gate | undefined {
-  // A wrapper that builds a context of its own usually passes the signal on.
+export function gateOf(context: unknown, messages: readonly Message[] = []): Gate | undefined {
+  // A wrapper that builds a context of its own usually passes on the signal or the messages.
   const gate: Gate | undefined =
-    Object(context)[gateKey] ?? Object(Object(context).signal)[gateKey];
+    Object(context)[gateKey] ??
+    Object(Object(context).signal)[gateKey] ??
+    [...openBatches].find(([, handles]) =>
+      messages.some(({ receiptHandle }) => handles.has(receiptHandle)),
+    )?.[0];
   return gate?.isOver ? undefined : gate;
 }
 

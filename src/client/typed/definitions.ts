@@ -163,8 +163,9 @@ function define<Kind extends 'queue' | 'topic', Input, Output>(
         const valid = typed.filter(
           (message): message is TypedMessage<Output> => !!message && !context.isHeldBack(message),
         );
-        if (valid.length > 0 && !gateOf(context)?.mustRollBack) {
-          gateOf(context)?.pass();
+        const gate = gateOf(context, messages);
+        if (valid.length > 0 && !gate?.mustRollBack) {
+          gate?.pass();
           await handle(valid, ...rest);
         }
       };

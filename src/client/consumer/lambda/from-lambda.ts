@@ -1,7 +1,9 @@
+import { perProcess } from '../../copies.ts';
 import type { Message } from '../../message.ts';
 import { abortable } from '../../waits.ts';
-import { type Gate, gateOf, lambdaTurn, markNeedsTurn, openBatches } from '../gate.ts';
+import { type Gate, gateOf, markNeedsTurn } from '../gate.ts';
 import type { BatchContext, BatchHandler } from '../options.ts';
+import { Semaphore } from '../semaphore.ts';
 import {
   type Callback,
   type LambdaHandler,
@@ -31,7 +33,7 @@ export function fromLambda(handler: LambdaHandler, options: LambdaOptions = {}):
     throw new TypeError('fromLambda needs the handler function of a Lambda.');
   }
   const handle: BatchHandler = async (messages, context) => {
-    gateOf(context)?.pass();
+    gateOf(context, messages)?.pass();
     const failed = failedIds(await invoke(handler, options, messages, context), messages);
     for (const message of messages.filter(({ messageId }) => failed.has(messageId))) {
       // A wrapper's own `fail` may be asynchronous.
@@ -45,37 +47,32 @@ export function fromLambda(handler: LambdaHandler, options: LambdaOptions = {}):
     return handle;
   }
   const handleInTurn: BatchHandler = async (messages, context) => {
-    const gate = gateOf(context);
-    if (gate !== undefined) {
-      return await gate.inTurn(() => handle(messages, context));
-    }
-    // A wrapper may have hidden the gate of a call that already holds the turn. Only its messages can identify that
-    // call, and Lambda never invokes a function without any.
-    if (messages.length === 0) {
-      return;
-    }
-    const [hidden] =
-      [...openBatches].find(([, handles]) =>
-        messages.some(({ receiptHandle }) => handles.has(receiptHandle)),
-      ) ?? [];
-    const handleUntilAborted = async (): Promise<void> => {
-      hidden?.pass();
-      context.signal.throwIfAborted();
-      // An invocation that hangs must not keep its turn.
-      await abortable(handle(messages, context), context.signal);
-    };
-    if (hidden !== undefined) {
-      return await hidden.inTurn(handleUntilAborted);
-    }
-    await lambdaTurn().acquire();
-    try {
-      await handleUntilAborted();
-    } finally {
-      lambdaTurn().release();
-    }
+    const gate = gateOf(context, messages);
+    const run = (): Promise<void> => runAlone(() => handle(messages, context), context, gate);
+    await (gate === undefined ? run() : gate.inTurn(run));
   };
   markNeedsTurn(handleInTurn);
   return Object.assign(handleInTurn, { maxConcurrency: 1 });
+}
+
+/**
+ * Keeps invocations from overlapping, also those without a gate. These cannot wait for the turn instead, because a
+ * wrapper may have hidden the gate of a call that holds it.
+ */
+async function runAlone(
+  run: () => Promise<void>,
+  { signal }: BatchContext,
+  gate: Gate | undefined,
+): Promise<void> {
+  const lock = perProcess('lambdaInvocation', () => new Semaphore(1));
+  await lock.acquire();
+  const isConsumersSignal = signal === gate?.signal;
+  const invocation = signal.aborted && !isConsumersSignal ? Promise.reject(signal.reason) : run();
+  // An invocation that hangs must not keep the lock.
+  const ended = abortable(abortable(invocation, signal), gate?.signal ?? signal);
+  void ended.catch(() => {}).then(() => lock.release());
+  // After its own signal, a consumer still waits briefly for the result.
+  await (isConsumersSignal ? invocation : ended);
 }
 
 /** Resolves to the handler's response once it has reported one: by a promise, a callback, or if certain, a return. */
@@ -87,7 +84,7 @@ function invoke(
 ): Promise<unknown> {
   const arn = eventSourceArn ?? `arn:aws:sqs:us-east-1:000000000000:${context.queueName}`;
   const event = { Records: messages.map((message) => toRecord(message, arn)) };
-  const gate = gateOf(context);
+  const gate = gateOf(context, messages);
   const timers: NodeJS.Timeout[] = [];
   let stage: 'called' | 'awaited' | 'returned' | 'resolved' | 'reported' = 'called';
   return new Promise((resolve, reject) => {
