@@ -33,10 +33,15 @@ export function membersOf(
   if (!(node.value instanceof Map)) {
     throw errorAt(path, node.line, expected());
   }
-  for (const [name, { line }] of node.value) {
+  for (const [name, { line, value }] of node.value) {
     // As in Compose files, x- keys hold anchors.
     if (allowed && !allowed.includes(name) && !name.startsWith('x-')) {
-      throw errorAt(path, line, `${expected()} Found ${JSON.stringify(name.slice(0, 80))}.`);
+      // Between braces, YAML reads what follows a comma as a key without a value.
+      const hint =
+        value === null && line === node.line
+          ? ' A value with a comma in it must be in quotes.'
+          : '';
+      throw errorAt(path, line, `${expected()} Found ${JSON.stringify(name.slice(0, 80))}.${hint}`);
     }
   }
   return node.value;

@@ -1,4 +1,4 @@
-import { Trunkline } from '../../client/index.ts';
+import { Trunkline, TrunklineError } from '../../client/index.ts';
 import type { CreateScheduleRequest, Schedule } from '../../client/schedules/requests.ts';
 import { InputError } from '../../config/input/input-error.ts';
 import { isUnavailable } from '../../engine/routing/database-set.ts';
@@ -73,13 +73,27 @@ async function planSchedule(
       change: { type: 'schedule', name, isNew: !present, attributes, tags: [] },
       targets: queueName === undefined ? [] : [{ accountId, name: queueName }],
       async apply(trunkline) {
-        await at({ name, place, attributePlaces: {} }, trunkline.createSchedule(request));
+        await at({ name, place, attributePlaces: {} }, create(trunkline, request));
         for (const { text, isAboutMaintenance } of takeWarnings()) {
           log(isAboutMaintenance ? text : `${place}: ${name}: ${text}`);
         }
       },
     },
   ];
+}
+
+/** Names a missing target, which the database's error does not, because it uses the words of AWS. */
+async function create(trunkline: Trunkline, request: CreateScheduleRequest): Promise<void> {
+  try {
+    await trunkline.createSchedule(request);
+  } catch (error) {
+    if (error instanceof TrunklineError && ['QueueDoesNotExist', 'NotFound'].includes(error.code)) {
+      const { queueName, topicName } = request;
+      const target = queueName === undefined ? `topic ${topicName}` : `queue ${queueName}`;
+      error.message = `The ${target} does not exist. Declare it in the file, or create it first.`;
+    }
+    throw error;
+  }
 }
 
 async function hasEnded(

@@ -58,7 +58,23 @@ it.each([
   ['{ queueName: other, messageBody: x }', /:3: The schedule wrong needs cron and messageBody/],
   ['{ queueName: other, messageBody: x, sendAt: 2030-01-01 }', /:3: Only .* Found "sendAt"/],
   ['{ queueName: other, messageBody: x, cron: 61 * * * * }', /:3: wrong: .*61/],
-  ['{ queueName: missing, messageBody: x, cron: 0 * * * * }', /:3: wrong: .*does not exist/],
+  [
+    '{ queueName: missing, messageBody: x, cron: 0 * * * * }',
+    /:3: wrong: The queue missing does not exist/,
+  ],
+  [
+    '{ topicName: missing, messageBody: x, cron: 0 * * * * }',
+    /:3: wrong: The topic missing does not exist/,
+  ],
+  [
+    '{ queueName: other, messageBody: x, cron: 0 9,17 * * * }',
+    /:3: .*Found "17 \* \* \*".* comma .* quotes/,
+  ],
+  [
+    '{ queueName: other, messageBody: Hello, world, cron: 0 * * * * }',
+    /Found "world".* comma .* quotes/,
+  ],
+  ['{ queueName: other, messageBody: x, timezone: UTC }', /Found "timezone"\.$/],
   ['{ queueName: [other], messageBody: x, cron: 0 * * * * }', /:3: queueName must be a string/],
 ])('refuses %s, and then changes nothing', async (schedule, message) => {
   await expect(apply(`queues: { other: {} }\nschedules:\n  wrong: ${schedule}`)).rejects.toThrow(
