@@ -131,6 +131,12 @@ function createCommand(parser: Parser): void {
         .options(fieldOptions),
     (given) =>
       withDatabases('all', async (context) => {
+        // This comes first, or the command would wait for a message on standard input before it fails.
+        if (given.queue === undefined && given.topic === undefined) {
+          throw new CommandError(
+            'Pass --queue or --topic. To change only some fields of a schedule, use `trunkline schedules update`.',
+          );
+        }
         const request = {
           ...readFields(given),
           messageBody: given.message ?? (await readStandardInput()),

@@ -46,6 +46,7 @@ it('changes one field, and prints what a replacement changed', async () => {
     { name: 'messageGroupId', before: 'g', after: '' },
     { name: 'owner', before: expect.any(String), after: 'trunkline_messages' },
   ]);
+  expect(await run('create daily --cron 0_5_*_*_*', 1)).toContain('trunkline schedules update');
   expect(await run('update daily')).toContain('Nothing changed.');
   expect(await run('create daily x --queue reports --cron 0_4_*_*_*')).toMatch(
     /timeZone: Asia\/Tokyo → UTC\n +missedRuns: skip → once\n +owner: .*\n +attribute a: 1 → \(none\)/,
