@@ -94,7 +94,7 @@ export async function checkSchedules({ pool, viewer }: CheckedDatabase): Promise
     findings.push({
       level: 'problem',
       about,
-      text: `A schedule has been due for ${Math.round(lagSeconds)} seconds. Check that maintenance runs on this release, and that no open transaction has changed the schedule.`,
+      text: `A schedule has been due for ${Math.round(lagSeconds)} seconds. Check that maintenance is running and is not from an older version of Trunkline, and that no open transaction has changed the schedule.`,
     });
   }
   return findings.length > 0
