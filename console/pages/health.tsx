@@ -9,7 +9,7 @@ const pauseMs = 10_000;
 const levels = [
   { level: 'problem', title: 'Problems', mark: '✕' },
   { level: 'notice', title: 'Worth a look', mark: '!' },
-  { level: 'ok', title: 'In order', mark: '✓' },
+  { level: 'ok', title: 'Passed', mark: '✓' },
 ] as const;
 
 export function HealthPage() {

@@ -10,7 +10,7 @@ import { useRowKeys, useShortcut } from '../parts/shortcuts.tsx';
 import { Empty, Failure } from '../parts/states.tsx';
 import { Switch } from '../parts/switch.tsx';
 import { useTitle } from '../parts/title.ts';
-import { useCanChange } from '../session.ts';
+import { useCanChange, useEmptyTitle } from '../session.ts';
 import { CreateQueue } from './create-queue.tsx';
 import { QueueTable, useOrder } from './queue-table.tsx';
 
@@ -27,6 +27,7 @@ const labels = {
 
 export function QueuesPage() {
   useTitle('Queues');
+  const emptyTitle = useEmptyTitle('queues');
   useRowKeys();
   const { filters, setFilters } = useFilters();
   const { search = '', show: wanted = 'all' } = filters;
@@ -73,7 +74,7 @@ export function QueuesPage() {
       </div>
       {error && <Failure error={error} />}
       {isEmpty ? (
-        <Empty title="There are no queues yet">
+        <Empty title={emptyTitle}>
           <p>Create one here, or let your program do it with CreateQueue.</p>
         </Empty>
       ) : (

@@ -6,7 +6,7 @@ const nextSteps: Record<string, string> = {
   NoAnswer: 'Check that Trunkline runs. Until then the page shows what it last knew.',
   AccessDenied:
     'If this names a database role, grant it the privilege. Otherwise, sign in with an access key whose policy allows it.',
-  QueueDoesNotExist: 'It may have been deleted. The list of queues has all that exist.',
+  QueueDoesNotExist: 'Check the spelling of its name. It may also have been deleted.',
 };
 
 export function Failure({ error }: { error: ApiError }) {

@@ -16,7 +16,7 @@ import { useRowKeys, useShortcut } from '../../parts/shortcuts.tsx';
 import { Empty, Failure } from '../../parts/states.tsx';
 import { Switch } from '../../parts/switch.tsx';
 import { useTitle } from '../../parts/title.ts';
-import { useCanChange } from '../../session.ts';
+import { useCanChange, useEmptyTitle } from '../../session.ts';
 import { ActionButtons, ActionDialog, type ChosenAction } from './actions.tsx';
 
 const pauseMs = 5000;
@@ -29,6 +29,7 @@ const columns = ['Name', 'Sends to', 'Repeats', 'Last run', 'Next run'];
 
 export function SchedulesPage() {
   useTitle('Schedules');
+  const emptyTitle = useEmptyTitle('schedules');
   useRowKeys();
   const { filters, setFilters } = useFilters();
   const { prefix, kind = 'all' } = filters;
@@ -106,7 +107,7 @@ export function SchedulesPage() {
         </p>
       )}
       {data?.schedules.length === 0 && offset === 0 && (
-        <Empty title={prefix || kind !== 'all' ? 'No matching schedules' : 'No schedules yet'}>
+        <Empty title={prefix || kind !== 'all' ? 'No matching schedules' : emptyTitle}>
           <p>
             Create one with <code>trunkline.create_schedule</code>, the library, the command line or
             the queues file.

@@ -8,13 +8,14 @@ import { Pager, useOffset } from '../../parts/pager.tsx';
 import { useRowKeys, useShortcut } from '../../parts/shortcuts.tsx';
 import { Empty, Failure } from '../../parts/states.tsx';
 import { useTitle } from '../../parts/title.ts';
-import { useCanChange } from '../../session.ts';
+import { useCanChange, useEmptyTitle } from '../../session.ts';
 import { CreateTopic } from './create-topic.tsx';
 import { FilterTester } from './filter-tester.tsx';
 import { limit, pauseMs, Topic } from './topic.tsx';
 
 export function TopicsPage() {
   useTitle('Topics');
+  const emptyTitle = useEmptyTitle('topics');
   useRowKeys();
   const { filters, setFilters } = useFilters();
   const { prefix, topic, page } = filters;
@@ -75,7 +76,7 @@ export function TopicsPage() {
         </nav>
         {selected && <Topic key={selected} name={selected} onTest={setTested} />}
         {data && !selected && offset === 0 && (
-          <Empty title={prefix ? 'No matching topics' : 'No topics yet'}>
+          <Empty title={prefix ? 'No matching topics' : emptyTitle}>
             <p>A topic copies each message to the queues that subscribe to it.</p>
           </Empty>
         )}

@@ -31,7 +31,7 @@ export function Subscribe({ name, topic, onClose }: SubscribeProps) {
     const [queueName, filter, deadLetterQueue] = [field('queue'), field('filter'), field('dead')];
     // SNS accepts a queue that does not exist, so look for typos here. A key may lack the permission to look.
     const names = form.has('allow') || !session?.userName ? [queueName, deadLetterQueue] : [];
-    const queues = await Promise.all([...new Set(names)].filter(Boolean).map(readQueue));
+    const queues = await Promise.all([...new Set(names)].filter(Boolean).map(readNamedQueue));
     const changed: QueueDetails[] = [];
     let isRequested = false;
     try {
@@ -111,6 +111,15 @@ export function Subscribe({ name, topic, onClose }: SubscribeProps) {
       )}
     </FormDialog>
   );
+}
+
+/** The form has two queues, and the server's error does not say which one is missing. */
+function readNamedQueue(name: string): Promise<QueueDetails> {
+  return readQueue(name).catch((error: unknown) => {
+    throw error instanceof ApiError && error.code === 'QueueDoesNotExist'
+      ? new ApiError(error.status, error.code, `The queue ${name} does not exist.`)
+      : error;
+  });
 }
 
 async function mayBeSubscribed(topicName: string, queueName: string): Promise<boolean> {

@@ -54,6 +54,12 @@ describe.runIf(hasBrowser)('A failed Subscribe', () => {
     expect(await form.submit()).toEqual(restoredAfter('FilterPolicy'));
   });
 
+  it('names the queue that does not exist', async () => {
+    const form = await openForm('typo');
+    await form.dialog.getByLabel('Dead-letter queue').fill('typo-daed');
+    expect(await form.submit()).toEqual(restoredAfter('The queue typo-daed does not exist.'));
+  });
+
   it('restores the first policy if the key may not change the second', async () => {
     const denial = { Action: 'sqs:SetQueueAttributes', Resource: 'arn:aws:sqs:*:*:denied-dead' };
     const key = await new TestKeys(database).issue(
