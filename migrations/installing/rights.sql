@@ -79,6 +79,21 @@ begin
     end loop;
   end loop;
 
+  -- A function that gains an argument is dropped and created again. Direct grants must survive that too.
+  for v_clause in
+    with former as (
+      select * from json_to_recordset(v_before) as object (id oid, name text, grantees oid[])
+    )
+    select distinct format('%s to %I', added.clause, holder.rolname)
+    from trunkline._grantable_objects() as added
+    join former as dropped on dropped.name = added.name and not exists (select from pg_proc where oid = dropped.id)
+    join pg_roles as holder on holder.oid = any (dropped.grantees)
+    where added.id not in (select id from former)
+      and not exists (select from former where former.name = added.name and holder.oid <> all (former.grantees))
+  loop
+    execute 'grant ' || v_clause;
+  end loop;
+
   -- A view calls functions as its reader, who may have direct grants. A new call must not lock that reader out.
   for v_clause in
     with called as (
