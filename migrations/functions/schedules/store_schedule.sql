@@ -1,4 +1,5 @@
 -- Returns a new schedule of the caller. Raises what a send of its message would raise, so that mistakes show at once.
+-- Its first run is the one after p_after, by default after now.
 create or replace function trunkline._accept_schedule(
   p_name text,
   p_queue_name text,
@@ -10,7 +11,8 @@ create or replace function trunkline._accept_schedule(
   p_missed_runs text,
   p_attributes jsonb,
   p_group_id text,
-  p_subject text
+  p_subject text,
+  p_after timestamptz default null
 )
 returns trunkline.schedules
 language plpgsql
@@ -61,7 +63,7 @@ begin
     v_new.cron := p_cron;
     v_new.time_zone := trunkline._require_time_zone(p_time_zone);
     v_new.missed_runs := coalesce(p_missed_runs, 'once');
-    v_new.due_at := trunkline._accept_cron(p_cron, v_new.time_zone, v_new.created_at);
+    v_new.due_at := trunkline._accept_cron(p_cron, v_new.time_zone, coalesce(p_after, v_new.created_at));
   end if;
   v_new.attempt_at := v_new.due_at;
 
@@ -113,15 +115,18 @@ set search_path = pg_catalog, pg_temp
 as $$
 declare
   v_old trunkline.schedules;
+  v_inserted trunkline.schedules;
 begin
   perform trunkline._warn_of_overdue_maintenance();
   -- Repeats only if the schedule was removed during the wait for its lock.
   loop
     insert into trunkline.schedule_names (account_id, name) values (p_new.account_id, p_new.name) on conflict do nothing;
     if found then
-      p_new.changed_at := clock_timestamp();
-      -- A former logical replica can lack names, but has a unique index instead.
-      insert into trunkline.schedules select (p_new).* on conflict do nothing;
+      -- A call that waited for an upgrade has a record without the new columns. The array converts it.
+      v_inserted := (array[p_new])[1];
+      v_inserted.changed_at := clock_timestamp();
+      -- A former logical replica can lack names, but its primary key is not versioned.
+      insert into trunkline.schedules select (v_inserted).* on conflict do nothing;
       if found then
         return p_new.due_at;
       end if;

@@ -45,10 +45,16 @@ begin
     coalesce(p_missed_runs, case when p_send_at is null then v_old.missed_runs end),
     coalesce(p_attributes, v_old.attributes),
     nullif(coalesce(p_group_id, v_old.group_id), ''),
-    nullif(coalesce(p_subject, case when p_queue_name is null then v_old.subject end), '')
+    nullif(coalesce(p_subject, case when p_queue_name is null then v_old.subject end), ''),
+    -- The pending run is kept if the timing is, and it may be the expression's last.
+    case
+      when (coalesce(p_cron, v_old.cron), coalesce(p_time_zone, v_old.time_zone)) = (v_old.cron, v_old.time_zone)
+      then v_old.due_at - interval '1 microsecond'
+    end
   );
   -- An owner that sends indirectly keeps its schedule when an administrator changes it.
-  v_new.is_indirect := v_new.is_indirect or v_old.is_indirect and v_owner = v_old_owner;
+  v_new.is_indirect := v_new.is_indirect
+    or v_old.is_indirect and v_owner = v_old_owner and pg_has_role(trunkline._caller(), current_user, 'usage');
   return trunkline._store_schedule(trunkline._with_schedule_owner(v_new, v_owner));
 end
 $$;

@@ -175,6 +175,20 @@ describe('An owner', () => {
     );
   });
 
+  it('lends send_indirect to no update of a member', async () => {
+    const { role: owner, session: indirect } = await roleWith(queue_name, 'send_indirect');
+    await pool.query(
+      `create function public.nudge() returns timestamptz language sql security definer
+      return trunkline.create_schedule('nudge', '${queue_name}', message_body => 'fixed', send_at => now())`,
+    );
+    await indirect.query('select public.nudge()');
+    const { role, session } = await memberOf(owner);
+    await select(pool, 'grant_queues', role, queue_name, ['send']);
+    await expect(
+      call(session, 'update_schedule', { schedule_name: 'nudge', message_body: 'chosen' }),
+    ).rejects.toThrow(`${owner} may not send`);
+  });
+
   it("is not lent to another role's update, which must take the schedule over", async () => {
     const schedule_name = await createSchedule(pool, { queue_name });
     const { role, session } = await roleWith(queue_name, 'send', 'receive');

@@ -75,6 +75,21 @@ describe('update_schedule', () => {
     expect(await read()).toMatchObject({ next_run_at: new Date('2020-01-01Z') });
   });
 
+  it('keeps the last run of an expression whose years are over', async () => {
+    await pool.query(
+      `update trunkline.schedules
+      set cron = 'cron(0 9 1 1 ? 2020)', due_at = '2020-01-01Z', missed_runs = 'once', created_by = 'dropped role'`,
+    );
+    await sendDue(pool);
+    await expect(update({ owner: 'trunkline_messages', time_zone: 'UTC' })).rejects.toThrow(
+      'never fires again',
+    );
+    await update({ owner: 'trunkline_messages' });
+    await sendDue(pool);
+    expect(await bodies(pool, queue_name)).toEqual([schedule_name]);
+    expect(await overview(pool, schedule_name)).toBeUndefined();
+  });
+
   it('refuses what create_schedule refuses, and a missing schedule', async () => {
     for (const given of [
       { cron: '61 * * * *' },
