@@ -7,26 +7,28 @@ lock table trunkline.settings;
 -- Keeps names unique, which a versioned key cannot. A row never changes, and is deleted with its schedule.
 create table trunkline.schedule_names (
   account_id text not null,
-  name text not null,
-  primary key (account_id, name)
+  name text not null
 ) with (
   autovacuum_vacuum_scale_factor = 0.01,
   autovacuum_vacuum_threshold = 1000,
   vacuum_truncate = false
 );
 insert into trunkline.schedule_names (account_id, name) select account_id, name from trunkline.schedules;
+-- Building the index afterwards is faster, and every request waits meanwhile.
+alter table trunkline.schedule_names add primary key (account_id, name);
 
 -- Every update sets it. No inlined function takes this table's row type, so the default can come with the column, which
 -- rewrites no row.
 alter table trunkline.schedules add column changed_at timestamptz not null default '-infinity';
-alter table trunkline.schedules drop constraint schedules_pkey, add primary key (account_id, name, changed_at);
 
--- A subscriber goes on applying the previous release's changes, which identify a row by its name alone.
+-- A subscriber keeps its key, because the previous release's changes identify a row by its name alone. If it ever
+-- publishes, it sends whole rows, which suit a subscriber with either key.
 do $$
 begin
   if exists (select from pg_catalog.pg_subscription_rel where srrelid = 'trunkline.schedules'::regclass) then
-    create unique index schedules_replica_idx on trunkline.schedules (account_id, name);
-    alter table trunkline.schedules replica identity using index schedules_replica_idx;
+    alter table trunkline.schedules replica identity full;
+  else
+    alter table trunkline.schedules drop constraint schedules_pkey, add primary key (account_id, name, changed_at);
   end if;
 end
 $$;

@@ -27,7 +27,7 @@ async function readBodies({ pool }: Pick<Database, 'pool'>, name: string): Promi
   return rows.map(({ body }) => body);
 }
 
-it('keeps names unique, also for calls that waited for the upgrade', async () => {
+it('completes calls that waited for the upgrade, and keeps their names unique', async () => {
   await restore(database.url);
   // The upgrade stops at its last step, with all its locks.
   await database.pool.query(
@@ -40,19 +40,57 @@ it('keeps names unique, also for calls that waited for the upgrade', async () =>
     await openParty(database),
     await openParty(database),
   ];
+  // A session that has compiled the functions waits later, when it already holds a row of the old type.
+  const changes = [
+    create('warm', 'waited'),
+    `select trunkline.pause_schedule('later')`,
+    `select trunkline.resume_schedule('paused')`,
+    `select trunkline.send_schedule_now('published')`,
+    `select trunkline.delete_schedule('due')`,
+  ];
+  const warmed = [];
+  for (const change of changes) {
+    const party = await openParty(database);
+    await party.client.query(`begin; ${change}; rollback`);
+    warmed.push({ party, change });
+  }
   await holder.client.query('select pg_advisory_lock(1)');
   const migrated = migrate(database.url);
   await untilStatementsWait(database.pool);
   const calls = [
     replacer.client.query(create('yearly', 'replaced')),
     creator.client.query(create('new', 'first')),
+    ...warmed.map(({ party, change }) => party.client.query(change)),
   ];
-  await Promise.all([replacer.untilBlocked(), creator.untilBlocked()]);
+  for (const party of [replacer, creator, ...warmed.map(({ party }) => party)]) {
+    await party.untilBlocked();
+  }
   await holder.client.query('select pg_advisory_unlock(1)');
   await Promise.all([migrated, ...calls]);
   await database.pool.query(create('new', 'second'));
   expect(await readBodies(database, 'yearly')).toEqual(['replaced']);
   expect(await readBodies(database, 'new')).toEqual(['second']);
+  expect(await readBodies(database, 'warm')).toEqual(['waited']);
+}, 120_000);
+
+it('keeps a direct grant of create_schedule, whose signature changes', async () => {
+  const upgraded = await createDatabase(clusters[0] as (typeof clusters)[number], restore);
+  const signatures = `from pg_proc where pronamespace = 'trunkline'::regnamespace and proname like '%te_schedule'`;
+  const { rows: former } = await upgraded.pool.query(
+    `select oid::regprocedure::text as signature ${signatures} and proname = 'create_schedule'`,
+  );
+  await upgraded.pool.query(
+    `create role definer;
+    create role partial;
+    grant execute on function ${former.map(({ signature }) => signature)} to definer;
+    grant execute on function ${former[0].signature} to partial`,
+  );
+  await upgrade(upgraded);
+  const { rows } = await upgraded.pool.query(
+    `select distinct proname, role from unnest('{definer,partial}'::name[]) as role, (select * ${signatures}) as routine
+    where has_function_privilege(role, routine.oid, 'execute')`,
+  );
+  expect(rows).toEqual([{ proname: 'create_schedule', role: 'definer' }]);
 }, 120_000);
 
 it('replicates schedules while only the replica is upgraded, and afterwards', async () => {
@@ -81,4 +119,13 @@ it('replicates schedules while only the replica is upgraded, and afterwards', as
   await replica.pool.query('drop subscription copy');
   await replica.pool.query(create('new', 'second'));
   expect(await readBodies(replica, 'new')).toEqual(['second']);
+
+  // The former replica can publish to a database that has the versioned key.
+  await replica.pool.query('create publication schedules for table trunkline.schedules');
+  await primary.pool.query(
+    `create subscription back connection '${replica.url}' publication schedules with (copy_data = false)`,
+  );
+  await replica.pool.query(create('yearly', 'back'));
+  await expect.poll(() => readBodies(primary, 'yearly'), { timeout: 60_000 }).toEqual(['back']);
+  await primary.pool.query('drop subscription back');
 }, 240_000);
