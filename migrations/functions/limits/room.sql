@@ -1,7 +1,7 @@
 -- What a receive from a queue with limits does before and after it locks its messages. It takes room last, so that a
 -- transaction which stays open has only as much as it has messages.
 
--- Estimates how many of p_wanted messages the limits allow. It writes nothing.
+-- Estimates how many of p_wanted messages the limits allow. It keeps no lock and changes no row.
 --
 -- Until the transaction ends, the setting trunkline.limited_for_ms says how long the rate allows no message. The
 -- library reads it in the statement that receives.
@@ -36,6 +36,11 @@ begin
   v_room := trunkline._measure_room(
     p_queue, case when cardinality(v_claims) = trunkline._seat_count() then 0 else p_wanted end, v_claims, p_now
   );
+  if v_room.messages > 0
+    and (v_room.lapsed_ids is not null or v_room.held_ids is not null and not v_room.is_settled)
+  then
+    v_room := trunkline._count_lapsed(p_queue, v_room, p_now);
+  end if;
   v_wait_ms := set_config(
     'trunkline.limited_for_ms', coalesce(ceil(1000 * date_part('epoch', v_room.free_at - p_now)), 0)::text, true
   );
@@ -43,40 +48,26 @@ begin
 end
 $$;
 
--- Adds to a count of held messages what only a transaction that writes can find out.
-create or replace function trunkline._complete_count(p_queue trunkline.queues, p_room trunkline.room, p_now timestamptz)
+-- Adds to a count the messages that are locked beyond their timeout, as that transaction may be extending it.
+--
+-- A receive does this before it locks any message. Otherwise one that is refused would keep such locks, and overlapping
+-- transactions could refuse each other forever.
+create or replace function trunkline._count_lapsed(p_queue trunkline.queues, p_room trunkline.room, p_now timestamptz)
 returns trunkline.room
 language plpgsql
 set search_path = pg_catalog, pg_temp
 as $$
-declare
-  v_is_first constant boolean := p_room.unsettled_before is null;
 begin
-  -- Once the receives that began without the limit have ended, one more count finds all their messages.
-  if not p_room.is_settled then
-    -- After a restore into another cluster, the stored ID may be far ahead.
-    p_room.unsettled_before := least(
-      p_room.unsettled_before, greatest(pg_current_xact_id(), pg_snapshot_xmax(pg_current_snapshot()))
-    );
-    if p_room.unsettled_before <= pg_snapshot_xmax(pg_current_snapshot())
-      and trunkline._have_writers_ended(p_room.unsettled_before)
-    then
-      p_room := trunkline._find_room(p_queue, p_room.messages, p_now);
-      p_room.unsettled_before := null;
-      p_room.is_settled := true;
-    end if;
-    if v_is_first and p_room.held_ids is not null then
-      -- The log lacks messages from before the limit. A timeout that is being extended ends after the commit horizon.
-      p_room.lapsed_ids := array((
-        select id from trunkline.messages
-        where queue_id = p_queue.id and visible_at > '-infinity' and receipt_nonce is not null
-          and visible_at >= least(p_now, (select horizon_at from trunkline.commit_horizon order by version desc limit 1))
-        order by visible_at
-      ) except select unnest(p_room.held_ids));
-    end if;
+  if not p_room.is_settled and p_room.unsettled_before is null then
+    -- The log lacks messages from before the limit. A timeout that is being extended ends after the commit horizon.
+    p_room.lapsed_ids := array((
+      select id from trunkline.messages
+      where queue_id = p_queue.id and visible_at > '-infinity' and receipt_nonce is not null
+        and visible_at >= least(p_now, (select horizon_at from trunkline.commit_horizon order by version desc limit 1))
+      order by visible_at
+    ) except select unnest(p_room.held_ids));
   end if;
-  if p_room.lapsed_ids is not null then
-    -- A message keeps its slot beyond its timeout while it is locked, as that transaction may be extending it.
+  if p_room.lapsed_ids <> '{}' then
     p_room.held_ids := p_room.held_ids || array(
       select lapsed.id from unnest(p_room.lapsed_ids) as lapsed (id)
       where not exists (
@@ -92,6 +83,28 @@ begin
 exception when no_data_found then
   p_room.counted_held := cardinality(p_room.held_ids);
   return trunkline._measure_room(p_queue, p_room.messages, trunkline._read_claims(p_room.queue_key), p_now, p_room);
+end
+$$;
+
+-- Once the receives that began without the limit have ended, one more count finds all their messages.
+create or replace function trunkline._complete_count(p_queue trunkline.queues, p_room trunkline.room, p_now timestamptz)
+returns trunkline.room
+language plpgsql
+set search_path = pg_catalog, pg_temp
+as $$
+begin
+  -- After a restore into another cluster, the stored ID may be far ahead.
+  p_room.unsettled_before := least(
+    p_room.unsettled_before, greatest(pg_current_xact_id(), pg_snapshot_xmax(pg_current_snapshot()))
+  );
+  if p_room.unsettled_before <= pg_snapshot_xmax(pg_current_snapshot())
+    and trunkline._have_writers_ended(p_room.unsettled_before)
+  then
+    p_room := trunkline._find_room(p_queue, p_room.messages, p_now);
+    p_room.unsettled_before := null;
+    p_room.is_settled := true;
+  end if;
+  return p_room;
 end
 $$;
 
@@ -125,7 +138,7 @@ declare
 begin
   for v_attempt in 1..20 loop
     if p_room.held_ids is not null then
-      if p_tids <> '{}' and (not p_room.is_settled or p_room.lapsed_ids is not null) then
+      if p_tids <> '{}' and not p_room.is_settled then
         p_room := trunkline._complete_count(p_queue, p_room, p_now);
       end if;
       v_held := (select range_agg(int8range(id, id + 16)) from unnest(p_room.held_ids) as id);

@@ -72,10 +72,6 @@ begin
     v_claim := trunkline._claim_messages(v_queue, v_limit, v_settings.in_flight_limit_standard, null);
   end if;
   v_claimed := coalesce(cardinality(v_claim.tids), 0);
-  -- The claim's estimate overlooks a message that keeps its slot because it is locked. A receive would not.
-  if p_mode = 'look' and v_claimed > 0 and (v_claim.room).lapsed_ids is not null then
-    v_claimed := least(v_claimed, (trunkline._complete_count(v_queue, v_claim.room, clock_timestamp())).messages);
-  end if;
   v_trimmed := trunkline._trim_claim(
     v_queue, case when p_mode <> 'look' then v_claim.tids end, p_free_slots, p_mode = 'batch', p_is_isolating
   );

@@ -213,6 +213,24 @@ describe('An open transaction', () => {
     await older.rollback();
   });
 
+  it.each([
+    ['before', {}],
+    ['under', { maxInFlight: 1 }],
+  ])('holds no slot if it got nothing, with timeouts from %s the limit', async (_, limits) => {
+    const queue = await LimitedQueue.create(pool, limits, 'standard', 2);
+    await queue.receive({ limit: 1, timeout: 1 });
+    await queue.receive({ limit: 1, timeout: 1, at: 2 });
+    const [handle = ''] = await queue.receive({ limit: 1, at: 4 });
+    await queue.setLimits({ maxInFlight: 1 });
+    const extending = await openTransaction();
+    expect(await queue.changeVisibility(handle, 30, 29, extending.client)).toBe('changed');
+    const empty = await openTransaction();
+    expect(await queue.count({ at: 40, on: empty.client })).toBe(0);
+    await extending.rollback();
+    expect(await queue.count({ at: 40 })).toBe(1);
+    await empty.rollback();
+  });
+
   it('does not wake long polls for a slot that it has taken', async () => {
     const queue = await LimitedQueue.create(pool, { maxInFlight: 1 });
     await queue.delete(await queue.receive());
