@@ -2,6 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
 import {
+  type BatchContext,
   type BatchHandler,
   DatabaseSource,
   defineQueue,
@@ -324,6 +325,93 @@ describe('The turn of Lambda handlers', () => {
       },
     });
     await expect.poll(() => seen).toEqual(Array(10).fill(1));
+  });
+
+  const ownContext = (context: BatchContext, signal: AbortSignal): BatchContext => {
+    const { fail, isHeldBack, queueName, timeoutMs } = context;
+    return { signal, fail, isHeldBack, queueName, timeoutMs };
+  };
+  const invokeWithoutConsumer = (handler: LambdaHandler, signal = new AbortController().signal) =>
+    fromLambda(handler)([], {
+      signal,
+      fail() {},
+      isHeldBack: () => false,
+      queueName: 'none',
+      timeoutMs: 60_000,
+    });
+
+  it.each<[string, (context: BatchContext) => BatchContext]>([
+    ['its context', (context) => context],
+    ['a derived signal', (context) => ({ ...context, signal: AbortSignal.any([context.signal]) })],
+    ['a deadline of its own', (context) => ({ ...context, signal: AbortSignal.timeout(1) })],
+    ['only its messages', (context) => ownContext(context, AbortSignal.any([context.signal]))],
+  ])('is kept after a message is lost, by an invocation with %s', async (_case, change) => {
+    const queueName = await openQueue();
+    await send(queueName, ['1']);
+    const [started, aborted] = [gate(), gate()];
+    const steps: string[] = [];
+    const lambda = fromLambda(async () => {
+      started.open();
+      await aborted.opened;
+      await sleep(1_100);
+      steps.push('ended');
+    });
+    startConsumer({
+      source: sourceOf(queueName),
+      heartbeatIntervalMs: 100,
+      batchHandler(messages, context) {
+        context.signal.addEventListener('abort', aborted.open);
+        return lambda(messages, change(context));
+      },
+    });
+    await started.opened;
+    await trunkline.purgeQueue({ queueName });
+    await invokeWithoutConsumer(async () => void steps.push('next'));
+    expect(steps).toEqual(['ended', 'next']);
+  });
+
+  it('is kept briefly after the signal of an invocation without a gate', async () => {
+    const controller = new AbortController();
+    const steps: string[] = [];
+    const first = invokeWithoutConsumer(async () => {
+      controller.abort();
+      await sleep(20);
+      steps.push('ended');
+    }, controller.signal);
+    await Promise.allSettled([first, invokeWithoutConsumer(async () => void steps.push('next'))]);
+    expect(steps).toEqual(['ended', 'next']);
+  });
+
+  it.each<[string, number, (context: BatchContext) => BatchContext]>([
+    ['its consumer', 50, (context) => context],
+    ['its wrapper', 3_600_000, (context) => ownContext(context, AbortSignal.timeout(50))],
+  ])('is lost by an invocation that %s abandons', async (_case, handlerTimeoutMs, change) => {
+    const queueName = await openQueue();
+    await send(queueName, ['1']);
+    const lambda = fromLambda(() => new Promise(() => {}));
+    await startConsumer({
+      source: sourceOf(queueName),
+      backoff: anHour,
+      handlerTimeoutMs,
+      batchHandler: (messages, context) => lambda(messages, change(context)),
+    }).saw('failed 1');
+    await expect(invokeWithoutConsumer(async () => {})).resolves.toBeUndefined();
+  });
+
+  it('is waited for without a timeout behind an invocation without a gate', async () => {
+    const queueName = await openQueue();
+    await send(queueName, ['1']);
+    const received = gate();
+    const other = invokeWithoutConsumer(() => received.opened.then(() => sleep(400)));
+    const { consumer, history } = startConsumer({
+      source: sourceOf(queueName),
+      backoff: anHour,
+      handlerTimeoutMs: 200,
+      batchHandler: fromLambda(async () => {}),
+    });
+    consumer.once('received', received.open);
+    await other;
+    await expect.poll(() => history).toEqual(['handled 1', 'deleted 1']);
   });
 
   it('reaches a transactional handler while other consumers are always in line', async () => {

@@ -58,3 +58,11 @@ export function needsTurn(handler: unknown): boolean {
 export function lambdaTurn(): Semaphore {
   return perProcess('lambdaTurn', () => new Semaphore(1));
 }
+
+/**
+ * Keeps invocations from overlapping, also those without a gate. These cannot wait for the turn instead, because a
+ * wrapper may have hidden the gate of a call that holds it.
+ */
+export function invocationLock(): Semaphore {
+  return perProcess('lambdaInvocation', () => new Semaphore(1));
+}

@@ -7,7 +7,7 @@ import {
   HandlerFailure,
   NotStartedError,
 } from './errors.ts';
-import { type Gate, gateKey, lambdaTurn } from './gate.ts';
+import { type Gate, gateKey, invocationLock, lambdaTurn } from './gate.ts';
 import type { Heartbeat } from './heartbeat.ts';
 import type { ConsumerSettings } from './options.ts';
 import type { Reporter } from './reporter.ts';
@@ -55,6 +55,7 @@ export class HandlerCall implements Gate {
   /** The wait for the Lambda turn, if the slot does not include it. */
   #turn: Promise<void> | undefined;
   #lastInvocation: Promise<void> | undefined;
+  #hasLock = false;
 
   constructor(deliveries: readonly Delivery[], slot: Slot, scope: CallScope, onStart?: () => void) {
     this.deliveries = deliveries;
@@ -99,7 +100,9 @@ export class HandlerCall implements Gate {
       this.#turn ??= this.#waitForTurn();
     }
     // A wrapper may start several invocations, which must not overlap either.
-    const invocation = Promise.all([this.#turn, this.#lastInvocation]).then(invoke);
+    const invocation = Promise.all([this.#turn, this.#lastInvocation]).then(() =>
+      this.#runAlone(invoke),
+    );
     this.#lastInvocation = invocation.catch(() => {});
     return invocation;
   }
@@ -188,9 +191,10 @@ export class HandlerCall implements Gate {
     }
   }
 
-  /** Frees the turn, if this call had to take it itself. */
+  /** Frees the lock of an abandoned invocation, and the turn if this call had to take it itself. */
   end(): void {
     this.#hasEnded = true;
+    this.#unlock();
     void this.#turn?.then(
       () => lambdaTurn().release(),
       () => {},
@@ -244,6 +248,30 @@ export class HandlerCall implements Gate {
   #refuse(): never {
     this.#verdict ??= new NotStartedError();
     throw this.#verdict;
+  }
+
+  async #runAlone(invoke: () => Promise<void>): Promise<void> {
+    this.pass();
+    const granted = invocationLock().acquire();
+    if (granted !== undefined) {
+      clearTimeout(this.#timer);
+      await granted;
+      this.#startTimer();
+    }
+    this.#hasLock = true;
+    try {
+      this.pass();
+      await invoke();
+    } finally {
+      this.#unlock();
+    }
+  }
+
+  #unlock(): void {
+    if (this.#hasLock) {
+      this.#hasLock = false;
+      invocationLock().release();
+    }
   }
 
   async #waitForTurn(): Promise<void> {

@@ -1,9 +1,8 @@
-import { perProcess } from '../../copies.ts';
 import type { Message } from '../../message.ts';
-import { abortable } from '../../waits.ts';
-import { type Gate, gateOf, markNeedsTurn } from '../gate.ts';
+import { abortable, endsWithin } from '../../waits.ts';
+import { type Gate, gateOf, invocationLock, markNeedsTurn } from '../gate.ts';
+import { abortGraceMs } from '../handler-call.ts';
 import type { BatchContext, BatchHandler } from '../options.ts';
-import { Semaphore } from '../semaphore.ts';
 import {
   type Callback,
   type LambdaHandler,
@@ -48,31 +47,38 @@ export function fromLambda(handler: LambdaHandler, options: LambdaOptions = {}):
   }
   const handleInTurn: BatchHandler = async (messages, context) => {
     const gate = gateOf(context, messages);
-    const run = (): Promise<void> => runAlone(() => handle(messages, context), context, gate);
-    await (gate === undefined ? run() : gate.inTurn(run));
+    const run = (): Promise<void> => handle(messages, context);
+    if (gate !== undefined) {
+      const isOwnContext = gateOf(context) === undefined;
+      return await gate.inTurn(isOwnContext ? () => untilAbandoned(run, context, gate) : run);
+    }
+    await invocationLock().acquire();
+    try {
+      await untilAbandoned(run, context);
+    } finally {
+      invocationLock().release();
+    }
   };
   markNeedsTurn(handleInTurn);
   return Object.assign(handleInTurn, { maxConcurrency: 1 });
 }
 
-/**
- * Keeps invocations from overlapping, also those without a gate. These cannot wait for the turn instead, because a
- * wrapper may have hidden the gate of a call that holds it.
- */
-async function runAlone(
+/** Lets the signal of a wrapper's own context abandon an invocation that hangs, as a consumer's timeout would. */
+async function untilAbandoned(
   run: () => Promise<void>,
   { signal }: BatchContext,
-  gate: Gate | undefined,
+  gate?: Gate,
 ): Promise<void> {
-  const lock = perProcess('lambdaInvocation', () => new Semaphore(1));
-  await lock.acquire();
-  const isConsumersSignal = signal === gate?.signal;
-  const invocation = signal.aborted && !isConsumersSignal ? Promise.reject(signal.reason) : run();
-  // An invocation that hangs must not keep the lock.
-  const ended = abortable(abortable(invocation, signal), gate?.signal ?? signal);
-  void ended.catch(() => {}).then(() => lock.release());
-  // After its own signal, a consumer still waits briefly for the result.
-  await (isConsumersSignal ? invocation : ended);
+  signal.throwIfAborted();
+  const invocation = run();
+  await abortable(invocation, signal).catch(async (error: unknown) => {
+    // A consumer that has aborted the call decides for itself how long to wait.
+    if (gate?.signal.aborted) {
+      await invocation;
+    } else if (!(await endsWithin(invocation, abortGraceMs))) {
+      throw error;
+    }
+  });
 }
 
 /** Resolves to the handler's response once it has reported one: by a promise, a callback, or if certain, a return. */
