@@ -79,17 +79,23 @@ begin
     end loop;
   end loop;
 
-  -- A function that gains an argument is dropped and created again. Direct grants must survive that too.
+  -- A function that gains arguments at the end is dropped and created again. Each overload keeps its direct grants.
   for v_clause in
     with former as (
-      select * from json_to_recordset(v_before) as object (id oid, name text, grantees oid[])
+      select * from json_to_recordset(v_before) as object (id oid, name text, argument_types oid[], grantees oid[])
+    ),
+    extended as (
+      select added.clause, former.id as former_id, former.grantees
+      from trunkline._grantable_objects() as added
+      join pg_proc as routine on routine.oid = added.id
+      join former on former.name = added.name
+        and former.argument_types = (routine.proargtypes::oid[])[:cardinality(former.argument_types) - 1]
+      where added.id not in (select id from former)
     )
-    select distinct format('%s to %I', added.clause, holder.rolname)
-    from trunkline._grantable_objects() as added
-    join former as dropped on dropped.name = added.name and not exists (select from pg_proc where oid = dropped.id)
-    join pg_roles as holder on holder.oid = any (dropped.grantees)
-    where added.id not in (select id from former)
-      and not exists (select from former where former.name = added.name and holder.oid <> all (former.grantees))
+    select format('%s to %I', clause, holder.rolname)
+    from extended, pg_roles as holder
+    group by clause, holder.rolname
+    having bool_and(holder.oid = any (grantees)) and bool_or(not exists (select from pg_proc where oid = former_id))
   loop
     execute 'grant ' || v_clause;
   end loop;

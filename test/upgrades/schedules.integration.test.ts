@@ -73,11 +73,12 @@ it('completes calls that waited for the upgrade, and keeps their names unique', 
   expect(await readBodies(database, 'warm')).toEqual(['waited']);
 }, 120_000);
 
-it('keeps a direct grant of create_schedule, whose signature changes', async () => {
+it('keeps exactly the direct grants of create_schedule, whose signature changes', async () => {
   const upgraded = await createDatabase(clusters[0] as (typeof clusters)[number], restore);
   const signatures = `from pg_proc where pronamespace = 'trunkline'::regnamespace and proname like '%te_schedule'`;
   const { rows: former } = await upgraded.pool.query(
-    `select oid::regprocedure::text as signature ${signatures} and proname = 'create_schedule'`,
+    `select oid::regprocedure::text as signature ${signatures} and proname = 'create_schedule'
+    order by proargtypes[1]::regtype::text`,
   );
   await upgraded.pool.query(
     `create role definer;
@@ -87,10 +88,16 @@ it('keeps a direct grant of create_schedule, whose signature changes', async () 
   );
   await upgrade(upgraded);
   const { rows } = await upgraded.pool.query(
-    `select distinct proname, role from unnest('{definer,partial}'::name[]) as role, (select * ${signatures}) as routine
-    where has_function_privilege(role, routine.oid, 'execute')`,
+    `select role, proname, array_agg(body order by body) as bodies
+    from unnest('{definer,partial}'::name[]) as role, (select *, proargtypes[1]::regtype::text as body ${signatures}) as routine
+    where has_function_privilege(role, routine.oid, 'execute')
+    group by role, proname
+    order by role`,
   );
-  expect(rows).toEqual([{ proname: 'create_schedule', role: 'definer' }]);
+  expect(rows).toEqual([
+    { role: 'definer', proname: 'create_schedule', bodies: ['json', 'jsonb', 'text'] },
+    { role: 'partial', proname: 'create_schedule', bodies: ['json'] },
+  ]);
 }, 120_000);
 
 it('replicates schedules while only the replica is upgraded, and afterwards', async () => {

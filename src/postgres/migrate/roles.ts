@@ -31,14 +31,14 @@ export async function snapshotPrivileges(client: ClientBase): Promise<void> {
   await client.query(
     `select set_config('trunkline.privileges_before', json_agg(snapshot)::text, true)
     from (
-      select id, name, array(select grantee from aclexplode(acl)) as grantees
+      select id, name, argument_types, array(select grantee from aclexplode(acl)) as grantees
       from (
-        select oid, proname, proacl, pronamespace from pg_proc
+        select oid, proname, proargtypes::oid[], proacl, pronamespace from pg_proc
         union all
-        select oid, relname, relacl, relnamespace from pg_class where relkind = 'v'
+        select oid, relname, null, relacl, relnamespace from pg_class where relkind = 'v'
         union all
-        select oid, nspname, nspacl, oid from pg_namespace
-      ) as object (id, name, acl, schema_id)
+        select oid, nspname, null, nspacl, oid from pg_namespace
+      ) as object (id, name, argument_types, acl, schema_id)
       where schema_id = 'trunkline'::regnamespace
     ) as snapshot`,
   );
