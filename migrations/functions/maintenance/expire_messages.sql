@@ -66,6 +66,8 @@ end
 $$;
 
 -- Removes the expired messages among the oldest p_limit of a queue, and returns their number.
+--
+-- A message that holds a slot of max_in_flight stays, since its consumer is still working on it.
 create or replace function trunkline._expire_queue_messages(
   p_queue trunkline.queues,
   p_limit bigint,
@@ -77,6 +79,7 @@ language plpgsql
 set search_path = pg_catalog, pg_temp
 as $$
 declare
+  v_held_after constant timestamptz := case when (p_queue).max_in_flight is null then 'infinity' else p_expired_by end;
   v_ids bigint[];
   v_groups text[];
   v_locked_groups trunkline.locked_group[];
@@ -90,7 +93,7 @@ begin
   from (
     select message.id, message.group_id, message.sent_at
     from trunkline.messages as message
-    where message.queue_id = (p_queue).id
+    where message.queue_id = (p_queue).id and (message.receipt_nonce is null or message.visible_at <= v_held_after)
     order by message.id
     limit p_limit
   ) as oldest
@@ -116,6 +119,8 @@ begin
       select message.ctid as tid, message.group_id
       from trunkline.messages as message
       where message.queue_id = (p_queue).id and message.id = expired.id
+        -- A receive may have committed since the first statement.
+        and (message.receipt_nonce is null or message.visible_at <= v_held_after)
       limit 1
       for update skip locked
     ) as removable

@@ -103,6 +103,17 @@ export class LimitedQueue {
     ]);
   }
 
+  /** Removes messages as if all that are stored had reached their retention. Returns how many it removed. */
+  async expire({ limit, at }: { limit: number; at: number }): Promise<number> {
+    const { rows } = await this.#pool.query(
+      `select trunkline._expire_queue_messages(
+        jsonb_populate_record(${this.#row}, '{"message_retention_seconds": 60}'), $1, to_timestamp($2), to_timestamp($2)
+      ) as removed`,
+      [limit, this.start + at],
+    );
+    return Number(rows[0].removed);
+  }
+
   async limitedBy(at = 0): Promise<string | null> {
     const { rows } = await this.#pool.query(
       `select trunkline._report_reached_limit((${this.#row}).id, to_timestamp($1)) as name`,

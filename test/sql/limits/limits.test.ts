@@ -27,6 +27,21 @@ describe.each(kinds)('A limited queue: %s', (kind) => {
     expect(await queue.count({ at: 30 })).toBe(1);
   });
 
+  it('keeps the slot of a message that expires in flight, and removes the others', async () => {
+    const queue = await LimitedQueue.create(pool, { maxInFlight: 3 }, kind, 5);
+    const [deleted = '', failed] = await queue.receive();
+    await pool.query(`select trunkline.fail_message($1, $2, 'no', 7200)`, [queue.name, failed]);
+    expect(await queue.expire({ limit: 2, at: 1 })).toBe(2);
+    expect(await queue.expire({ limit: 2, at: 1 })).toBe(1);
+    await queue.send(5);
+    expect(await queue.count({ timeout: 60, at: 2 })).toBe(1);
+    await queue.delete([deleted]);
+    expect(await queue.count({ timeout: 60, at: 2 })).toBe(1);
+    expect(await queue.expire({ limit: 1, at: 30 })).toBe(1);
+    await queue.setLimits({ maxPerSecond: 100 });
+    expect(await queue.expire({ limit: 10, at: 30 })).toBe(5);
+  });
+
   it('delivers no more than its rate in any second, however long it was idle', async () => {
     const queue = await LimitedQueue.create(pool, { maxPerSecond: 5 }, kind, 20);
     expect(await queue.count({ limit: 2, at: 0.5 })).toBe(2);
