@@ -89,13 +89,15 @@ export class AdapterConnections implements Connections {
         .tracked(this.#database)
         .query(cancelStatement, [name])
         .catch(() => {});
+    const lost = new AbortController();
+    const ended = AbortSignal.any([signal, lost.signal]);
     try {
-      await this.#counted(database, async (transaction, executor) => {
+      await this.#counted(database, lost, async (transaction, executor) => {
         signal.throwIfAborted();
         signal.addEventListener('abort', cancel);
         // Unlike a query for the process ID, SET still lets the handler choose an isolation level.
         await executor.query(`set local application_name = '${name}'`, []);
-        await abortable(work(revocable(transaction, signal), revocable(executor, signal)), signal);
+        await abortable(work(revocable(transaction, ended), revocable(executor, ended)), ended);
         // Either the cancel request is sent or the commit, never both.
         signal.removeEventListener('abort', cancel);
         signal.throwIfAborted();
@@ -115,7 +117,7 @@ export class AdapterConnections implements Connections {
       let progress = { resolve(): void {}, reject(_error: unknown): void {} };
       const missing = this.#peak < size ? size - this.#open : 0;
       for (let started = 0; started < missing; started += 1) {
-        const transaction = this.#counted(this.#database, async () => {
+        const transaction = this.#counted(this.#database, undefined, async () => {
           progress.resolve();
           await held.acquire();
         });
@@ -148,8 +150,12 @@ export class AdapterConnections implements Connections {
     this.permits.growTo(permitsFor(this.#peak));
   }
 
-  async #counted(database: Executor | Connection<unknown>, work: TransactionWork): Promise<void> {
-    await runInTransaction(database, async (transaction, executor) => {
+  async #counted(
+    database: Executor | Connection<unknown>,
+    lost: AbortController | undefined,
+    work: TransactionWork,
+  ): Promise<void> {
+    const counted: TransactionWork = async (transaction, executor) => {
       this.#open += 1;
       this.#peak = Math.max(this.#peak, this.#open);
       try {
@@ -157,6 +163,7 @@ export class AdapterConnections implements Connections {
       } finally {
         this.#open -= 1;
       }
-    });
+    };
+    await runInTransaction(database, counted, lost);
   }
 }

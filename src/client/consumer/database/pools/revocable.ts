@@ -1,3 +1,6 @@
+import { neverAfter } from '../../../transaction.ts';
+import { abortable } from '../../../waits.ts';
+
 /**
  * Wraps a transaction so that its methods throw once the signal has aborted. Drizzle and postgres.js accept statements
  * after a rollback, so an abandoned handler would otherwise write outside its transaction, or inside another one.
@@ -15,8 +18,17 @@ export function revocable<Transaction>(transaction: Transaction, signal: AbortSi
       session: { value: revocable(transaction.session, signal) },
     });
   }
-  const wrapCallback = (value: unknown): unknown =>
-    typeof value === 'function' ? (nested: unknown) => value(revocable(nested, signal)) : value;
+  const wrapCallback = (value: unknown): unknown => {
+    if (typeof value !== 'function') {
+      return value;
+    }
+    const run = async (nested: unknown): Promise<unknown> => {
+      const result: unknown = value(revocable(nested, signal));
+      // As in postgres.js, a callback may return an array of queries.
+      return await (Array.isArray(result) ? Promise.all(result) : result);
+    };
+    return (nested: unknown) => neverAfter(signal, run(nested));
+  };
   const invoke = (method: unknown, values: unknown[]): unknown => {
     signal.throwIfAborted();
     // Private fields require the original object as `this`.
@@ -31,10 +43,20 @@ export function revocable<Transaction>(transaction: Transaction, signal: AbortSi
       if (typeof value !== 'function' || key === 'constructor' || isReadOnly) {
         return value;
       }
+      // Drizzle's session opens a nested transaction on its client.
+      if (key === 'client' && isPostgresJs(value)) {
+        return revocable(value, signal);
+      }
       return new Proxy(value, {
         apply: (method, _this, values) =>
-          invoke(method, key === 'savepoint' ? values.map(wrapCallback) : values),
+          key === 'savepoint' && isPostgresJs(target)
+            ? abortable(invoke(method, values.map(wrapCallback)) as Promise<unknown>, signal)
+            : invoke(method, values),
       });
     },
   });
+}
+
+function isPostgresJs(transaction: object): boolean {
+  return 'savepoint' in transaction && 'unsafe' in transaction;
 }
