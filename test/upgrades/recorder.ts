@@ -14,7 +14,8 @@ import { Pool } from 'pg';
 import type * as Library from '../../src/client/index.ts';
 import type { Recording } from './fixtures.ts';
 
-const [, , checkout = '', administrationUrl = ''] = process.argv;
+export const checkout: string = process.argv[2] ?? '';
+const administrationUrl = process.argv[3] ?? '';
 
 export function urlOf(database: string): string {
   return new URL(`/${database}`, administrationUrl).href;
