@@ -63,10 +63,13 @@ begin
       then 'A schedule has no startup. Call send_message when your application starts'
     when trunkline._cron_macro(p_fields[1]) is not null
       then format('Write only "%s". The message_body says what to do, and time_zone sets the zone', p_fields[1])
+    when trunkline._cron_macro('@' || p_text) is not null then format('Write "@%s"', p_text)
     when v_lower ~ '^@' then 'Write @hourly, @daily, @weekly, @monthly, @yearly or five fields, such as "* * * * *"'
     when p_fields[1] like '%=%' then 'Remove the variable, and write only the five fields'
     when v_count = 5 then null
     when v_count < 5 then v_wrong_count
+    when p_text ~ ', | ,' and v_count - regexp_count(p_text, ', | ,') = 5
+      then format('Remove the spaces beside commas, and write "%s"', regexp_replace(p_text, ' ?, ?', ',', 'g'))
     when upper(p_fields[6] collate "C") !~ '^(?:[0-9*?,/#LW-]|SUN|MON|TUE|WED|THU|FRI|SAT)+$' or p_fields[6] like '#%'
       then v_wrong_count || format(
         '. Write only "%s". The message_body says what to do, and time_zone sets the zone',

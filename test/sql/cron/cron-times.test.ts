@@ -164,6 +164,8 @@ it.each([
   ['at(2030-01-01T09:00:00)', 'send_at'],
   ['2030-01-01 09:00', 'send_at'],
   ['@reboot', 'send_message'],
+  ['daily', 'Write "@daily"'],
+  ['0 9 1, 15 * *', 'spaces beside commas.*"0 9 1,15 '],
   ['@fortnightly', '@daily, @weekly'],
   ['rate(7 minutes)', 'divides an hour.*send_at'],
   ['@every 1h30m', 'divides an hour'],
