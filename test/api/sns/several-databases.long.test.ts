@@ -42,8 +42,8 @@ it('does not assume that a queue or topic is missing while a database is down', 
   const topicArn = await createTopic('outage');
   await subscribe(topicArn, (await createQueue('routed', inDatabase('second'))).arn);
   const opened = openDatabases();
-  const query = vi.spyOn(second.pool, 'query').mockRejectedValue(new Error('ECONNREFUSED'));
-  onTestFinished(() => query.mockRestore());
+  const connect = vi.spyOn(second.pool, 'connect').mockRejectedValue(new Error('ECONNREFUSED'));
+  onTestFinished(() => connect.mockRestore());
   const topics = new Topics(opened.databases);
   const topic = requireDefined(await topics.find({ accountId: '000000000000', name: 'outage' }));
   await topics.routeSubscriptions(topic);

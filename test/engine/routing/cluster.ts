@@ -52,18 +52,27 @@ export function useCluster() {
 
   const databases = new Databases(
     mapDatabases(names, (name) => {
-      const pool: Pool = Object.create(stores[name].pool);
-      Object.assign(pool, {
+      const faulty = (target: Pick<Pool, 'query'>) => ({
         async query(statement: { text: string }, values?: unknown[]) {
           const connect = () => {
-            if (down.has(name) || faults.isCut(statement.text)) {
+            if (down.has(name) || faults.isCut(statement.text ?? statement)) {
               throw new Error('ECONNRESET');
             }
           };
           connect();
-          const result = await stores[name].pool.query(statement, values);
+          const result = await target.query(statement, values);
           connect();
           return result;
+        },
+      });
+      const pool: Pool = Object.assign(Object.create(stores[name].pool), {
+        ...faulty(stores[name].pool),
+        async connect() {
+          const client = await stores[name].pool.connect();
+          return Object.assign(Object.create(client), faulty(client), {
+            on: client.on.bind(client),
+            off: client.off.bind(client),
+          });
         },
       });
       return createQueueDatabase(
