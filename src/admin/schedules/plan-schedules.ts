@@ -58,7 +58,7 @@ async function planSchedule(
   if (present && present.home !== home) {
     throw new InputError(`${place}: ${name}: ${otherDatabaseProblem}`);
   }
-  if (!present && (await hasEnded(new Trunkline(home.pools.requests), request))) {
+  if (await hasEnded(new Trunkline(home.pools.requests), request)) {
     // A schedule removes itself after its last year, which must not keep servers from starting.
     log(`${place}: ${name}: Skipped, because the cron expression never fires again.`);
     return [];

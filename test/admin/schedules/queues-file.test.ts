@@ -52,6 +52,13 @@ it('skips a schedule whose last year is over, and applies the rest', async () =>
     expect.stringMatching(/:3: ended: Skipped, because .* never fires again/),
   );
   expect(await trunkline.listQueues()).toContain('rest');
+
+  const stored = { scheduleName: 'ended', queueName: 'rest', messageBody: 'old', cron: '@yearly' };
+  await trunkline.createSchedule(stored);
+  expect(await apply(`schedules:\n  ended: ${ended}`)).toContainEqual(
+    expect.stringMatching(/ended: Skipped, because/),
+  );
+  await trunkline.deleteSchedule(stored);
 });
 
 it.each([
