@@ -18,7 +18,7 @@ const handles: Fixture['handles'] = {};
 const { createQueue, send, receive } = queueWriter(pool, trunkline, handles);
 
 async function recordSchedules(): Promise<void> {
-  const message = { queueName: 'scheduled', messageBody: 'run' };
+  const message = { queueName: 'scheduled', messageBody: 'run', owner: ownerRole };
   await createQueue(message.queueName);
   await pool.query(createRole(ownerRole));
   await pool.query(`select grant_queues($1, $2, '{send}')`, [ownerRole, message.queueName]);
@@ -27,9 +27,9 @@ async function recordSchedules(): Promise<void> {
     'last-day': '0 20 L * *',
     eventbridge: 'cron(0 6 ? * 2 *)',
   })) {
-    await trunkline.createSchedule({ ...message, scheduleName, cron, timeZone: 'Asia/Calcutta' });
+    await trunkline.createSchedule({ ...message, scheduleName, cron });
+    await trunkline.updateSchedule({ scheduleName, timeZone: 'Asia/Calcutta' });
   }
-  await trunkline.updateSchedule({ scheduleName: 'macro', owner: ownerRole });
 
   const scheduleName = 'skipping';
   await trunkline.createSchedule({ ...message, scheduleName, cron: '@yearly', missedRuns: 'skip' });
