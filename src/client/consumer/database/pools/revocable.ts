@@ -18,6 +18,9 @@ export function revocable<Transaction>(transaction: Transaction, signal: AbortSi
       session: { value: revocable(transaction.session, signal) },
     });
   }
+  if ('queryRunner' in transaction && 'getRepository' in transaction) {
+    revokeQueryRunner(transaction.queryRunner as QueryRunner, signal);
+  }
   const wrapCallback = (value: unknown): unknown => {
     if (typeof value !== 'function') {
       return value;
@@ -55,6 +58,23 @@ export function revocable<Transaction>(transaction: Transaction, signal: AbortSi
       });
     },
   });
+}
+
+interface QueryRunner {
+  query(text: string, ...rest: unknown[]): Promise<unknown>;
+}
+
+/** TypeORM's repositories and query builders bypass the manager, but all go through the transaction's own runner. */
+function revokeQueryRunner(runner: QueryRunner, signal: AbortSignal): void {
+  const query = runner.query.bind(runner);
+  runner.query = async (text, ...rest) => {
+    // Inside a nested transaction, TypeORM would return to its savepoint and release the connection without ending it.
+    if (signal.aborted && text.startsWith('ROLLBACK')) {
+      return await query('ROLLBACK');
+    }
+    signal.throwIfAborted();
+    return await query(text, ...rest);
+  };
 }
 
 function isPostgresJs(transaction: object): boolean {

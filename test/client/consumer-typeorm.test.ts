@@ -1,0 +1,48 @@
+import { DataSource, type EntityManager } from 'typeorm';
+import { expect, it, onTestFinished } from 'vitest';
+import { DatabaseSource, fromTypeOrm, Trunkline } from '../../src/client/index.ts';
+import { gate, startConsumer } from '../support/consuming.ts';
+import { useDatabase } from '../support/database.ts';
+
+const database = useDatabase();
+
+it.each(['repository', 'nested'])(
+  'commits nothing of a TypeORM handler that was abandoned: %s',
+  async (queueName) => {
+    const dataSource = new DataSource({ type: 'postgres', url: database.url, poolSize: 1 });
+    await dataSource.initialize();
+    onTestFinished(() => dataSource.destroy());
+    const trunkline = new Trunkline(fromTypeOrm(dataSource));
+    await dataSource.query(`create table ${queueName} (number integer)`);
+    await trunkline.createQueue({ queueName });
+    await trunkline.sendMessage({ queueName, messageBody: '1' });
+
+    const insert = `insert into ${queueName} select 1`;
+    const ended = gate();
+    async function writeUntilRefused(manager: EntityManager): Promise<void> {
+      const repository = manager.getRepository('none');
+      const isRefused = () =>
+        repository.query(`${insert} from pg_sleep(0.005)`).then(
+          () => false,
+          (error) => error.code === undefined,
+        );
+      while (!(await isRefused())) {}
+    }
+    const { saw } = startConsumer({
+      source: new DatabaseSource(trunkline, queueName),
+      handlerTimeoutMs: 100,
+      backoff: () => 3600,
+      async transactionalHandler(_message, manager) {
+        await manager.query(insert);
+        await (queueName === 'nested'
+          ? manager.transaction(() => ended.opened)
+          : writeUntilRefused(manager));
+      },
+    });
+    await saw('failed 1');
+    // The pool's only connection would commit whatever was left open on it.
+    await dataSource.transaction(async () => {});
+    ended.open();
+    expect((await database.pool.query(`select from ${queueName}`)).rowCount).toBe(0);
+  },
+);
