@@ -1,3 +1,4 @@
+import { AsyncResource } from 'node:async_hooks';
 import type { Delivery } from './delivery.ts';
 import type { MessageSource } from './source.ts';
 
@@ -18,6 +19,8 @@ export interface HeartbeatOptions {
 export class Heartbeat {
   readonly #options: HeartbeatOptions;
   readonly #deliveries = new Set<Delivery>();
+  /** `add` may be called inside a transaction, which MikroORM and Sequelize would then use for every later heartbeat. */
+  readonly #onTimer = AsyncResource.bind(() => this.#beat());
   #timer: NodeJS.Timeout | undefined;
   #sentAtMs = Number.NEGATIVE_INFINITY;
 
@@ -29,7 +32,7 @@ export class Heartbeat {
     for (const delivery of deliveries) {
       this.#deliveries.add(delivery);
     }
-    this.#timer ??= setTimeout(() => this.#beat(), this.#options.intervalMs / 2);
+    this.#timer ??= setTimeout(this.#onTimer, this.#options.intervalMs / 2);
   }
 
   remove(deliveries: readonly Delivery[]): void {
@@ -94,7 +97,7 @@ export class Heartbeat {
         delayMs = Math.min(delayMs, Math.ceil(delivery.hiddenUntilMs - nowMs));
       }
     }
-    this.#timer = this.#deliveries.size > 0 ? setTimeout(() => this.#beat(), delayMs) : undefined;
+    this.#timer = this.#deliveries.size > 0 ? setTimeout(this.#onTimer, delayMs) : undefined;
     // Many expiries in a row must not turn into as many calls.
     if (nowMs - this.#sentAtMs >= intervalMs / 4) {
       this.#sentAtMs = nowMs;

@@ -1,3 +1,4 @@
+import { AsyncResource } from 'node:async_hooks';
 import { randomBytes } from 'node:crypto';
 import { type Background, backgroundOf } from '../../../background.ts';
 import { type DatabaseLike, toConnection } from '../../../database.ts';
@@ -84,11 +85,13 @@ export class AdapterConnections implements Connections {
   ): Promise<void> {
     const name = `trunkline-consumer-${randomBytes(8).toString('hex')}`;
     // The rollback queues behind a running statement. If canceling fails, it follows when that statement ends.
-    const cancel = (): void =>
+    // It is bound because MikroORM and Sequelize would run it in the transaction of the context that aborts the signal.
+    const cancel = AsyncResource.bind((): void => {
       void this.#background
         .tracked(this.#database)
         .query(cancelStatement, [name])
         .catch(() => {});
+    });
     const lost = new AbortController();
     const ended = AbortSignal.any([signal, lost.signal]);
     try {
