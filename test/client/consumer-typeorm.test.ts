@@ -46,3 +46,22 @@ it.each(['repository', 'nested'])(
     expect((await database.pool.query(`select from ${queueName}`)).rowCount).toBe(0);
   },
 );
+
+it("lets a subscriber write after a failed handler's rollback", async () => {
+  const dataSource = new DataSource({ type: 'postgres', url: database.url, poolSize: 1 });
+  await dataSource.initialize();
+  onTestFinished(() => dataSource.destroy());
+  const trunkline = new Trunkline(fromTypeOrm(dataSource));
+  await dataSource.query('create table rollbacks (number integer)');
+  await trunkline.createQueue({ queueName: 'subscriber' });
+  await trunkline.sendMessage({ queueName: 'subscriber', messageBody: '1' });
+  dataSource.subscribers.push({
+    afterTransactionRollback: ({ manager }) => manager.query('insert into rollbacks values (1)'),
+  });
+  await startConsumer({
+    source: new DatabaseSource(trunkline, 'subscriber'),
+    backoff: () => 3600,
+    transactionalHandler: () => Promise.reject(new Error('The handler failed.')),
+  }).saw('failed 1');
+  expect((await database.pool.query('select from rollbacks')).rowCount).toBe(1);
+});

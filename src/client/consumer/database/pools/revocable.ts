@@ -14,9 +14,11 @@ export function revocable<Transaction>(transaction: Transaction, signal: AbortSi
   }
   // Drizzle's query builders and nested transactions bypass the transaction, but all go through its session.
   if ('session' in transaction && 'dialect' in transaction) {
-    return Object.create(transaction, {
-      session: { value: revocable(transaction.session, signal) },
+    // A prepared statement keeps the session's client.
+    const session = Object.create(Object(transaction.session), {
+      client: { value: revocable(Object(transaction.session).client, signal) },
     });
+    return Object.create(transaction, { session: { value: revocable(session, signal) } });
   }
   if ('queryRunner' in transaction && 'getRepository' in transaction) {
     revokeQueryRunner(transaction.queryRunner as QueryRunner, signal);
@@ -41,14 +43,14 @@ export function revocable<Transaction>(transaction: Transaction, signal: AbortSi
     apply: (target, _this, values) => invoke(target, values),
     get(target, key) {
       const value: unknown = Reflect.get(target, key);
+      // A nested Sequelize transaction takes its parent's connection, and does not notice when the parent ends.
+      if (key === 'connection' && 'afterCommit' in target) {
+        return revocable(value, signal);
+      }
       // A proxy must return a read-only property unchanged.
       const isReadOnly = Object.getOwnPropertyDescriptor(target, key)?.writable === false;
       if (typeof value !== 'function' || key === 'constructor' || isReadOnly) {
         return value;
-      }
-      // Drizzle's session opens a nested transaction on its client.
-      if (key === 'client' && isPostgresJs(value)) {
-        return revocable(value, signal);
       }
       return new Proxy(value, {
         apply: (method, _this, values) =>
@@ -67,12 +69,20 @@ interface QueryRunner {
 /** TypeORM's repositories and query builders bypass the manager, but all go through the transaction's own runner. */
 function revokeQueryRunner(runner: QueryRunner, signal: AbortSignal): void {
   const query = runner.query.bind(runner);
+  let rollback: Promise<unknown> | undefined;
+  let isRolledBack = false;
   runner.query = async (text, ...rest) => {
     // Inside a nested transaction, TypeORM would return to its savepoint and release the connection without ending it.
     if (signal.aborted && text.startsWith('ROLLBACK')) {
-      return await query('ROLLBACK');
+      rollback ??= query('ROLLBACK');
+      await rollback;
+      isRolledBack = true;
+      return;
     }
-    signal.throwIfAborted();
+    // The runner is released right after the rollback. Only subscribers to that event use it in between.
+    if (!isRolledBack) {
+      signal.throwIfAborted();
+    }
     return await query(text, ...rest);
   };
 }
