@@ -1,7 +1,7 @@
 import { sql } from 'drizzle-orm';
 import { drizzle } from 'drizzle-orm/node-postgres';
 import { pgTable, text } from 'drizzle-orm/pg-core';
-import { Pool } from 'pg';
+import { Client, Pool } from 'pg';
 import { Sequelize } from 'sequelize';
 import { beforeAll, expect, it, onTestFinished } from 'vitest';
 import { DatabaseSource, fromDrizzle, fromSequelize, Trunkline } from '../../src/client/index.ts';
@@ -106,4 +106,23 @@ it('keeps what a failed handler left running out of the next transaction', async
     }),
   );
   expect(await count('next')).toBe(1);
+});
+
+it('refuses what a failed handler left running on a pg client', async () => {
+  await fill('plain');
+  const resumed = gate();
+  let late: Promise<unknown> | undefined;
+  const { saw } = startConsumer({
+    source: new DatabaseSource(new Trunkline(database.pool), 'plain'),
+    backoff,
+    async transactionalHandler(_message, client) {
+      expect(client).toBeInstanceOf(Client);
+      late = resumed.opened.then(() => client.query("insert into effects values ('plain')"));
+      throw new Error('The request failed.');
+    },
+  });
+  await saw('failed 1');
+  resumed.open();
+  await expect(late).rejects.toThrow('The transaction has ended');
+  expect(await count('plain')).toBe(0);
 });

@@ -1,11 +1,31 @@
+import type { Executor } from '../../../executor.ts';
 import { neverAfter } from '../../../transaction.ts';
 import { abortable } from '../../../waits.ts';
+
+/**
+ * Runs a handler's work, and revokes its transaction when the signal aborts or the work fails. After `Promise.all` has
+ * rejected, its other branches keep running.
+ */
+export async function runRevocably(
+  work: (transaction: unknown, executor: Executor) => Promise<void>,
+  [transaction, executor]: [unknown, Executor],
+  signals: AbortSignal[],
+): Promise<void> {
+  const failed = new AbortController();
+  const ended = AbortSignal.any([...signals, failed.signal]);
+  try {
+    await abortable(work(revocable(transaction, ended), revocable(executor, ended)), ended);
+  } catch (error) {
+    failed.abort(new Error('The transaction has ended, because its handler failed.'));
+    throw error;
+  }
+}
 
 /**
  * Wraps a transaction so that its methods throw once the signal has aborted. Drizzle and postgres.js accept statements
  * after a rollback, so an abandoned handler would otherwise write outside its transaction, or inside another one.
  */
-export function revocable<Transaction>(transaction: Transaction, signal: AbortSignal): Transaction {
+function revocable<Transaction>(transaction: Transaction, signal: AbortSignal): Transaction {
   if (
     transaction === null ||
     (typeof transaction !== 'object' && typeof transaction !== 'function')
@@ -53,10 +73,15 @@ export function revocable<Transaction>(transaction: Transaction, signal: AbortSi
         return value;
       }
       return new Proxy(value, {
-        apply: (method, _this, values) =>
-          key === 'savepoint' && isPostgresJs(target)
+        apply(method, _this, values: unknown[]) {
+          // A caller that expects a promise may not be prepared for an exception.
+          if (key === 'query' && signal.aborted && typeof values.at(-1) !== 'function') {
+            return Promise.reject(signal.reason);
+          }
+          return key === 'savepoint' && isPostgresJs(target)
             ? abortable(invoke(method, values.map(wrapCallback)) as Promise<unknown>, signal)
-            : invoke(method, values),
+            : invoke(method, values);
+        },
       });
     },
   });
