@@ -65,3 +65,25 @@ it("lets a subscriber write after a failed handler's rollback", async () => {
   }).saw('failed 1');
   expect((await database.pool.query('select from rollbacks')).rowCount).toBe(1);
 });
+
+it("rolls a failed handler back although a subscriber's query is refused first", async () => {
+  const dataSource = new DataSource({ type: 'postgres', url: database.url, poolSize: 1 });
+  await dataSource.initialize();
+  onTestFinished(() => dataSource.destroy());
+  const trunkline = new Trunkline(fromTypeOrm(dataSource));
+  await dataSource.query('create table failures (number integer)');
+  await trunkline.createQueue({ queueName: 'before' });
+  await trunkline.sendMessage({ queueName: 'before', messageBody: '1' });
+  dataSource.subscribers.push({
+    beforeTransactionRollback: ({ manager }) => manager.query('select 1'),
+  });
+  await startConsumer({
+    source: new DatabaseSource(trunkline, 'before'),
+    backoff: () => 3600,
+    async transactionalHandler(_message, manager) {
+      await manager.query('insert into failures values (1)');
+      throw new Error('The handler failed.');
+    },
+  }).saw('failed 1');
+  expect(await dataSource.query('select from failures')).toEqual([]);
+});

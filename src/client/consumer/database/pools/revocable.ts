@@ -89,6 +89,7 @@ function revocable<Transaction>(transaction: Transaction, signal: AbortSignal): 
 
 interface QueryRunner {
   query(text: string, ...rest: unknown[]): Promise<unknown>;
+  rollbackTransaction(): Promise<void>;
 }
 
 /** TypeORM's repositories and query builders bypass the manager, but all go through the transaction's own runner. */
@@ -110,6 +111,15 @@ function revokeQueryRunner(runner: QueryRunner, signal: AbortSignal): void {
     }
     return await query(text, ...rest);
   };
+  const rollbackTransaction = runner.rollbackTransaction.bind(runner);
+  runner.rollbackTransaction = () =>
+    rollbackTransaction().catch(async (error: unknown) => {
+      // If a subscriber's query is refused before the rollback, TypeORM releases the connection without ending it.
+      if (signal.aborted) {
+        await runner.query('ROLLBACK');
+      }
+      throw error;
+    });
 }
 
 function isPostgresJs(transaction: object): boolean {
