@@ -1,7 +1,7 @@
 import { sql } from 'drizzle-orm';
 import { drizzle } from 'drizzle-orm/node-postgres';
 import { pgTable, text } from 'drizzle-orm/pg-core';
-import { Client, Pool } from 'pg';
+import { Client, Pool, type PoolClient, Query } from 'pg';
 import { Sequelize } from 'sequelize';
 import { beforeAll, expect, it, onTestFinished } from 'vitest';
 import { DatabaseSource, fromDrizzle, fromSequelize, Trunkline } from '../../src/client/index.ts';
@@ -126,3 +126,33 @@ it('refuses what a failed handler left running on a pg client', async () => {
   await expect(late).rejects.toThrow('The transaction has ended');
   expect(await count('plain')).toBe(0);
 });
+
+const insertLate = "insert into effects values ('late')";
+const lateQueries: Record<string, (client: PoolClient, report: (error: unknown) => void) => void> =
+  {
+    callback: (client, report) => client.query(insertLate, report),
+    submittable: (client, report) => client.query(new Query(insertLate)).on('error', report),
+    cleanup(client, report) {
+      client.off('notice', report);
+      client.query(insertLate).catch(report);
+    },
+  };
+
+it.each(Object.keys(lateQueries))(
+  "reports a late query's refusal where pg reports errors: %s",
+  async (form) => {
+    await fill(form);
+    let leaked: PoolClient;
+    await startConsumer({
+      source: new DatabaseSource(new Trunkline(database.pool), form),
+      backoff,
+      async transactionalHandler(_message, client) {
+        leaked = client;
+        throw new Error('The request failed.');
+      },
+    }).saw('failed 1');
+    const error = await new Promise((resolve) => lateQueries[form]?.(leaked, resolve));
+    expect(String(error)).toContain('The transaction has ended');
+    expect(await count('late')).toBe(0);
+  },
+);

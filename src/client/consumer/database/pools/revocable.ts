@@ -74,9 +74,12 @@ function revocable<Transaction>(transaction: Transaction, signal: AbortSignal): 
       }
       return new Proxy(value, {
         apply(method, _this, values: unknown[]) {
-          // A caller that expects a promise may not be prepared for an exception.
-          if (key === 'query' && signal.aborted && typeof values.at(-1) !== 'function') {
-            return Promise.reject(signal.reason);
+          if (key === 'query' && signal.aborted) {
+            return refuseQuery(values, signal.reason);
+          }
+          // Cleanup code must still be able to remove its listeners.
+          if (key === 'off' || key === 'removeListener') {
+            return Reflect.apply(method, target, values);
           }
           return key === 'savepoint' && isPostgresJs(target)
             ? abortable(invoke(method, values.map(wrapCallback)) as Promise<unknown>, signal)
@@ -85,6 +88,19 @@ function revocable<Transaction>(transaction: Transaction, signal: AbortSignal): 
       });
     },
   });
+}
+
+/** Reports the error where `pg` would. An exception in a callback, or a rejection that nobody expects, ends the process. */
+function refuseQuery(values: unknown[], error: unknown): unknown {
+  const query = Object(values[0]);
+  const callback = [values.at(-1), query.callback].find((value) => typeof value === 'function');
+  // Cursors and streams are submitted as objects.
+  if (typeof query.submit === 'function') {
+    query.callback ??= callback;
+    process.nextTick(() => query.handleError(error));
+    return query;
+  }
+  return callback === undefined ? Promise.reject(error) : process.nextTick(callback, error);
 }
 
 interface QueryRunner {
