@@ -19,7 +19,7 @@ declare
       _reap_delivery_failures _reap_spent_tokens _report_reached_limit
       _claim_schedule_runs _lock_schedule list_schedules
       _count_hidden_messages _number_messages _try_to_add_to_group
-      _count_by_source _count_retries _locate_messages _message_sources
+      _count_by_source _count_retries _locate_messages _message_sources _weighted_messages
       _message_low_water_mark _move_next_messages _next_transfer _oldest_message _open_message_groups _peek_ids
       _preferred_low_water_mark _queues_to_examine _queues_to_forward _reap_deduplications _reap_fifo_history
       _reap_queue_tombstones _reap_statistics _receive_fifo_messages _receive_messages _refresh_message_groups

@@ -61,6 +61,7 @@ begin
           ('change_message_visibility', '{_release_messages_for_consumer}'),
           ('receive_message', '{_receive_messages_for_consumer}'),
           ('delete_message_batch_or_ignore', '{_receive_messages_for_consumer}'),
+          ('message_group_backlog', '{group_backlog}'),
           ('grant_queues', '{grant_topics}')
       )
       select present.clause

@@ -48,6 +48,7 @@ begin atomic
     ('discard_messages', 'receive'),
     ('change_message_visibility', 'receive'),
     ('change_message_visibility_batch', 'receive'),
+    ('group_backlog', 'report'),
     ('get_queue_attributes', 'any'),
     ('list_queues', 'any'),
     ('list_queue_tags', 'any'),

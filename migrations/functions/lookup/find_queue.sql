@@ -115,6 +115,7 @@ end
 $$;
 
 -- Raises TQ013 for a null name; 42501 if the caller lacks the privilege, whether or not the queue exists; else TQ001.
+-- A null privilege is for callers that may see every queue.
 create or replace function trunkline._raise_queue_not_found(p_name text, p_privilege text)
 returns void
 language plpgsql
@@ -127,7 +128,7 @@ declare
 begin
   if p_name is null then
     raise exception 'The request must contain the parameter QueueName.' using errcode = 'TQ013';
-  elsif v_hint is null then
+  elsif v_hint is null and p_privilege is not null then
     perform trunkline._require_privilege(v_account_id, p_name, p_privilege);
   end if;
   raise exception 'The specified queue does not exist.'

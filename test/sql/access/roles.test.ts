@@ -117,7 +117,8 @@ describe('trunkline_admin', () => {
   it('may execute the public functions on queues and nothing else', async () => {
     const all = await namesOf(
       `select distinct proname as name from pg_proc
-      where pronamespace = 'trunkline'::regnamespace and proname not like '\\_%' order by name`,
+      where pronamespace = 'trunkline'::regnamespace and proname not like '\\_%' and proname <> 'group_backlog'
+      order by name`,
     );
     const shared = [
       ...topicReaders,
@@ -223,7 +224,8 @@ describe('trunkline_report', () => {
     expect(rights).toEqual({
       functions: await namesOf(
         `select distinct proname as name from pg_proc
-        where pronamespace = 'trunkline'::regnamespace and proname like '\\_report\\_%' order by name`,
+        where pronamespace = 'trunkline'::regnamespace and (proname like '\\_report\\_%' or proname = 'group_backlog')
+        order by name`,
       ),
       relations: views
         .filter((name) => !peekViews.includes(name))

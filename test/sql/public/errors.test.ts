@@ -174,6 +174,7 @@ const wrongCalls: Record<string, WrongCall[]> = {
   change_message_visibility_batch: ofMany(wrongChanges).concat([
     ['TQ012', { ...standard, receipt_handles: [], visibility_timeouts: [5] }],
   ]),
+  group_backlog: [...wrongQueues(), ['TQ012', { ...standard, max_groups: 0 }]],
   message_peek: [
     ...wrongQueues(),
     ['TQ012', { ...standard, max_number_of_messages: 0 }],

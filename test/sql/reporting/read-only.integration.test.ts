@@ -70,6 +70,9 @@ async function readEverything(connection: Connection): Promise<Record<string, ob
     }
     const search = `select examined, messages -> 0 ->> 'body' from trunkline.search_messages($1)`;
     reports[`search_messages ${queue_name}`] = (await connection.query(search, [queue_name])).rows;
+    const groups =
+      'select array_agg(message_group_id), sum(visible) from trunkline.group_backlog($1)';
+    reports[`group_backlog ${queue_name}`] = (await connection.query(groups, [queue_name])).rows;
     reports[`get_queue_attributes ${queue_name}`] = await call(connection, 'get_queue_attributes', {
       queue_name,
     });

@@ -117,3 +117,27 @@ export async function sampleSince(
 export async function sample(connection: Connection, at: Date): Promise<boolean> {
   return (await sampleSince(connection, undefined, at)).is_sampled;
 }
+
+/** Stores many visible messages. `group` and `source` are SQL expressions of `number`; `idStep` spreads the IDs. */
+export async function storeMany(
+  connection: Connection,
+  queueName: string,
+  count: number,
+  { group = 'null', source = 'null', idStep = 1 } = {},
+): Promise<void> {
+  await connection.query(
+    `with queue as (select id from trunkline.queues where name = $1),
+    reserved as materialized (
+      select setval('trunkline.messages_id_seq', nextval('trunkline.messages_id_seq') + $2::bigint * $3::bigint) as last_id
+    ),
+    counted as (insert into trunkline.count_deltas (queue_id, added, removed) select id, $2, 0 from queue)
+    insert into trunkline.messages (
+      queue_id, id, visible_at, sent_at, message_id, sender_id, body, group_id, dead_letter_source_arn
+    )
+    select
+      queue.id, last_id - number * $3, now(), now(), gen_random_uuid(), 'sender', 'x', ${group},
+      'arn:aws:sqs:us-east-1:000000000000:' || ${source}
+    from queue, reserved, generate_series($2, 1, -1) as number`,
+    [queueName, count, idStep],
+  );
+}
