@@ -19,7 +19,7 @@ declare
       _reap_delivery_failures _reap_spent_tokens _report_reached_limit
       _claim_schedule_runs _lock_schedule list_schedules
       _count_hidden_messages _number_messages _try_to_add_to_group
-      _count_by_source _count_retries _locate_messages _message_sources _weighted_messages
+      _count_by_source _count_retries _locate_messages _message_sources _weighted_messages _report_counts
       _message_low_water_mark _move_next_messages _next_transfer _oldest_message _open_message_groups _peek_ids
       _preferred_low_water_mark _queues_to_examine _queues_to_forward _reap_deduplications _reap_fifo_history
       _reap_queue_tombstones _reap_statistics _receive_fifo_messages _receive_messages _refresh_message_groups
@@ -32,7 +32,8 @@ declare
       '_catch_up_sequences _changed_queues _find_commits _find_idle_queues
       _delete_messages _drain_detour _expire_messages _last_on_detour _list_message_groups
       _list_queue_figures _queue_backlogs _lock_group_rows _look_for_work _queue_counts _queue_metrics _report_backlog
-      _report_retrying _sampled_retrying
+      _report_retrying _sampled_retrying _report_rates _report_dead_letters_waiting _report_oldest_visible_age
+      _report_oldest_in_flight_age
       _report_group_depth _run_message_move_task _sample_statistics _sampled_figures _sampled_visible _show_messages'
     ],
     -- Look-ups by key.

@@ -115,6 +115,13 @@ begin
     join called as kept using (view_id)
     join pg_roles as reader on reader.oid = any (kept.grantees)
     where added.grantees is null and has_any_column_privilege(reader.oid, view_id, 'select')
+    union
+    -- The functions of queue_backlog have replaced this one.
+    select format('%s to %I', added.clause, reader.rolname)
+    from called as added
+    join json_to_recordset(v_before) as replaced (name text, grantees oid[]) on replaced.name = '_report_backlog'
+    join pg_roles as reader on reader.oid = any (replaced.grantees)
+    where added.grantees is null and added.view_id = 'trunkline.queue_backlog'::regclass
   loop
     execute 'grant ' || v_clause;
   end loop;

@@ -4,15 +4,15 @@ select
   queue.account_id,
   queue.name as queue_name,
   case when queue.is_fifo then 'fifo' else 'standard' end as queue_type,
-  backlog.visible,
-  backlog.in_flight,
-  backlog.delayed,
-  backlog.oldest_visible_age,
-  backlog.oldest_in_flight_age,
-  backlog.dead_letters_waiting,
-  backlog.in_per_minute,
-  backlog.out_per_minute,
-  backlog.estimated_drain_time,
+  (backlog.counts).visible,
+  (backlog.counts).in_flight,
+  (backlog.counts).delayed,
+  trunkline._report_oldest_visible_age(queue.id, statement_timestamp()) as oldest_visible_age,
+  trunkline._report_oldest_in_flight_age(queue.id, statement_timestamp()) as oldest_in_flight_age,
+  trunkline._report_dead_letters_waiting(queue.dead_letter_target_arn) as dead_letters_waiting,
+  (backlog.rates).in_per_minute,
+  (backlog.rates).out_per_minute,
+  (backlog.rates).estimated_drain_time,
   (select count(*) from trunkline.noisy_groups as noisy where noisy.queue_id = queue.id) as noisy_groups,
   (
     select greatest(task.to_move - progress.moved, 0)
@@ -30,18 +30,28 @@ select
   queue.paused_at,
   queue.paused_by,
   case
-    when queue.is_fifo and backlog.visible + backlog.in_flight > 0
+    when queue.is_fifo and (backlog.counts).visible + (backlog.counts).in_flight > 0
       then trunkline._report_stuck_group(queue.id, statement_timestamp())
   end as stuck_group_id,
-  trunkline._report_retrying(queue.id, backlog.in_flight, backlog.delayed, statement_timestamp()) as retrying,
+  trunkline._report_retrying(
+    queue.id, (backlog.counts).in_flight, (backlog.counts).delayed, statement_timestamp()
+  ) as retrying,
   queue.max_in_flight,
   queue.max_per_second,
   case
-    when backlog.visible > 0 and queue.paused_at is null and num_nonnulls(queue.max_in_flight, queue.max_per_second) > 0
+    when (backlog.counts).visible > 0 and queue.paused_at is null
+      and num_nonnulls(queue.max_in_flight, queue.max_per_second) > 0
       then trunkline._report_reached_limit(queue.id, statement_timestamp())
   end as limited_by
 from trunkline.queues as queue
-cross join lateral trunkline._report_backlog(queue.id, statement_timestamp()) as backlog
+-- The planner drops a subquery's unused columns, but never a function in FROM. OFFSET keeps it from repeating the call
+-- for each field.
+cross join lateral (
+  select
+    trunkline._report_counts(queue.id, statement_timestamp()) as counts,
+    trunkline._report_rates(queue.id, statement_timestamp()) as rates
+  offset 0
+) as backlog
 -- Retired forwarding queues belong to queues that were deleted.
 where not starts_with(queue.account_id, '//');
 

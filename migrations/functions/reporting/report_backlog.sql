@@ -1,61 +1,119 @@
--- Returns one row of trunkline.queue_backlog. The views call functions named _report_…, which run with the rights of
--- their owner; trunkline_report may execute them.
---
--- Costs the same for any backlog: the counts come from _queue_counts, so they depend on hidden messages only, the
--- oldest message from the low-water mark, and the rates from the totals now and some minutes ago.
-create or replace function trunkline._report_backlog(p_queue_id bigint, p_now timestamptz)
-returns table (
-  visible bigint,
-  in_flight bigint,
-  delayed bigint,
-  oldest_visible_age interval,
-  oldest_in_flight_age interval,
-  dead_letters_waiting bigint,
-  in_per_minute numeric,
-  out_per_minute numeric,
-  estimated_drain_time interval
+-- The columns of trunkline.queue_backlog. The views call functions named _report_…, which run with the privileges of
+-- their owner; trunkline_report may execute them. Each figure has its own function, so that a query pays only for the
+-- columns that it uses. None costs more for a larger visible backlog.
+
+-- Returns the result of _queue_counts. With thousands of queues its nested calls take most of the time, so they are
+-- skipped unless the queue is large enough to be sampled.
+create or replace function trunkline._report_counts(
+  p_queue_id bigint,
+  p_now timestamptz,
+  out visible bigint,
+  out in_flight bigint,
+  out delayed bigint
 )
 language plpgsql
 stable
--- The default estimate of 1,000 rows would make the view costly enough for JIT compilation.
-rows 1
 security definer
 set search_path = pg_catalog, pg_temp
 as $$
-#variable_conflict use_column
 declare
-  v_queue trunkline.queues := trunkline._require_queue(p_queue_id);
-  v_oldest_visible_at timestamptz := trunkline._oldest_message(
-    p_queue_id, trunkline._message_low_water_mark(v_queue), p_now
-  );
+  v_progress constant trunkline.queue_progress := (select progress from trunkline._latest_progress(p_queue_id));
+  v_stored bigint;
 begin
-  return query
+  select added - removed into v_stored from trunkline._progress_totals(p_queue_id, v_progress);
+  if v_stored > trunkline._max_counted_hidden() then
+    select * into visible, in_flight, delayed from trunkline._queue_counts(p_queue_id, p_now);
+    return;
+  end if;
+  visible := greatest(v_stored, 0);
+  in_flight := 0;
+  delayed := 0;
+  if v_stored > 0 then
+    perform from trunkline.messages
+    where queue_id = p_queue_id and visible_at > '-infinity' and visible_at > p_now
+    order by visible_at
+    limit 1;
+    if found then
+      select counts.* into visible, in_flight, delayed
+      from trunkline._count_hidden_messages(p_queue_id, p_now) as counted,
+        trunkline._counts_by_state(v_stored, counted.in_flight, counted.hidden - counted.in_flight) as counts;
+    end if;
+  end if;
+end
+$$;
+
+create or replace function trunkline._report_oldest_visible_age(p_queue_id bigint, p_now timestamptz)
+returns interval
+language plpgsql
+stable
+security definer
+set search_path = pg_catalog, pg_temp
+as $$
+begin
+  return p_now - trunkline._oldest_message(
+    p_queue_id, trunkline._message_low_water_mark(trunkline._require_queue(p_queue_id)), p_now
+  );
+end
+$$;
+
+create or replace function trunkline._report_oldest_in_flight_age(p_queue_id bigint, p_now timestamptz)
+returns interval
+language plpgsql
+stable
+security definer
+set search_path = pg_catalog, pg_temp
+as $$
+begin
+  return p_now - (select min(received_at) from trunkline._report_in_flight(p_queue_id, p_now));
+end
+$$;
+
+-- Returns how many messages a dead-letter queue has, or null if it does not exist.
+create or replace function trunkline._report_dead_letters_waiting(p_arn text)
+returns bigint
+language plpgsql
+stable
+strict
+security definer
+set search_path = pg_catalog, pg_temp
+as $$
+begin
+  return (
+    select greatest(dead.added - dead.removed, 0)
+    from trunkline.queues as target
+    cross join lateral trunkline._queue_totals(target.id) as dead
+    where target.account_id = split_part(p_arn, ':', 5) and target.name = split_part(p_arn, ':', 6)
+  );
+end
+$$;
+
+-- Compares a queue's totals with those of some minutes ago.
+create or replace function trunkline._report_rates(
+  p_queue_id bigint,
+  p_now timestamptz,
+  out in_per_minute numeric,
+  out out_per_minute numeric,
+  out estimated_drain_time interval
+)
+language plpgsql
+stable
+security definer
+set search_path = pg_catalog, pg_temp
+as $$
+declare
+  v_queue constant trunkline.queues := trunkline._require_queue(p_queue_id);
+begin
   select
-    counts.visible,
-    counts.in_flight,
-    counts.delayed,
-    p_now - v_oldest_visible_at,
-    p_now - (
-      select min(in_flight.received_at)
-      from trunkline._report_in_flight(p_queue_id, p_now) as in_flight
-    ),
-    (
-      select greatest(dead.added - dead.removed, 0)
-      from trunkline.queues as target
-      cross join lateral trunkline._queue_totals(target.id) as dead
-      where target.account_id = split_part(v_queue.dead_letter_target_arn, ':', 5)
-        and target.name = split_part(v_queue.dead_letter_target_arn, ':', 6)
-    ),
     round(rate.incoming, 2),
     round(rate.outgoing, 2),
     case
-      when stored.messages = 0 then interval '0'
+      when stored.messages <= 0 then interval '0'
       when rate.outgoing > rate.incoming
         then make_interval(secs => round(60 * stored.messages / (rate.outgoing - rate.incoming))::double precision)
     end
-  from trunkline._queue_counts(p_queue_id, p_now) as counts
-  cross join trunkline._queue_totals(p_queue_id) as totals
-  cross join lateral (select counts.visible + counts.in_flight + counts.delayed as messages) as stored
+  into in_per_minute, out_per_minute, estimated_drain_time
+  from trunkline._queue_totals(p_queue_id) as totals
+  cross join lateral (select totals.added - totals.removed as messages) as stored
   left join lateral (
     select
       60 * (totals.added - since.added) / extract(epoch from p_now - since.known_at) as incoming,
