@@ -1,5 +1,5 @@
--- Reading what a queue consists of at a bounded cost. No index has a standard message's group or a dead letter's
--- source, since every send would pay for it.
+-- Reading what a queue consists of at a bounded cost. No index has a standard message's group, since every send would
+-- pay for it.
 
 -- Returns a sample of a queue's p_stored messages. A message's weight is how many messages it stands for.
 --
@@ -94,7 +94,6 @@ $$;
 create or replace function trunkline._weighted_messages(p_queue trunkline.queues, p_now timestamptz)
 returns table (
   group_id text,
-  dead_letter_source_arn text,
   state text,
   visible_at timestamptz,
   weight double precision,
@@ -117,7 +116,7 @@ begin
   return query
   with counted as materialized (
     (
-      select ctid as tid, group_id, dead_letter_source_arn, trunkline._message_state(message, p_now) as state,
+      select ctid as tid, group_id, trunkline._message_state(message, p_now) as state,
         visible_at, sent_at
       from trunkline.messages as message
       where queue_id = (p_queue).id and visible_at > '-infinity' and visible_at between v_from and p_now
@@ -126,7 +125,7 @@ begin
     )
     union all
     (
-      select ctid, group_id, dead_letter_source_arn, trunkline._message_state(message, p_now), visible_at, sent_at
+      select ctid, group_id, trunkline._message_state(message, p_now), visible_at, sent_at
       from trunkline.messages as message
       where queue_id = (p_queue).id and visible_at > '-infinity' and visible_at > p_now
       order by visible_at
@@ -153,14 +152,14 @@ begin
     group by tid
     having every(weight is not null)
   )
-  select group_id, dead_letter_source_arn, state, visible_at, weight, (select is_sampled from rest)
+  select group_id, state, visible_at, weight, (select is_sampled from rest)
   from (
-    select group_id, dead_letter_source_arn, state, visible_at, sent_at, 1 as weight from counted
+    select group_id, state, visible_at, sent_at, 1 as weight from counted
     union all
     select found.*, sampled.weight * (select messages from rest) / (select sum(weight) from sampled)
     from sampled
     cross join lateral (
-      select group_id, dead_letter_source_arn, trunkline._message_state(message, p_now), visible_at, sent_at
+      select group_id, trunkline._message_state(message, p_now), visible_at, sent_at
       from trunkline.messages as message
       where ctid = sampled.tid and queue_id + 0 = (p_queue).id
       limit 1
