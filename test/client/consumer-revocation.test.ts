@@ -1,7 +1,7 @@
 import { sql } from 'drizzle-orm';
 import { drizzle } from 'drizzle-orm/node-postgres';
 import { pgTable, text } from 'drizzle-orm/pg-core';
-import { Client, Pool, type PoolClient, Query } from 'pg';
+import { Pool } from 'pg';
 import { Sequelize } from 'sequelize';
 import { beforeAll, expect, it, onTestFinished } from 'vitest';
 import { DatabaseSource, fromDrizzle, fromSequelize, Trunkline } from '../../src/client/index.ts';
@@ -108,51 +108,18 @@ it('keeps what a failed handler left running out of the next transaction', async
   expect(await count('next')).toBe(1);
 });
 
-it('refuses what a failed handler left running on a pg client', async () => {
-  await fill('plain');
-  const resumed = gate();
-  let late: Promise<unknown> | undefined;
-  const { saw } = startConsumer({
-    source: new DatabaseSource(new Trunkline(database.pool), 'plain'),
-    backoff,
+it("hands a handler the pg pool's own client, by which applications key their state", async () => {
+  const pool = new Pool({ connectionString: database.url, max: 1 });
+  onTestFinished(() => pool.end());
+  const clients = new WeakSet();
+  pool.on('connect', (client) => clients.add(client));
+  await fill('identity');
+  let isKnown = false;
+  await startConsumer({
+    source: new DatabaseSource(new Trunkline(pool), 'identity'),
     async transactionalHandler(_message, client) {
-      expect(client).toBeInstanceOf(Client);
-      late = resumed.opened.then(() => client.query("insert into effects values ('plain')"));
-      throw new Error('The request failed.');
+      isKnown = clients.has(client);
     },
-  });
-  await saw('failed 1');
-  resumed.open();
-  await expect(late).rejects.toThrow('The transaction has ended');
-  expect(await count('plain')).toBe(0);
+  }).saw('deleted 1');
+  expect(isKnown).toBe(true);
 });
-
-const insertLate = "insert into effects values ('late')";
-const lateQueries: Record<string, (client: PoolClient, report: (error: unknown) => void) => void> =
-  {
-    callback: (client, report) => client.query(insertLate, report),
-    submittable: (client, report) => client.query(new Query(insertLate)).on('error', report),
-    cleanup(client, report) {
-      client.off('notice', report);
-      client.query(insertLate).catch(report);
-    },
-  };
-
-it.each(Object.keys(lateQueries))(
-  "reports a late query's refusal where pg reports errors: %s",
-  async (form) => {
-    await fill(form);
-    let leaked: PoolClient;
-    await startConsumer({
-      source: new DatabaseSource(new Trunkline(database.pool), form),
-      backoff,
-      async transactionalHandler(_message, client) {
-        leaked = client;
-        throw new Error('The request failed.');
-      },
-    }).saw('failed 1');
-    const error = await new Promise((resolve) => lateQueries[form]?.(leaked, resolve));
-    expect(String(error)).toContain('The transaction has ended');
-    expect(await count('late')).toBe(0);
-  },
-);

@@ -17,7 +17,6 @@ import {
   permitsOf,
   type TransactionWork,
 } from './connections.ts';
-import { runRevocably } from './revocable.ts';
 
 /** How long a statement waits for a full pool before it also tries the overflow connection. */
 const overflowAfterMs = 100;
@@ -71,13 +70,12 @@ export class PgConnections implements Connections {
   ): Promise<void> {
     let isCommitting = false;
     let commit = 'commit';
-    const withCommit = (statement: string): void => {
-      commit = `${statement}; commit`;
-    };
     const run = (checkout: Checkout<Client>): Promise<void> =>
       checkout.transaction(
         async (client, executor) => {
-          await runRevocably((...own) => work(...own, withCommit), [client, executor], []);
+          await work(client, executor, (statement) => {
+            commit = `${statement}; commit`;
+          });
           signal.throwIfAborted();
           isCommitting = true;
         },

@@ -1,31 +1,11 @@
-import type { Executor } from '../../../executor.ts';
 import { neverAfter } from '../../../transaction.ts';
 import { abortable } from '../../../waits.ts';
-
-/**
- * Runs a handler's work, and revokes its transaction when the signal aborts or the work fails. After `Promise.all` has
- * rejected, its other branches keep running.
- */
-export async function runRevocably(
-  work: (transaction: unknown, executor: Executor) => Promise<void>,
-  [transaction, executor]: [unknown, Executor],
-  signals: AbortSignal[],
-): Promise<void> {
-  const failed = new AbortController();
-  const ended = AbortSignal.any([...signals, failed.signal]);
-  try {
-    await abortable(work(revocable(transaction, ended), revocable(executor, ended)), ended);
-  } catch (error) {
-    failed.abort(new Error('The transaction has ended, because its handler failed.'));
-    throw error;
-  }
-}
 
 /**
  * Wraps a transaction so that its methods throw once the signal has aborted. Drizzle and postgres.js accept statements
  * after a rollback, so an abandoned handler would otherwise write outside its transaction, or inside another one.
  */
-function revocable<Transaction>(transaction: Transaction, signal: AbortSignal): Transaction {
+export function revocable<Transaction>(transaction: Transaction, signal: AbortSignal): Transaction {
   if (
     transaction === null ||
     (typeof transaction !== 'object' && typeof transaction !== 'function')
@@ -73,34 +53,13 @@ function revocable<Transaction>(transaction: Transaction, signal: AbortSignal): 
         return value;
       }
       return new Proxy(value, {
-        apply(method, _this, values: unknown[]) {
-          if (key === 'query' && signal.aborted) {
-            return refuseQuery(values, signal.reason);
-          }
-          // Cleanup code must still be able to remove its listeners.
-          if (key === 'off' || key === 'removeListener') {
-            return Reflect.apply(method, target, values);
-          }
-          return key === 'savepoint' && isPostgresJs(target)
+        apply: (method, _this, values) =>
+          key === 'savepoint' && isPostgresJs(target)
             ? abortable(invoke(method, values.map(wrapCallback)) as Promise<unknown>, signal)
-            : invoke(method, values);
-        },
+            : invoke(method, values),
       });
     },
   });
-}
-
-/** Reports the error where `pg` would. An exception in a callback, or a rejection that nobody expects, ends the process. */
-function refuseQuery(values: unknown[], error: unknown): unknown {
-  const query = Object(values[0]);
-  const callback = [values.at(-1), query.callback].find((value) => typeof value === 'function');
-  // Cursors and streams are submitted as objects.
-  if (typeof query.submit === 'function') {
-    query.callback ??= callback;
-    process.nextTick(() => query.handleError(error));
-    return query;
-  }
-  return callback === undefined ? Promise.reject(error) : process.nextTick(callback, error);
 }
 
 interface QueryRunner {
