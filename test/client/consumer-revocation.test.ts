@@ -1,10 +1,18 @@
 import { sql } from 'drizzle-orm';
 import { drizzle } from 'drizzle-orm/node-postgres';
 import { pgTable, text } from 'drizzle-orm/pg-core';
+import knex from 'knex';
 import { Pool } from 'pg';
 import { Sequelize } from 'sequelize';
 import { beforeAll, expect, it, onTestFinished } from 'vitest';
-import { DatabaseSource, fromDrizzle, fromSequelize, Trunkline } from '../../src/client/index.ts';
+import {
+  DatabaseSource,
+  fromDrizzle,
+  fromKnex,
+  fromSequelize,
+  RetryLaterError,
+  Trunkline,
+} from '../../src/client/index.ts';
 import { gate, startConsumer } from '../support/consuming.ts';
 import { useDatabase } from '../support/database.ts';
 
@@ -122,4 +130,19 @@ it("hands a handler the pg pool's own client, by which applications key their st
     },
   }).saw('deleted 1');
   expect(isKnown).toBe(true);
+});
+
+it('waits for the result of a Knex handler that has rolled back by itself', async () => {
+  const db = knex({ client: 'pg', connection: database.url, pool: { min: 0, max: 2 } });
+  onTestFinished(() => db.destroy());
+  await fill('knex');
+  const { saw, history } = startConsumer({
+    source: new DatabaseSource(new Trunkline(fromKnex(db)), 'knex'),
+    async transactionalHandler(_message, transaction) {
+      await transaction.rollback();
+      throw new RetryLaterError(3_600);
+    },
+  });
+  await Promise.race([saw('released 1'), saw('deleted 1')]);
+  expect(history).toEqual(['released 1']);
 });

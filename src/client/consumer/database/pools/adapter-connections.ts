@@ -95,23 +95,30 @@ export class AdapterConnections implements Connections {
     const lost = new AbortController();
     const failed = new AbortController();
     const ended = AbortSignal.any([signal, lost.signal, failed.signal]);
+    const run: TransactionWork = async (transaction, executor) => {
+      signal.throwIfAborted();
+      signal.addEventListener('abort', cancel);
+      // Unlike a query for the process ID, SET still lets the handler choose an isolation level.
+      await executor.query(`set local application_name = '${name}'`, []);
+      try {
+        await abortable(work(revocable(transaction, ended), revocable(executor, ended)), ended);
+      } catch (error) {
+        // After `Promise.all` has rejected, its other branches keep running.
+        failed.abort(new Error('The transaction has ended, because its handler failed.'));
+        throw error;
+      }
+      // Either the cancel request is sent or the commit, never both.
+      signal.removeEventListener('abort', cancel);
+      signal.throwIfAborted();
+    };
+    let running: Promise<void> | undefined;
     try {
-      await this.#counted(database, lost, async (transaction, executor) => {
-        signal.throwIfAborted();
-        signal.addEventListener('abort', cancel);
-        // Unlike a query for the process ID, SET still lets the handler choose an isolation level.
-        await executor.query(`set local application_name = '${name}'`, []);
-        try {
-          await abortable(work(revocable(transaction, ended), revocable(executor, ended)), ended);
-        } catch (error) {
-          // After `Promise.all` has rejected, its other branches keep running.
-          failed.abort(new Error('The transaction has ended, because its handler failed.'));
-          throw error;
-        }
-        // Either the cancel request is sent or the commit, never both.
-        signal.removeEventListener('abort', cancel);
-        signal.throwIfAborted();
+      await this.#counted(database, lost, (transaction, executor) => {
+        running = run(transaction, executor);
+        return running;
       });
+      // Knex resolves as soon as the handler calls `rollback`, whatever the handler does next.
+      await running;
     } finally {
       signal.removeEventListener('abort', cancel);
     }
