@@ -87,3 +87,31 @@ it("rolls a failed handler back although a subscriber's query is refused first",
   }).saw('failed 1');
   expect(await dataSource.query('select from failures')).toEqual([]);
 });
+
+it("ends a transaction that a failed handler's leftover work begins after the rollback", async () => {
+  const dataSource = new DataSource({ type: 'postgres', url: database.url, poolSize: 1 });
+  await dataSource.initialize();
+  onTestFinished(() => dataSource.destroy());
+  const trunkline = new Trunkline(fromTypeOrm(dataSource));
+  await trunkline.createQueue({ queueName: 'leftover' });
+  await trunkline.sendMessage({ queueName: 'leftover', messageBody: '1' });
+  const [rolledBack, begun] = [gate(), gate()];
+  dataSource.subscribers.push({
+    async afterTransactionRollback() {
+      rolledBack.open();
+      await begun.opened;
+    },
+  });
+  await startConsumer({
+    source: new DatabaseSource(trunkline, 'leftover'),
+    backoff: () => 3600,
+    async transactionalHandler(_message, manager) {
+      // A repository's `save` begins a transaction in the same way.
+      const { queryRunner } = manager;
+      void rolledBack.opened.then(() => queryRunner?.startTransaction()).finally(begun.open);
+      throw new Error('The handler failed.');
+    },
+  }).saw('failed 1');
+  await dataSource.query('create table committed ()');
+  await expect(database.pool.query('select from committed')).resolves.toBeDefined();
+});

@@ -64,7 +64,7 @@ export function revocable<Transaction>(transaction: Transaction, signal: AbortSi
 
 interface QueryRunner {
   query(text: string, ...rest: unknown[]): Promise<unknown>;
-  rollbackTransaction(): Promise<void>;
+  release(): Promise<void>;
 }
 
 /** TypeORM's repositories and query builders bypass the manager, but all go through the transaction's own runner. */
@@ -72,29 +72,36 @@ function revokeQueryRunner(runner: QueryRunner, signal: AbortSignal): void {
   const query = runner.query.bind(runner);
   let rollback: Promise<unknown> | undefined;
   let isRolledBack = false;
+  let isReleasing = false;
+  const rollBack = (): Promise<unknown> => {
+    rollback ??= query('ROLLBACK');
+    return rollback;
+  };
   runner.query = async (text, ...rest) => {
     // Inside a nested transaction, TypeORM would return to its savepoint and release the connection without ending it.
     if (signal.aborted && text.startsWith('ROLLBACK')) {
-      rollback ??= query('ROLLBACK');
-      await rollback;
+      await rollBack();
       isRolledBack = true;
       return;
     }
-    // The runner is released right after the rollback. Only subscribers to that event use it in between.
-    if (!isRolledBack) {
+    // Subscribers to the rollback may use the runner until it is released.
+    if (!isRolledBack || isReleasing) {
       signal.throwIfAborted();
+    }
+    if (text.startsWith('START TRANSACTION')) {
+      rollback = undefined;
     }
     return await query(text, ...rest);
   };
-  const rollbackTransaction = runner.rollbackTransaction.bind(runner);
-  runner.rollbackTransaction = () =>
-    rollbackTransaction().catch(async (error: unknown) => {
-      // If a subscriber's query is refused before the rollback, TypeORM releases the connection without ending it.
-      if (signal.aborted) {
-        await runner.query('ROLLBACK');
-      }
-      throw error;
-    });
+  const release = runner.release.bind(runner);
+  runner.release = async () => {
+    isReleasing = true;
+    // TypeORM skips the rollback if a subscriber's query is refused, and another transaction may have begun after it.
+    if (signal.aborted) {
+      await rollBack().catch(() => {});
+    }
+    await release();
+  };
 }
 
 function isPostgresJs(transaction: object): boolean {
