@@ -24,6 +24,7 @@ export const releases: Released[] = [
   { version: '0.5.0', commit: '6f0af00b5864fb29c2359d2facf681765bbf5119', hasTopics: true },
   { version: '0.5.1', commit: 'a432ec7dca551bfae3de26b2d85925e4dffa08e0', hasTopics: true },
   { version: '0.6.0', commit: 'd344db711147d3b9a3e42963ac62b7c813532e93', hasTopics: true },
+  { version: '0.7.0', commit: 'b9cc6fdd7f62e55b3097484f99494e8b1786ec4b', hasTopics: true },
 ];
 
 /** Defines the tests of a rolling upgrade from a release, which is built from the git history. */
