@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { migrate } from '../../src/postgres/migrate/migrate.ts';
-import type { Release } from '../../src/postgres/migrate/release.ts';
+import { type Release, thisRelease } from '../../src/postgres/migrate/release.ts';
 import { type TestDatabase, useDatabase } from '../support/database.ts';
 import { makeRelease } from './made-up-release.ts';
 
@@ -169,13 +169,17 @@ describe('An upgrade of privileges', () => {
 describe('An upgrade of planner settings', () => {
   const database = useDatabase();
 
-  it('removes planner settings from a function that is not listed any more', async () => {
-    const next = await makeRelease({ version: '99.0.0' }, (files) =>
-      files.replace('installing/planner_settings.sql', [' message_peek', '']),
+  it('removes the settings that an earlier release gave to a function whose file is unchanged', async () => {
+    const listing = await makeRelease({ version: thisRelease.version }, (files) =>
+      files.write(
+        'installing/planner_settings.sql',
+        'alter function trunkline._require_settings set jit = off;',
+      ),
     );
-    await migrate(database.url, () => {}, { release: next });
+    await migrate(database.url, () => {}, { release: listing });
+    await migrate(database.url);
     const { rows } = await database.pool.query(
-      `select proconfig as settings from pg_proc where proname = 'message_peek'`,
+      `select proconfig as settings from pg_proc where proname = '_require_settings'`,
     );
     expect(rows).toEqual([{ settings: ['search_path=pg_catalog, pg_temp'] }]);
   });

@@ -37,17 +37,11 @@ it('creates a function in one file only, except for forms that earlier releases 
   expect(made.filter((name, index) => made.indexOf(name) !== index)).toEqual([]);
 });
 
-it('names existing functions in the planner settings', () => {
-  const settings = files.find(({ file }) => file === 'installing/planner_settings.sql');
-  const listed = [...(settings?.text ?? '').matchAll(/(?<=[' ])_?[a-z]+_[a-z_]+(?=[' \n])/g)]
-    .map(([name]) => name)
-    .filter((name) => name.startsWith('_'));
-  const unknown = listed.filter(
-    (name) =>
-      !files.some(({ text }) => text.includes(`create or replace function trunkline.${name}(`)),
-  );
-  expect(listed.length).toBeGreaterThan(20);
-  expect(unknown).toEqual([]);
+it('turns off JIT and parallel plans wherever it disables a plan node, whose cost would trigger them', () => {
+  const common =
+    'set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0';
+  const isWrong = new RegExp(`(?<!${common})\\nset enable_`);
+  expect(filesThat(({ text }) => isWrong.test(text))).toEqual([]);
 });
 
 it('gives names of queues no collation of their own, with which functions that get one would find no index', () => {

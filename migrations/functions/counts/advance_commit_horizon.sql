@@ -40,6 +40,8 @@ create or replace function trunkline._advance_commit_horizon(
 returns table (folded bigint, has_more boolean, held_up_for interval)
 language plpgsql
 set search_path = pg_catalog, pg_temp
+set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
+set enable_seqscan = off
 as $$
 #variable_conflict use_column
 declare
@@ -142,6 +144,8 @@ returns boolean
 language plpgsql
 stable
 set search_path = pg_catalog, pg_temp
+set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
+set enable_seqscan = off set enable_bitmapscan = off set enable_sort = off
 as $$
 begin
   return (

@@ -101,6 +101,7 @@ create or replace function trunkline._watch_queue(p_queue_id bigint, p_folded_th
 returns void
 language plpgsql
 set search_path = pg_catalog, pg_temp
+set plan_cache_mode = force_generic_plan
 as $$
 begin
   insert into trunkline.count_deltas (queue_id, added, removed)
@@ -123,6 +124,8 @@ language plpgsql
 stable
 rows 1
 set search_path = pg_catalog, pg_temp
+set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
+set enable_seqscan = off set enable_bitmapscan = off set enable_sort = off
 as $$
 begin
   return query

@@ -10,6 +10,8 @@ create or replace function trunkline._dead_letter_message(
 returns text
 language plpgsql
 set search_path = pg_catalog, pg_temp
+set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
+set enable_seqscan = off
 as $$
 declare
   v_handle record;

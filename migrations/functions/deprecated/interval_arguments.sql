@@ -100,6 +100,7 @@ returns table (
 language plpgsql
 security definer
 set search_path = pg_catalog, pg_temp
+set plan_cache_mode = force_generic_plan
 as $$
 begin
   -- concat() and not a cast: a cast from a caller's own type would run with the owner's privileges.

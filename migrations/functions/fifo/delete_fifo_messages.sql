@@ -17,6 +17,8 @@ create or replace function trunkline._delete_fifo_messages(
 returns text[]
 language plpgsql
 set search_path = pg_catalog, pg_temp
+set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
+set enable_seqscan = off
 as $$
 declare
   -- The transaction has its id before it reads the clock. The commit horizon rests on that order.

@@ -25,6 +25,8 @@ create or replace function trunkline._add_fifo_messages(
 )
 language plpgsql
 set search_path = pg_catalog, pg_temp
+set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
+set enable_seqscan = off
 as $$
 declare
   v_transaction_id constant xid8 := pg_current_xact_id();
@@ -91,6 +93,8 @@ create or replace function trunkline._send_fifo_messages(
 )
 language plpgsql
 set search_path = pg_catalog, pg_temp
+set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
+set enable_seqscan = off
 as $$
 declare
   v_transaction_id constant xid8 := pg_current_xact_id();

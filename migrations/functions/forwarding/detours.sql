@@ -17,6 +17,8 @@ returns bigint
 language plpgsql
 stable
 set search_path = pg_catalog, pg_temp
+set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
+set enable_seqscan = off set enable_bitmapscan = off
 as $$
 declare
   v_queue constant trunkline.queues := trunkline._require_home_queue(p_queue_id);
@@ -61,6 +63,8 @@ create or replace function trunkline._drain_detour(p_detour_id bigint, p_limit i
 returns integer
 language plpgsql
 set search_path = pg_catalog, pg_temp
+set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
+set enable_seqscan = off set enable_bitmapscan = off
 as $$
 declare
   v_detour trunkline.queues;

@@ -39,6 +39,8 @@ create or replace function trunkline._deduplications_to_copy(
 language sql
 stable
 set search_path = pg_catalog, pg_temp
+set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
+set enable_seqscan = off set enable_bitmapscan = off set enable_sort = off
 as $$
   select json_agg(page)::text, case when count(*) = p_limit then max(array[page.deduplication_id, page.scope]) end
   from (
@@ -72,6 +74,8 @@ create or replace function trunkline._end_move(p_queue_id bigint, p_now timestam
 returns boolean
 language plpgsql
 set search_path = pg_catalog, pg_temp
+set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
+set enable_seqscan = off set enable_bitmapscan = off set enable_sort = off
 as $$
 declare
   v_now constant timestamptz := coalesce(p_now, clock_timestamp());

@@ -7,6 +7,8 @@ create or replace function trunkline._cancel_keyed_message(
 returns boolean
 language plpgsql
 set search_path = pg_catalog, pg_temp
+set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
+set enable_seqscan = off set enable_bitmapscan = off set enable_sort = off
 as $$
 declare
   v_taken constant record := trunkline._take_key(p_queue, p_message_key);

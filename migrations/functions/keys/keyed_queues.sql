@@ -64,6 +64,8 @@ returns void
 language plpgsql
 set search_path = pg_catalog, pg_temp
 set lock_timeout = '500ms'
+set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
+set enable_seqscan = off set enable_bitmapscan = off set enable_sort = off
 as $$
 begin
   perform pg_advisory_xact_lock(trunkline._keyed_queue_lock(p_queue));

@@ -13,6 +13,7 @@ returns trunkline.queues
 language plpgsql
 stable
 set search_path = pg_catalog, pg_temp
+set plan_cache_mode = force_generic_plan
 as $$
 declare
   v_queue trunkline.queues;
@@ -32,6 +33,7 @@ returns trunkline.queues
 language plpgsql
 stable
 set search_path = pg_catalog, pg_temp
+set plan_cache_mode = force_generic_plan
 as $$
 declare
   v_queue trunkline.queues;
@@ -78,6 +80,7 @@ returns trunkline.queues
 language plpgsql
 stable
 set search_path = pg_catalog, pg_temp
+set plan_cache_mode = force_generic_plan
 as $$
 declare
   v_account_id text;

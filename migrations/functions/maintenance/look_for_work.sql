@@ -14,6 +14,8 @@ create or replace function trunkline._look_for_work(
 language plpgsql
 stable
 set search_path = pg_catalog, pg_temp
+set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
+set enable_seqscan = off set enable_bitmapscan = off
 as $$
 begin
   is_in_use := trunkline._is_in_use(p_now);

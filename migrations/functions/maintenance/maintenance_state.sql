@@ -4,6 +4,8 @@ returns trunkline.maintenance_state
 language plpgsql
 stable
 set search_path = pg_catalog, pg_temp
+set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
+set enable_seqscan = off set enable_bitmapscan = off set enable_sort = off
 as $$
 begin
   return (select state from trunkline.maintenance_state as state order by state.version desc limit 1);
@@ -15,6 +17,8 @@ create or replace function trunkline._save_maintenance_state(p_state trunkline.m
 returns void
 language plpgsql
 set search_path = pg_catalog, pg_temp
+set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
+set enable_seqscan = off set enable_bitmapscan = off set enable_sort = off
 as $$
 begin
   delete from trunkline.maintenance_state as state where state.version = p_state.version;

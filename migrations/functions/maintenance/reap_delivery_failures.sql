@@ -4,6 +4,8 @@ create or replace function trunkline._reap_delivery_failures(p_rows integer, p_n
 returns bigint
 language plpgsql
 set search_path = pg_catalog, pg_temp
+set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
+set enable_seqscan = off set enable_bitmapscan = off set enable_sort = off
 as $$
 declare
   v_expired_at constant timestamptz := coalesce(p_now, clock_timestamp()) - interval '14 days';

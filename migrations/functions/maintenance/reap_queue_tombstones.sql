@@ -10,6 +10,8 @@ create or replace function trunkline._reap_queue_tombstones(p_limit integer, p_n
 returns bigint
 language plpgsql
 set search_path = pg_catalog, pg_temp
+set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
+set enable_seqscan = off set enable_bitmapscan = off set enable_sort = off
 as $$
 declare
   -- Each table with the column that follows queue_id in its key, its type and its smallest value.

@@ -4,6 +4,8 @@ create or replace function trunkline._reap_statistics(p_limit integer, p_now tim
 returns bigint
 language plpgsql
 set search_path = pg_catalog, pg_temp
+set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
+set enable_seqscan = off set enable_bitmapscan = off set enable_sort = off
 as $$
 declare
   v_oldest timestamptz := coalesce(p_now, clock_timestamp())

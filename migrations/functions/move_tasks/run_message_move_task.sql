@@ -22,6 +22,8 @@ create or replace function trunkline._run_message_move_task(
 )
 language plpgsql
 set search_path = pg_catalog, pg_temp
+set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
+set enable_seqscan = off set enable_bitmapscan = off
 as $$
 declare
   v_now timestamptz := coalesce(p_now, clock_timestamp());

@@ -121,6 +121,8 @@ create or replace function trunkline._delete_selected_messages(
 returns text[]
 language plpgsql
 set search_path = pg_catalog, pg_temp
+set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
+set enable_seqscan = off set enable_hashjoin = off set enable_mergejoin = off
 as $$
 declare
   v_locked constant record := trunkline._lock_selected_messages(
@@ -160,6 +162,8 @@ create or replace function trunkline._move_selected_messages(
 returns text[]
 language plpgsql
 set search_path = pg_catalog, pg_temp
+set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
+set enable_seqscan = off set enable_hashjoin = off set enable_mergejoin = off
 as $$
 declare
   v_is_redrive constant boolean := (p_queue).dead_letter_target_arn is null or (

@@ -25,6 +25,8 @@ returns table (
 language sql
 security definer
 set search_path = pg_catalog, pg_temp
+set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
+set enable_seqscan = off set enable_bitmapscan = off set enable_sort = off
 as $$ select * from trunkline._receive_messages_for_consumer($1, $2, $3, $4, $5, 'single', false) $$;
 
 -- A call of it that is waiting for the upgrade's locks resumes with its old body, which calls these two. They return
@@ -33,6 +35,8 @@ create or replace function trunkline._receive_messages(trunkline.queues, integer
 returns setof trunkline.received_message
 language sql
 set search_path = pg_catalog, pg_temp
+set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
+set enable_seqscan = off set enable_bitmapscan = off set enable_sort = off
 as $$ select (null::trunkline.received_message).* where false $$;
 
 create or replace function trunkline._receive_fifo_messages(
@@ -41,4 +45,6 @@ create or replace function trunkline._receive_fifo_messages(
 returns setof trunkline.received_message
 language sql
 set search_path = pg_catalog, pg_temp
+set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
+set enable_seqscan = off set enable_bitmapscan = off set enable_sort = off
 as $$ select (null::trunkline.received_message).* where false $$;

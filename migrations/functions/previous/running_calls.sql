@@ -32,6 +32,8 @@ create or replace function trunkline._receive_messages(
 returns setof trunkline.received_message
 language sql
 set search_path = pg_catalog, pg_temp
+set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
+set enable_seqscan = off set enable_bitmapscan = off set enable_sort = off
 as $$ select * from trunkline._receive_messages($1, $2, $3, $4) $$;
 
 create or replace function trunkline._receive_fifo_messages(
@@ -40,6 +42,8 @@ create or replace function trunkline._receive_fifo_messages(
 returns setof trunkline.received_message
 language sql
 set search_path = pg_catalog, pg_temp
+set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
+set enable_seqscan = off set enable_bitmapscan = off set enable_sort = off
 as $$ select * from trunkline._receive_fifo_messages($1, $2, $3, $4, $5) $$;
 
 create or replace function trunkline._refuse_queue(p_name text, p_privilege text)

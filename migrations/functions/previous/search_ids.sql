@@ -44,6 +44,8 @@ create or replace function trunkline._search_ids(
 language plpgsql
 stable
 set search_path = pg_catalog, pg_temp
+set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
+set enable_seqscan = off set enable_bitmapscan = off set enable_sort = off
 as $$
 declare
   v_sent_after constant timestamptz := p_now - make_interval(secs => (p_queue).message_retention_seconds);

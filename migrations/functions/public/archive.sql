@@ -17,6 +17,8 @@ returns table (message_id uuid, outcome text, new_message_id uuid)
 language plpgsql
 security definer
 set search_path = pg_catalog, pg_temp
+set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
+set enable_seqscan = off set enable_bitmapscan = off set enable_sort = off
 as $$
 declare
   v_queue constant trunkline.queues := trunkline._find_queue(queue_name, 'peek');
@@ -53,6 +55,8 @@ create or replace function trunkline._replay_entries(p_queue trunkline.queues, p
 returns table (message_id uuid, new_message_id uuid)
 language plpgsql
 set search_path = pg_catalog, pg_temp
+set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
+set enable_seqscan = off set enable_bitmapscan = off set enable_sort = off
 as $$
 declare
   v_ids bigint[];

@@ -5,6 +5,8 @@ returns boolean
 language plpgsql
 security definer
 set search_path = pg_catalog, pg_temp
+set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
+set enable_seqscan = off
 as $$
 declare
   v_queue constant trunkline.queues := trunkline._find_queue(queue_name, 'receive');

@@ -92,6 +92,7 @@ create or replace function trunkline._send_message(
 )
 language plpgsql
 set search_path = pg_catalog, pg_temp
+set plan_cache_mode = force_generic_plan
 as $$
 declare
   v_queue constant trunkline.queues := trunkline._find_queue(p_queue_name, 'send');

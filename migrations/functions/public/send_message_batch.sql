@@ -17,6 +17,7 @@ returns table (
 language plpgsql
 security definer
 set search_path = pg_catalog, pg_temp
+set plan_cache_mode = force_generic_plan
 as $$
 declare
   v_queue constant trunkline.queues := trunkline._find_queue(queue_name, 'send');

@@ -15,6 +15,8 @@ language plpgsql
 stable
 security definer
 set search_path = pg_catalog, pg_temp
+set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
+set enable_seqscan = off set enable_bitmapscan = off set enable_sort = off
 as $$
 declare
   v_progress constant trunkline.queue_progress := (select progress from trunkline._latest_progress(p_queue_id));
@@ -48,6 +50,8 @@ language plpgsql
 stable
 security definer
 set search_path = pg_catalog, pg_temp
+set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
+set enable_seqscan = off set enable_bitmapscan = off
 as $$
 begin
   return p_now - trunkline._oldest_message(
@@ -62,6 +66,8 @@ language plpgsql
 stable
 security definer
 set search_path = pg_catalog, pg_temp
+set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
+set enable_seqscan = off set enable_bitmapscan = off
 as $$
 begin
   return p_now - (select min(received_at) from trunkline._report_in_flight(p_queue_id, p_now));
@@ -76,6 +82,8 @@ stable
 strict
 security definer
 set search_path = pg_catalog, pg_temp
+set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
+set enable_seqscan = off set enable_bitmapscan = off
 as $$
 begin
   return (
@@ -99,6 +107,8 @@ language plpgsql
 stable
 security definer
 set search_path = pg_catalog, pg_temp
+set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
+set enable_seqscan = off set enable_bitmapscan = off
 as $$
 declare
   v_queue constant trunkline.queues := trunkline._require_queue(p_queue_id);

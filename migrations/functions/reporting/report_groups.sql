@@ -5,6 +5,8 @@ language sql
 stable
 security definer
 set search_path = pg_catalog, pg_temp
+set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
+set enable_seqscan = off set enable_bitmapscan = off
 as $$
   select count(*)
   from (
@@ -39,6 +41,8 @@ stable
 rows 1
 security definer
 set search_path = pg_catalog, pg_temp
+set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
+set enable_seqscan = off set enable_bitmapscan = off set enable_sort = off
 as $$
   select message.message_id, message.sent_at, message.visible_at, message.received_at, message.receive_count
   from trunkline.messages as message

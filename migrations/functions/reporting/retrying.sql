@@ -8,6 +8,8 @@ returns bigint
 language plpgsql
 stable
 set search_path = pg_catalog, pg_temp
+set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
+set enable_seqscan = off set enable_bitmapscan = off
 as $$
 begin
   return (
@@ -45,6 +47,8 @@ language plpgsql
 stable
 security definer
 set search_path = pg_catalog, pg_temp
+set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
+set enable_seqscan = off set enable_bitmapscan = off
 as $$
 declare
   v_retrying bigint;
@@ -68,6 +72,8 @@ create or replace function trunkline._count_retries(p_queue trunkline.queues, ou
 language plpgsql
 stable
 set search_path = pg_catalog, pg_temp
+set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
+set enable_seqscan = off set enable_bitmapscan = off set enable_sort = off
 as $$
 declare
   v_max_hidden constant integer := 50000;

@@ -75,6 +75,8 @@ create or replace function trunkline._search_messages(
 language plpgsql
 stable
 set search_path = pg_catalog, pg_temp
+set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
+set enable_seqscan = off set enable_bitmapscan = off set enable_sort = off
 as $$
 declare
   -- The first step is shorter, since it often fills a page.

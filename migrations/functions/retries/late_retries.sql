@@ -30,6 +30,8 @@ create or replace function trunkline._dead_letter_late_releases(
 returns integer
 language plpgsql
 set search_path = pg_catalog, pg_temp
+set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
+set enable_seqscan = off set enable_hashjoin = off set enable_mergejoin = off
 as $$
 declare
   v_held constant record := trunkline._lock_held_messages(p_queue, p_receipt_handles, p_now);

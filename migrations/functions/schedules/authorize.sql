@@ -162,6 +162,8 @@ create or replace function trunkline._lock_schedule(p_name text, p_is_optional b
 returns trunkline.schedules
 language plpgsql
 set search_path = pg_catalog, pg_temp
+set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
+set enable_seqscan = off set enable_bitmapscan = off set enable_sort = off
 as $$
 declare
   v_account_id constant text := trunkline._account_id();

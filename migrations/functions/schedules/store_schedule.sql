@@ -112,6 +112,8 @@ create or replace function trunkline._store_schedule(p_new trunkline.schedules)
 returns timestamptz
 language plpgsql
 set search_path = pg_catalog, pg_temp
+set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
+set enable_seqscan = off set enable_hashjoin = off set enable_mergejoin = off
 as $$
 declare
   v_old trunkline.schedules;

@@ -21,6 +21,8 @@ create or replace function trunkline._change_visibility(
 returns text[]
 language plpgsql
 set search_path = pg_catalog, pg_temp
+set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
+set enable_seqscan = off set enable_hashjoin = off set enable_mergejoin = off
 as $$
 declare
   v_transaction_id constant xid8 := pg_current_xact_id();

@@ -16,6 +16,8 @@ create or replace function trunkline._receive_messages(
 returns setof trunkline.received_message
 language plpgsql
 set search_path = pg_catalog, pg_temp
+set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
+set enable_seqscan = off set enable_bitmapscan = off set enable_sort = off
 as $$
 declare
   v_claim trunkline.claim := coalesce(p_claim, trunkline._claim_messages(p_queue, p_limit, p_in_flight_limit, p_now));

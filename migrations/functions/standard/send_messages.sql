@@ -15,6 +15,7 @@ create or replace function trunkline._send_standard_messages(
 returns integer[]
 language plpgsql
 set search_path = pg_catalog, pg_temp
+set plan_cache_mode = force_generic_plan
 as $$
 declare
   v_exceeded_limits integer[];

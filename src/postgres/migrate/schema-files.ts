@@ -9,7 +9,7 @@ export interface SchemaFiles {
   migrations: string[];
   /** The files of functions and views. Views come last, since they need functions. */
   definitions: SchemaFile[];
-  /** The files that run after all others: planner settings of functions, and rights. */
+  /** The files that run after all others, such as the one that grants privileges. */
   afterwards: SchemaFile[];
 }
 
@@ -70,12 +70,12 @@ export async function readSchemaFiles(migrationsDirectory: string): Promise<Sche
   };
 }
 
+/** Before 0.8.0, this file altered the functions that it listed. A function loses those settings when it is replaced. */
 const plannerSettings = 'installing/planner_settings';
 
 /**
  * Returns the files that differ from what is installed, and others that make functions of the same names, also those of
- * a file that is gone. Then all overloads of a function are made again, and any other is left over. When the planner
- * settings differ, returns all files, because a function loses settings only when it is made again.
+ * a file that is gone. Then all overloads of a function are made again, and any other is left over.
  */
 export function findChangedFiles(
   files: readonly SchemaFile[],
@@ -83,7 +83,7 @@ export function findChangedFiles(
 ): SchemaFile[] {
   const checksums = new Map(installed.map(({ name, checksum }) => [name, checksum]));
   const changed = files.filter(({ name, checksum }) => checksums.get(name) !== checksum);
-  if (changed.some(({ name }) => name === plannerSettings)) {
+  if (checksums.has(plannerSettings)) {
     return [...files];
   }
   const gone = installed.filter(({ name }) => !files.some((file) => file.name === name));
