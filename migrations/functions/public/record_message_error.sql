@@ -15,8 +15,6 @@ begin
   select * into v_handle from trunkline._read_receipt_handles(array[receipt_handle]);
   if trunkline._is_receipt_nonce(v_queue.receipt_key, v_handle.id, v_handle.nonce) is not true then
     perform trunkline._raise_invalid_receipt_handle(receipt_handle);
-  elsif coalesce(error, '') = '' then
-    raise exception 'The request must contain the parameter Error.' using errcode = 'TQ013';
   end if;
   -- FIFO operations rely on the group's lock to keep the TIDs of its messages stable.
   if v_queue.is_fifo then

@@ -1,5 +1,6 @@
 -- Records why an attempt failed and when to retry, or dead-letters the message if no retry could follow. Returns
--- retrying, dead_lettered, or stale if the message is no longer the caller's.
+-- retrying, dead_lettered, or stale if the message is no longer the caller's. The error may be empty or null, as the
+-- message of an exception often is.
 create or replace function trunkline.fail_message(
   queue_name text,
   receipt_handle text,
@@ -15,9 +16,6 @@ declare
   v_queue constant trunkline.queues := trunkline._find_queue(queue_name, 'receive');
   v_delay_seconds constant integer := trunkline._require_retry_delay('RetryInSeconds', retry_in_seconds);
 begin
-  if coalesce(error, '') = '' then
-    raise exception 'The request must contain the parameter Error.' using errcode = 'TQ013';
-  end if;
   return trunkline._fail_message(v_queue, receipt_handle, error, v_delay_seconds);
 end
 $$;

@@ -45,10 +45,27 @@ describe.each([{}, { FifoQueue: true, ContentBasedDeduplication: true }])('%j', 
     expect(await record(queue, receipt_handle, `\x1b${'é'.repeat(5_000)}`)).toBe(true);
     expect(await record(queue, stale, 'late')).toBe(false);
     await expect(record(queue, 'nonsense', 'a')).rejects.toMatchObject({ code: 'TQ007' });
-    await expect(record(queue, receipt_handle, null)).rejects.toMatchObject({ code: 'TQ013' });
     expect(await read('queue_messages', queue)).toMatchObject([
       { state: 'in_flight', last_error: `?${'é'.repeat(1_023)}`, last_error_at: expect.any(Date) },
     ]);
+  });
+
+  it.each(['', null])('accepts the error %j, and forgets the earlier one', async (error) => {
+    const { queue, dead } = await createQueues(2);
+    const fail = (receipt_handle: string) =>
+      call(pool, 'fail_message', { queue_name: queue, receipt_handle, error, retry_in_seconds: 0 });
+    const withoutError = [{ last_error: null, last_error_at: expect.any(Date) }];
+
+    const first = await deliver(queue, 'a', 3_600);
+    await record(queue, first, 'Earlier');
+    expect(await record(queue, first, error)).toBe(true);
+    expect(await read('queue_messages', queue)).toMatchObject(withoutError);
+    expect(await fail(first)).toEqual([{ fail_message: 'retrying' }]);
+
+    const last = (await receiveOne(pool, queue)).receipt_handle;
+    await record(queue, last, 'Earlier');
+    expect(await fail(last)).toEqual([{ fail_message: 'dead_lettered' }]);
+    expect(await read('queue_messages', dead)).toMatchObject(withoutError);
   });
 
   it('lets a concurrent delete find the message', async () => {

@@ -252,13 +252,9 @@ const wrongCalls: Record<string, WrongCall[]> = {
     ...wrongQueues({ message_key: 'k' }),
     ['TQ013', { ...standard, message_key: '' }],
   ],
-  record_message_error: [
-    ...wrongHandles({ error: 'x' }),
-    ['TQ013', { ...standard, receipt_handle: deletedHandle, error: '' }],
-  ],
+  record_message_error: [...wrongHandles({ error: 'x' })],
   fail_message: [
     ...wrongHandles({ error: 'x' }),
-    ['TQ013', { ...standard, receipt_handle: deletedHandle, error: '' }],
     ['TQ012', { ...standard, receipt_handle: deletedHandle, error: 'x', retry_in_seconds: -1 }],
   ],
   release_message: [
