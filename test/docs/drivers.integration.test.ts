@@ -4,7 +4,8 @@ import { resolve } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { useDatabase } from '../support/database.ts';
 import { prerequisite } from '../support/prerequisites.ts';
-import { isRunnable, startProgram } from '../support/programs.ts';
+import { startProgram } from '../support/programs.ts';
+import { pythonWith } from '../support/python.ts';
 
 /** Runs the examples of the guide with each installed driver. */
 
@@ -30,10 +31,6 @@ function programOf(driver: string, command: string | undefined): string {
     ? exampleOf(driver)
     : readFileSync(resolve(import.meta.dirname, 'drivers', file), 'utf8');
 }
-
-/** The Python that has a module: the one on the path, or Debian's. */
-const pythonWith = (module: string) =>
-  ['python3', '/usr/bin/python3'].find((python) => isRunnable(python, '-c', `import ${module}`));
 
 const inPython: [driver: string, modules: string][] = [
   ['psycopg', 'psycopg'],
