@@ -152,7 +152,7 @@ begin
     if v_window is not null and v_claim.figures[3]
       >= trunkline._claim_ticks(p_now - v_window - coalesce(v_times[v_claim.seat], p_queue.created_at))
     then
-      v_tokens := v_tokens - v_claim.figures[2];
+      v_tokens := v_tokens - coalesce(v_claim.figures[4], v_claim.figures[2]);
       -- Nothing announces a rollback.
       v_room.free_at := least(v_room.free_at, p_now + v_window / 10);
     end if;

@@ -1,5 +1,6 @@
 -- A transaction that receives from a queue with limits holds one of 64 seats until it ends. Others cannot see its rows
--- yet, so it shows them a claim in advisory locks: {slots, messages of the last second, time of its last receive}.
+-- yet, so it shows them a claim in advisory locks: {slots, messages of its busiest second, time of its last receive}.
+-- These figures can only rise, so a fourth has the messages of the second before that time, if they are fewer.
 
 -- Identifies a queue across purges. The index queues_limits_key has the same expression.
 create or replace function trunkline._limits_key(p_receipt_key bytea)
@@ -28,6 +29,8 @@ return greatest(ceil(date_part('epoch', p_elapsed) * 50), 0)::bigint;
 --   4 to 6  figure kind - 3 has more than value bits
 --   7       the transaction has inserted the rows after the version value
 --   none    value is a hash of the whole claim
+--
+-- The fourth figure has a first key of its own, which includes the time. It thus starts from zero when the time rises.
 --
 -- Seat 0 has two locks. Transactions share the first if their seat is above 8 or they claim more than 15 messages. The
 -- second closes the queue to all other transactions.
@@ -71,6 +74,7 @@ set search_path = pg_catalog, pg_temp
 as $$
 declare
   v_locks constant bigint := trunkline._seat_locks(p_key, p_seat);
+  v_first bigint := v_locks;
   v_value bigint;
   v_done boolean;
 begin
@@ -80,16 +84,19 @@ begin
       return pg_try_advisory_xact_lock(trunkline._seat_locks(p_key, 0) # 1);
     end if;
   end if;
-  for v_kind in 1..3 loop
+  for v_kind in 1..cardinality(p_claim) loop
+    if v_kind = 4 then
+      v_first := hashint8extended(p_claim[3], v_locks);
+    end if;
     v_value := p_claim[v_kind];
     if v_value > 15 then
       for v_bits in 4..44 by 4 loop
         exit when v_value >> v_bits = 0;
-        v_done := pg_advisory_xact_lock(v_locks # ((v_kind + 3)::bigint << 48) # v_bits) is null;
+        v_done := pg_advisory_xact_lock(v_first # ((v_kind + 3)::bigint << 48) # v_bits) is null;
       end loop;
     end if;
     while v_value > 0 loop
-      v_done := pg_advisory_xact_lock(v_locks # (v_kind::bigint << 48) # v_value) is null;
+      v_done := pg_advisory_xact_lock(v_first # (v_kind::bigint << 48) # v_value) is null;
       v_value := v_value & (v_value - 1);
     end loop;
   end loop;
@@ -112,6 +119,7 @@ declare
   v_claim trunkline.seat_claim;
   v_value bigint;
   v_bits integer;
+  v_first bigint;
   v_lock bigint;
 begin
   if not v_is_quiet and trunkline._is_locked(v_locks # 1) then
@@ -121,19 +129,25 @@ begin
     v_locks := trunkline._seat_locks(p_key, v_seat);
     v_claim.parities := array[trunkline._is_locked(v_locks), trunkline._is_locked(v_locks # 1)];
     continue when v_claim.parities = '{f,f}';
-    v_claim.seat := v_seat;
-    for v_kind in 1..3 loop
+    v_claim := row(v_seat, v_claim.parities, null);
+    v_first := v_locks;
+    for v_kind in 1..4 loop
       v_bits := 4;
       v_value := 0;
-      v_lock := v_locks # ((v_kind + 3)::bigint << 48);
+      v_lock := v_first # ((v_kind + 3)::bigint << 48);
       while trunkline._is_locked(v_lock # v_bits) loop
         v_bits := v_bits + 4;
       end loop;
       for v_bit in reverse v_bits - 1..0 loop
-        v_lock := v_locks # (v_kind::bigint << 48) # (v_value + (1::bigint << v_bit));
+        v_lock := v_first # (v_kind::bigint << 48) # (v_value + (1::bigint << v_bit));
         v_value := v_value + (trunkline._is_locked(v_lock)::integer::bigint << v_bit);
       end loop;
       v_claim.figures[v_kind] := v_value;
+      continue when v_kind < 3;
+      exit when trunkline._is_locked(v_locks # hash_array_extended(v_claim.figures, 0));
+      -- A fourth figure counts only as part of a whole claim, since one that is being shown or withdrawn is too low.
+      v_claim.figures := v_claim.figures[:3];
+      v_first := hashint8extended(v_value, v_locks);
     end loop;
     v_claims := v_claims || v_claim;
   end loop;
@@ -141,26 +155,41 @@ begin
 end
 $$;
 
+-- Rounds p_value up to a multiple of the largest power of two within p_step.
+create or replace function trunkline._round_figure(p_value bigint, p_step bigint)
+returns bigint
+language sql
+immutable
+return ((p_value - 1) | ((1::bigint << floor(log(2, greatest(p_step, 1)))::integer) - 1)) + 1;
+
 -- Returns the claim of a transaction that receives again. After 16 receives it rounds each figure up by at most an
 -- eighth, so that one which keeps rising needs few more locks.
 create or replace function trunkline._raise_claim(
   p_last trunkline.limited_receives, p_room trunkline.room, p_count integer, p_at timestamptz
 )
 returns bigint[]
-language sql
+language plpgsql
 stable
-return (
-  select array_agg(greatest(shown, ((wanted - 1) | ((1::bigint << floor(log(2, greatest(step, 1)))::integer) - 1)) + 1))
-  from unnest((p_last).claim, array[
-    least((p_last).total - (p_last).claim_total, (p_room).own_held) + p_count,
-    least((p_last).total - (p_last).claim_total, (p_room).own_recent) + p_count,
-    trunkline._claim_ticks(p_at - (p_last).claim_base)
-  ], array[null, null, trunkline._claim_ticks(p_at - now())]) as figure (shown, wanted, age)
-  cross join lateral (
-    select case when (p_last).version - (p_last).claim_version >= 16 then coalesce(age, wanted) / 8 end
-  ) as rounding (step)
-  where shown is not null
-);
+set search_path = pg_catalog, pg_temp
+as $$
+declare
+  v_parts constant integer := case when p_last.version - p_last.claim_version >= 16 then 8 end;
+  v_slots constant bigint := least(p_last.total - p_last.claim_total, p_room.own_held) + p_count;
+  v_recent bigint := least(p_last.total - p_last.claim_total, p_room.own_recent) + p_count;
+  v_claim bigint[] := p_last.claim[:3];
+begin
+  v_recent := trunkline._round_figure(v_recent, v_recent / v_parts);
+  v_claim[1] := greatest(v_claim[1], trunkline._round_figure(v_slots, v_slots / v_parts));
+  v_claim[2] := greatest(v_claim[2], v_recent);
+  v_claim[3] := greatest(v_claim[3], trunkline._round_figure(
+    trunkline._claim_ticks(p_at - p_last.claim_base), trunkline._claim_ticks(p_at - now()) / v_parts
+  ));
+  if v_claim[3] = p_last.claim[3] then
+    v_recent := greatest(v_recent, coalesce(p_last.claim[4], p_last.claim[2]));
+  end if;
+  return case when p_last.claim is null then null when v_recent < v_claim[2] then v_claim || v_recent else v_claim end;
+end
+$$;
 
 -- Under repeatable read, raises 40001 if a receive or a change of the queue has committed since the snapshot. Returns
 -- false if a transaction was just releasing its locks, so that p_claims may be too low.

@@ -85,6 +85,31 @@ describe('An open transaction', () => {
     }
   });
 
+  it.each([10, 40])('leaves others the rest of a rate of %i after a burst', async (rate) => {
+    const queue = await LimitedQueue.create(pool, { maxPerSecond: rate }, 'standard', 12 * rate);
+    const { client: on } = await openTransaction();
+    expect(await queue.count({ limit: rate, on })).toBe(rate);
+    for (const [step, limit] of [1, 7, 2, rate - 3, rate, 1].entries()) {
+      const at = 1.25 * (step + 1);
+      expect(await queue.count({ limit, at, on })).toBe(limit);
+      expect(await queue.count({ limit: rate, at })).toBe(rate - limit);
+    }
+  });
+
+  it('counts all its receives of one second after a burst, and those before a savepoint', async () => {
+    const queue = await LimitedQueue.create(pool, { maxPerSecond: 10 });
+    const { client: on } = await openTransaction();
+    expect(await queue.count({ on })).toBe(10);
+    expect(await queue.count({ limit: 1, at: 2, on })).toBe(1);
+    expect(await queue.count({ limit: 2, at: 2, on })).toBe(2);
+    expect(await queue.count({ limit: 1, at: 2.5, on })).toBe(1);
+    await on.query('savepoint more');
+    expect(await queue.count({ at: 2.5, on })).toBe(6);
+    expect(await queue.count({ at: 2.5 })).toBe(0);
+    await on.query('rollback to more');
+    expect(await queue.count({ at: 2.5 })).toBe(6);
+  });
+
   it('leaves others the slots of messages that it has received and deleted', async () => {
     const queue = await LimitedQueue.create(pool, { maxInFlight: 3 });
     const open = await openTransaction();
