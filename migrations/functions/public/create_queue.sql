@@ -18,7 +18,7 @@ begin
   return trunkline._create_queue(
     v_account_id,
     queue_name,
-    trunkline._require_json_object(attributes, 'Attributes')::json,
+    trunkline._expand_attributes(trunkline._require_json_object(attributes, 'Attributes'), v_account_id)::json,
     trunkline._require_json_object(tags, 'Tags')
   );
 end

@@ -6,10 +6,12 @@ language plpgsql
 security definer
 set search_path = pg_catalog, pg_temp
 as $$
+declare
+  v_queue constant trunkline.queues := trunkline._lock_queue(queue_name);
 begin
   perform trunkline._set_queue_attributes(
-    (trunkline._lock_queue(queue_name)).id,
-    trunkline._require_json_object(attributes, 'Attributes')::json
+    v_queue.id,
+    trunkline._expand_attributes(trunkline._require_json_object(attributes, 'Attributes'), v_queue.account_id)::json
   );
 end
 $$;

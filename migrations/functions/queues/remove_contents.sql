@@ -31,7 +31,8 @@ declare
 begin
   if v_cooldown > 0 and v_queue.purged_at > v_now - make_interval(secs => v_cooldown) then
     raise exception 'Only one PurgeQueue operation on % is allowed every % seconds.', v_queue.name, v_cooldown
-      using errcode = 'TQ003';
+      using errcode = 'TQ003',
+        hint = 'In a test database, set purge_cooldown_seconds to 0 in the table trunkline.settings.';
   end if;
 
   perform trunkline._keep_out_dead_letters(v_queue);

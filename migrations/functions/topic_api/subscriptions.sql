@@ -66,7 +66,10 @@ declare
   v_arn constant text := trunkline._endpoint_arn(v_topic.account_id, queue_name);
   v_id uuid;
 begin
-  v_id := trunkline._subscribe(v_topic.account_id, topic_name, v_arn, v_attributes, trunkline._caller_authority(), null);
+  v_id := trunkline._subscribe(
+    v_topic.account_id, topic_name, v_arn, trunkline._expand_attributes(v_attributes, split_part(v_arn, ':', 5)),
+    trunkline._caller_authority(), null
+  );
   perform trunkline._authorize_target(v_topic, split_part(v_arn, ':', 5), split_part(v_arn, ':', 6));
   perform trunkline._authorize_dead_letter_target(v_topic, v_id) where v_attributes ? 'RedrivePolicy';
   return trunkline._topic_arn(v_topic.account_id, topic_name) || ':' || v_id;
@@ -101,8 +104,11 @@ declare
   v_attributes constant jsonb := trunkline._require_json_object(attributes, 'Attributes');
   v_topic constant trunkline.topics := trunkline._find_topic(topic_name, 'subscribe');
   v_id constant uuid := trunkline._find_subscription(v_topic, queue_name);
+  v_account_id constant text := split_part(trunkline._endpoint_arn(v_topic.account_id, queue_name), ':', 5);
 begin
-  perform trunkline._set_subscription_attributes(v_id, v_attributes, trunkline._caller_authority());
+  perform trunkline._set_subscription_attributes(
+    v_id, trunkline._expand_attributes(v_attributes, v_account_id), trunkline._caller_authority()
+  );
   perform trunkline._authorize_dead_letter_target(v_topic, v_id) where v_attributes ? 'RedrivePolicy';
 end
 $$;

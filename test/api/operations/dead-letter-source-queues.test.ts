@@ -23,6 +23,12 @@ describeOverBothProtocols('Dead-letter source queues', (sqs) => {
     expect(await sourcesOf(target)).toEqual([set, created]);
   });
 
+  it("refuses a queue's name in place of its ARN, which only SQL accepts", async () => {
+    const deadLetterTargetArn = queueName(await sqs.createQueue());
+    const RedrivePolicy = JSON.stringify({ deadLetterTargetArn, maxReceiveCount: 5 });
+    await expect(sqs.createQueue({ RedrivePolicy })).rejects.toThrow('fully qualified ARN');
+  });
+
   it('omits the list without such a queue, and a queue whose policy was removed', async () => {
     const target = await sqs.createQueue();
     expect(await sourcesOf(target)).toBeUndefined();

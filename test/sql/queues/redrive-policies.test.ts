@@ -96,7 +96,7 @@ const wrong: [what: string, policy: string, reason: string, attributes?: Attribu
   ['a negative count', policy(arnOf('target'), -1), countOutOfRange(-1)],
   ['a count with a fraction', policy(arnOf('target'), 1.5), countOutOfRange(1.5)],
   ['a count that is no number', policy(arnOf('target'), 'many'), countOutOfRange('many')],
-  ['a name in place of an ARN', policy('target'), notFullyQualified],
+  ['a URL in place of an ARN', policy('http://localhost/000000000000/target'), notFullyQualified],
   ['an ARN without an account', policy('arn:aws:sqs:eu-central-1::target'), notFullyQualified],
   [
     'another member',
@@ -150,7 +150,7 @@ const wrongAllowPolicies: [object, string][] = [
   refusedAllowPolicy({ redrivePermission: 'byQueue' }, sourcesMissing),
   refusedAllowPolicy({ ...byQueue(0), sourceQueueArns: null }, sourcesMissing),
   refusedAllowPolicy(
-    { ...byQueue(0), sourceQueueArns: ['orders'] },
+    { ...byQueue(0), sourceQueueArns: ['sqs:orders'] },
     'Each of the sourceQueueArns must have the format arn:<partition>:sqs:<region>:<account-id>:<queue-name>.',
   ),
   refusedAllowPolicy(byQueue(0), sourcesMissing),
