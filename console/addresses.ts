@@ -11,6 +11,7 @@ export const tabs = [
   'dead-letters',
   'archive',
   'settings',
+  'events',
 ] as const;
 export type Tab = (typeof tabs)[number];
 

@@ -5,6 +5,7 @@ import './styles/parts.css';
 import './styles/tables.css';
 import './styles/message.css';
 import './styles/queue.css';
+import './styles/events.css';
 import './styles/health.css';
 import './styles/topics.css';
 import './styles/schedules.css';

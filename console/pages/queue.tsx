@@ -10,6 +10,7 @@ import { useTitle } from '../parts/title.ts';
 import { useCanChange } from '../session.ts';
 import { ArchiveTab } from './queue/archive.tsx';
 import { DeadLettersTab } from './queue/dead-letters.tsx';
+import { EventsTab, LastEvents } from './queue/events.tsx';
 import { GroupsTab } from './queue/groups.tsx';
 import { LimitsNotice } from './queue/limits.tsx';
 import { MessagesTab } from './queue/messages.tsx';
@@ -28,6 +29,7 @@ const pages: Record<Tab, { label: string; Content(props: TabProps): preact.JSX.E
   'dead-letters': { label: 'Dead letters', Content: DeadLettersTab },
   archive: { label: 'Archive', Content: ArchiveTab },
   settings: { label: 'Settings', Content: SettingsTab },
+  events: { label: 'Events', Content: EventsTab },
 };
 
 export function QueuePage() {
@@ -53,12 +55,15 @@ export function QueuePage() {
 
   if (queue === undefined || error?.code === 'QueueDoesNotExist') {
     return error ? (
-      <Empty title={`${name} cannot be shown`}>
-        <Failure error={error} />
-        <a class="button" href={root}>
-          Show all queues
-        </a>
-      </Empty>
+      <>
+        <Empty title={`${name} cannot be shown`}>
+          <Failure error={error} />
+          <a class="button" href={root}>
+            Show all queues
+          </a>
+        </Empty>
+        {error.code === 'QueueDoesNotExist' && <LastEvents queueName={name} />}
+      </>
     ) : (
       <div class="head">
         <h1>{name}</h1>

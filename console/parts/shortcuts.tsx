@@ -12,7 +12,7 @@ export const shortcuts = {
   create: { key: 'c', text: 'Create a queue' },
   send: { key: 's', text: 'Send a message to this queue' },
   refresh: { key: 'r', text: 'Refresh the messages' },
-  tabs: { key: '1 – 6', text: 'Tabs of a queue' },
+  tabs: { key: '1 – 7', text: 'Tabs of a queue' },
   help: { key: '?', text: 'This help' },
 } as const;
 

@@ -26,7 +26,7 @@ export function archiveCommands(parser: Argv<{ json: boolean }>) {
           yes: repairOptions.yes,
         }),
       ({ queue: name, retention, yes, json }) =>
-        withDatabases({ queue: name }, async ({ databases, findQueue }) => {
+        withDatabases({ queue: name }, async ({ databases, findQueue, actor }) => {
           const queue = await findQueue(name);
           if (retention !== undefined) {
             const before = await readArchiveStatus(databases, queue);
@@ -34,7 +34,7 @@ export function archiveCommands(parser: Argv<{ json: boolean }>) {
               const which = retention === 0 ? '' : ` older than ${duration(retention)}`;
               await confirm(`Permanently delete all archived messages of ${name}${which}?`);
             }
-            await queue.home.store.setArchiveRetention(queue.id, retention);
+            await queue.home.store.setArchiveRetention(queue.id, retention, actor);
           }
           const status = await readArchiveStatus(databases, queue);
           report(json, status, describeArchive(name, status));

@@ -16,6 +16,7 @@ import { PostgresPool } from '../postgres/connections/postgres-client.ts';
 import { findDatabaseProblem } from '../postgres/migrate/compatibility.ts';
 import { typedDatabase } from '../postgres/statements/typed-database.ts';
 import { AccessKeyStore } from '../postgres/stores/access-key-store.ts';
+import { type Actor, localActor } from '../postgres/stores/actor.ts';
 import { readStoredSettings } from '../postgres/stores/stored-settings.ts';
 import { isOtherCluster, readConnectionString } from '../server/embedded/index.ts';
 import { queueDoesNotExist } from '../sqs/errors.ts';
@@ -41,6 +42,7 @@ export interface CommandContext extends CommandDatabase {
   /** Connects to the other databases on demand, so they may be down. */
   databases: Databases;
   keys: AccessKeyStore;
+  actor: Actor;
   /** @throws {SqsError} QueueDoesNotExist */
   findQueue(name: string): Promise<LocatedQueue>;
 }
@@ -82,7 +84,8 @@ export async function withDatabases<Result>(
     const findQueue = async (name: string) =>
       (await databases.findQueue({ accountId, name })) ?? rethrow(queueDoesNotExist());
     try {
-      return await work({ ...database, config, given, accountId, databases, keys, findQueue });
+      const context = { config, given, accountId, databases, keys, findQueue };
+      return await work({ ...database, ...context, actor: localActor('cli', host().env) });
     } finally {
       const others = databases.all.filter(({ name }) => name !== own.name);
       await Promise.all(others.map(({ pools }) => pools.requests.end()));

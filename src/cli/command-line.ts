@@ -7,6 +7,7 @@ import { archiveCommands } from './archive.ts';
 import { CommandError, explain } from './command-error.ts';
 import { copyCommand } from './copy.ts';
 import { doctorCommand } from './doctor.ts';
+import { eventsCommand } from './events.ts';
 import { exportCommand } from './export.ts';
 import { host } from './host.ts';
 import { importCommand } from './import.ts';
@@ -93,6 +94,7 @@ function createParser(words: readonly string[]): Argv<{ json: boolean }> {
   discardCommand(parser);
   expediteCommand(parser);
   archiveCommands(parser);
+  eventsCommand(parser);
   topicsCommand(parser);
   publishCommand(parser);
   schedulesCommand(parser);

@@ -25,13 +25,17 @@ export function limitsCommand(parser: Argv<{ json: boolean }>) {
         },
       }),
     ({ queue, maxInFlight, maxPerSecond, json }) =>
-      withDatabases({ queue }, async ({ findQueue }) => {
+      withDatabases({ queue }, async ({ findQueue, actor }) => {
         const { id, home } = await findQueue(queue);
         if (maxInFlight !== undefined || maxPerSecond !== undefined) {
-          await home.store.setLimits(id, {
-            maxInFlight: maxInFlight?.limit,
-            maxPerSecond: maxPerSecond?.limit,
-          });
+          await home.store.setLimits(
+            id,
+            {
+              maxInFlight: maxInFlight?.limit,
+              maxPerSecond: maxPerSecond?.limit,
+            },
+            actor,
+          );
         }
         const limits = await home.store.readLimits(id);
         report(json, { queueName: queue, ...limits }, describeLimits(limits));

@@ -104,12 +104,12 @@ export function messageCommands(parser: Argv<{ json: boolean }>) {
           .positional('queue', queueName)
           .option('yes', { type: 'boolean', default: false, describe: 'Do not ask' }),
       ({ queue, yes, json }) =>
-        withDatabases({ queue }, async ({ databases, findQueue }) => {
+        withDatabases({ queue }, async ({ databases, findQueue, actor }) => {
           const located = await findQueue(queue);
           if (!yes) {
             await confirm(`Remove all messages of ${queue}, for good?`);
           }
-          await databases.purgeQueue(located);
+          await databases.purgeQueue(located, actor);
           report(json, { queueName: queue }, `All messages of ${queue} are removed.`);
         }),
     );

@@ -1,7 +1,5 @@
-import { hostname } from 'node:os';
 import type { Argv } from 'yargs';
 import { withDatabases } from './command-database.ts';
-import { host } from './host.ts';
 import { queueName } from './options.ts';
 import { report } from './output.ts';
 
@@ -16,11 +14,9 @@ export function pauseCommands(parser: Argv<{ json: boolean }>) {
       'Stop delivering messages from a queue',
       (options) => options.positional('queue', queueName),
       ({ queue, json }) =>
-        withDatabases({ queue }, async ({ findQueue }) => {
+        withDatabases({ queue }, async ({ findQueue, actor }) => {
           const { id, home } = await findQueue(queue);
-          // Operators share the server's database role, so it would not identify anyone.
-          const user = host().env['USER'] ?? host().env['USERNAME'] ?? 'cli';
-          const isChanged = await home.store.pauseQueue(id, `${user}@${hostname()}`);
+          const isChanged = await home.store.pauseQueue(id, actor.name, actor);
           const { pausedAt, pausedBy } = await home.store.readPause(id);
           report(
             json,
@@ -34,9 +30,9 @@ export function pauseCommands(parser: Argv<{ json: boolean }>) {
       'Deliver messages from a paused queue again',
       (options) => options.positional('queue', queueName),
       ({ queue, json }) =>
-        withDatabases({ queue }, async ({ findQueue }) => {
+        withDatabases({ queue }, async ({ findQueue, actor }) => {
           const { id, home } = await findQueue(queue);
-          const isChanged = await home.store.resumeQueue(id);
+          const isChanged = await home.store.resumeQueue(id, actor);
           report(
             json,
             { queueName: queue, isChanged },

@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Pool } from 'pg';
 import type { Argv } from 'yargs';
+import { actingFor } from '../postgres/stores/actor.ts';
 import { withDatabases } from './command-database.ts';
 import { CommandError } from './command-error.ts';
 import { filterOf } from './message-filter.ts';
@@ -46,7 +47,7 @@ export function redriveCommand(parser: Argv<{ json: boolean }>) {
       if (hasConditions(filter)) {
         return await repairMatches({ action: 'redrive', filter, to }, options);
       }
-      await withDatabases({ queue }, async ({ pool, databases, accountId, findQueue }) => {
+      await withDatabases({ queue }, async ({ pool, databases, accountId, findQueue, actor }) => {
         const source = await findQueue(queue);
         await databases.routeSources(
           source.home,
@@ -57,7 +58,7 @@ export function redriveCommand(parser: Argv<{ json: boolean }>) {
           await tryStart(pool, [queue, to, rate]);
           return await repairMatches({ action: 'redrive', filter, to }, options);
         }
-        await pool.query(startTask, [queue, to, rate]);
+        await pool.query(...actingFor(actor, startTask, [queue, to, rate]));
         const task = wait ? await follow(pool, queue) : await readLatestTask(pool, queue);
         if (task.status === 'FAILED' || task.status === 'CANCELLED') {
           const advice =

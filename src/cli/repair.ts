@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import type { Argv } from 'yargs';
 import {
   countEligible,
@@ -69,7 +70,7 @@ export async function repairMatches(
 ): Promise<void> {
   const { action, to } = request;
   const { dryRun, yes, json } = options;
-  await withDatabases({ queue: options.queue }, async ({ databases, findQueue }) => {
+  await withDatabases({ queue: options.queue }, async ({ databases, findQueue, actor }) => {
     const queue = await findQueue(options.queue);
     const found = { ...noCounts };
     const count = (position?: RepairRequest['position']) =>
@@ -102,6 +103,7 @@ export async function repairMatches(
     }
 
     const counts = { ...noCounts };
+    const context = { databases, queue, counts, actor: { ...actor, operationId: randomUUID() } };
     await untilStopped(async (signal) => {
       for (let position: typeof first.next = first.start; position !== null; ) {
         if (signal.aborted) {
@@ -113,7 +115,7 @@ export async function repairMatches(
         }
         showProgress(`${counts.matched} of ${found.matched}`, counts.matched / found.matched);
         const step: RepairRequest = { ...request, isDryRun: false, position };
-        position = (await runRepairStep({ databases, queue, counts }, step)).next;
+        position = (await runRepairStep(context, step)).next;
       }
     }).finally(() => {
       clearProgress();

@@ -16,6 +16,7 @@ import type {
   UpdateScheduleRequest,
 } from '../client/schedules/requests.ts';
 import { escapeControls } from '../config/terminal-text.ts';
+import { actingFor } from '../postgres/stores/actor.ts';
 import { type CommandContext, withDatabases } from './command-database.ts';
 import { CommandError } from './command-error.ts';
 import { messageBody, messageOptions, readAttributes, readStandardInput } from './message-input.ts';
@@ -177,7 +178,7 @@ function updateCommand(parser: Parser): void {
 
 /** Creates or updates a schedule, and reports what changed. */
 async function store(
-  { databases, accountId }: CommandContext,
+  { databases, accountId, actor }: CommandContext,
   action: 'create' | 'update',
   request: UpdateScheduleRequest,
   present: LocatedSchedule | undefined,
@@ -192,15 +193,15 @@ async function store(
   const takeWarnings = watchWarnings(home.pools.requests);
   const trunkline = new Trunkline(home.pools.requests);
   // The transaction keeps a schedule that is already due from being sent before it is read.
-  const [nextRunAt, stored] = await trunkline.transaction(
-    async (transaction) =>
-      [
-        action === 'create'
-          ? await trunkline.createSchedule(request as CreateScheduleRequest, transaction)
-          : await trunkline.updateSchedule(request, transaction),
-        await trunkline.getSchedule(request, transaction),
-      ] as const,
-  );
+  const [nextRunAt, stored] = await trunkline.transaction(async (transaction, executor) => {
+    await executor.query(...actingFor(actor));
+    return [
+      action === 'create'
+        ? await trunkline.createSchedule(request as CreateScheduleRequest, transaction)
+        : await trunkline.updateSchedule(request, transaction),
+      await trunkline.getSchedule(request, transaction),
+    ] as const;
+  });
   const changes =
     present && stored ? changesBetween(settingsOf(present.schedule), settingsOf(stored)) : [];
   const verb = action === 'update' ? 'Updated' : present ? 'Replaced' : 'Created';
@@ -281,7 +282,13 @@ const actions: readonly [name: string, describe: string, act: Action][] = [
 function actOn(name: string, act: Action, isJson: boolean): Promise<void> {
   return withDatabases('all', async (context) => {
     const { home } = await requireSchedule(context, name);
-    const [text, data] = await act(new Trunkline(home.pools.requests), name);
+    const [text, data] = await new Trunkline(home.pools.requests).transaction(
+      async (_transaction, executor) => {
+        await executor.query('set transaction isolation level read committed', []);
+        await executor.query(...actingFor(context.actor));
+        return await act(new Trunkline(executor), name);
+      },
+    );
     report(isJson, { scheduleName: name, ...data }, text);
   });
 }

@@ -164,6 +164,19 @@ export interface TrunklineDeliveryFailures {
   topic_name: string;
 }
 
+export interface TrunklineEventLog {
+  account_id: string;
+  action: string;
+  actor: string;
+  application_name: string | null;
+  details: Json;
+  id: string;
+  login_role: string;
+  occurred_at: Timestamp;
+  queue_name: string | null;
+  source: string;
+}
+
 export interface TrunklineFailedDeliveries {
   account_id: string | null;
   dead_letter_queue_name: string | null;
@@ -393,6 +406,18 @@ export interface TrunklineQueueBacklog {
   retrying: Int8 | null;
   stuck_group_id: string | null;
   visible: Int8 | null;
+}
+
+export interface TrunklineQueueEvents {
+  account_id: string | null;
+  action: string | null;
+  actor: string | null;
+  application_name: string | null;
+  details: Json | null;
+  login_role: string | null;
+  occurred_at: Timestamp | null;
+  queue_name: string | null;
+  source: string | null;
 }
 
 export interface TrunklineQueueGrants {
@@ -643,6 +668,7 @@ export interface TrunklineSchemaVersion {
 export interface TrunklineSettings {
   account_id: Generated<string>;
   delay_limit_seconds: Generated<number>;
+  event_retention: unknown | null;
   has_app_role: Generated<boolean>;
   in_flight_limit_fifo: Generated<number>;
   in_flight_limit_standard: Generated<number>;
@@ -812,6 +838,7 @@ export interface DB {
   "trunkline.dead_letter_reasons": TrunklineDeadLetterReasons;
   "trunkline.deduplications": TrunklineDeduplications;
   "trunkline.delivery_failures": TrunklineDeliveryFailures;
+  "trunkline.event_log": TrunklineEventLog;
   "trunkline.failed_deliveries": TrunklineFailedDeliveries;
   "trunkline.in_flight_messages": TrunklineInFlightMessages;
   "trunkline.initialized_roles": TrunklineInitializedRoles;
@@ -830,6 +857,7 @@ export interface DB {
   "trunkline.overflow_locks": TrunklineOverflowLocks;
   "trunkline.preference_scans": TrunklinePreferenceScans;
   "trunkline.queue_backlog": TrunklineQueueBacklog;
+  "trunkline.queue_events": TrunklineQueueEvents;
   "trunkline.queue_grants": TrunklineQueueGrants;
   "trunkline.queue_history": TrunklineQueueHistory;
   "trunkline.queue_messages": TrunklineQueueMessages;

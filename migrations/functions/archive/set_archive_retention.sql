@@ -4,6 +4,8 @@ returns void
 language plpgsql
 set search_path = pg_catalog, pg_temp
 as $$
+declare
+  v_queue trunkline.queues;
 begin
   if p_seconds is null then
     raise exception 'The request must contain the parameter RetentionSeconds.' using errcode = 'TQ013';
@@ -12,11 +14,17 @@ begin
       p_seconds
       using errcode = 'TQ012';
   end if;
-  perform trunkline._require_locked_queue(p_queue_id);
+  v_queue := trunkline._require_locked_queue(p_queue_id);
   update trunkline.queues as queue
   set archive_retention_seconds = nullif(p_seconds, 0),
       archive_id = case when p_seconds > 0 then coalesce(queue.archive_id, gen_random_uuid()) end
   where queue.id = p_queue_id;
+  perform trunkline._record_changes(
+    v_queue,
+    'set_archive_retention',
+    jsonb_build_object('retention_seconds', coalesce(v_queue.archive_retention_seconds, 0)),
+    jsonb_build_object('retention_seconds', p_seconds)
+  );
 end
 $$;
 

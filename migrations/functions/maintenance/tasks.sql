@@ -27,6 +27,7 @@ as $$
     ('sample statistics',      null,  10000,  null,                               'each minute'),
     ('reap statistics',        2000,  600000, null,                               'each minute'),
     ('reap transfers',         2000,  600000, null,                               'each minute'),
+    ('reap events',            2000,  600000, null,                               'each minute'),
     ('rescan low-water marks', null,  60000,  null,                               'each minute'),
     -- Trimming has to outpace all consumers together.
     ('trim archives',          10000, 60000,  null,                               'each call')
@@ -133,6 +134,8 @@ begin
       has_more := trunkline._reap_statistics(v_size) + trunkline._reap_delivery_failures(v_size) > 0;
     when 'reap transfers' then
       has_more := trunkline._reap_stored_transfers(v_size) >= v_size;
+    when 'reap events' then
+      has_more := trunkline._reap_events(v_size) >= v_size;
     when 'rescan low-water marks' then
       reports := array(select lowered.queue_id::text from trunkline._rescan_low_water_marks() as lowered);
     when 'trim archives' then

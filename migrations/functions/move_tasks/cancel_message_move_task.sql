@@ -29,6 +29,7 @@ begin
   if not found then
     raise exception 'Task does not exist.' using errcode = 'TQ016';
   end if;
+  perform trunkline._record_event(v_source.account_id, v_source.name, 'cancel_message_move_task');
   return (
     select progress.moved
     from trunkline.message_move_progress as progress

@@ -94,6 +94,7 @@ declare
   v_part record;
   v_destination trunkline.queues;
   v_outcomes text[];
+  v_count bigint := 0;
 begin
   if (p_queue).is_fifo and not p_is_autocommit then
     perform trunkline._lock_redrive_destinations(p_queue, p_ids, p_destination_name);
@@ -123,7 +124,10 @@ begin
         return query select unnest(v_part.ids), coalesce(v_part.skipped, 'no_source');
         continue;
       end if;
-      v_outcomes := trunkline._move_selected_messages(p_queue, v_destination, v_part.ids, false, p_now, p_is_autocommit);
+      v_outcomes := trunkline._move_selected_messages(
+        p_queue, v_destination, v_part.ids, false, p_now, p_is_autocommit, p_is_batch => true
+      );
+      v_count := v_count + cardinality(array_positions(v_outcomes, 'done'));
       p_blocked_groups := p_blocked_groups || array(
         select distinct result.group_id
         from unnest(v_part.group_ids, v_outcomes) as result (group_id, outcome)
@@ -132,6 +136,7 @@ begin
       return query select * from unnest(v_part.ids, v_outcomes);
     end loop;
   end loop;
+  perform trunkline._record_repair(p_queue, 'redrive_messages', v_count, p_destination_name);
 end
 $$;
 
@@ -142,12 +147,23 @@ create or replace function trunkline._discard_selection(
   p_now timestamptz default null
 )
 returns table (id bigint, outcome text)
-language sql
+language plpgsql
 set search_path = pg_catalog, pg_temp
 as $$
-  select result.*
-  from trunkline._id_batches(p_ids) as batch (ids),
-    unnest(batch.ids, trunkline._delete_selected_messages(p_queue, batch.ids, false, p_now, p_is_autocommit)) as result
+declare
+  v_batch bigint[];
+  v_outcomes text[];
+  v_count bigint := 0;
+begin
+  for v_batch in select * from trunkline._id_batches(p_ids) loop
+    v_outcomes := trunkline._delete_selected_messages(
+      p_queue, v_batch, false, p_now, p_is_autocommit, p_is_batch => true
+    );
+    v_count := v_count + cardinality(array_positions(v_outcomes, 'done'));
+    return query select * from unnest(v_batch, v_outcomes);
+  end loop;
+  perform trunkline._record_repair(p_queue, 'discard_messages', v_count);
+end
 $$;
 
 -- Returns the row id of each of these distinct message ids, in order; null if the queue has no such message.

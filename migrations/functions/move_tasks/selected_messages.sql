@@ -10,6 +10,7 @@
 --
 -- Nothing waits, except that without p_is_autocommit a move waits for senders to its FIFO groups, as a send does.
 -- As everywhere, the rows of groups are locked before messages.
+-- A caller that works in batches passes p_is_batch, and records one event for all of them.
 
 -- Locks messages, and what is needed to add them to their groups in another FIFO queue. tids and
 -- group_ids have those with the outcome done, in the order of their ids; groups has the rows of their groups.
@@ -116,7 +117,8 @@ create or replace function trunkline._delete_selected_messages(
   p_ids bigint[],
   p_takes_in_flight boolean default false,
   p_now timestamptz default null,
-  p_is_autocommit boolean default true
+  p_is_autocommit boolean default true,
+  p_is_batch boolean default false
 )
 returns text[]
 language plpgsql
@@ -142,6 +144,9 @@ begin
         p_queue, v_locked.groups, p_is_autocommit, coalesce(p_now, clock_timestamp())
       );
     end if;
+    if not p_is_batch then
+      perform trunkline._record_repair(p_queue, 'discard_messages', cardinality(v_locked.tids));
+    end if;
   end if;
   return v_locked.outcomes;
 end
@@ -157,7 +162,8 @@ create or replace function trunkline._move_selected_messages(
   p_ids bigint[],
   p_takes_in_flight boolean default false,
   p_now timestamptz default null,
-  p_is_autocommit boolean default true
+  p_is_autocommit boolean default true,
+  p_is_batch boolean default false
 )
 returns text[]
 language plpgsql
@@ -226,6 +232,9 @@ begin
         v_now
       );
       perform trunkline._refresh_message_groups(p_queue, v_locked.groups, p_is_autocommit, v_now);
+    end if;
+    if not p_is_batch then
+      perform trunkline._record_repair(p_queue, 'redrive_messages', cardinality(v_locked.tids), (p_destination).name);
     end if;
   end if;
   return v_locked.outcomes;

@@ -96,6 +96,11 @@ begin
   insert into trunkline.message_move_progress (task_id, due_at, next_run_at) values (v_task_id, v_now, v_now);
 
   perform trunkline._delete_message_move_tasks(v_source.account_id, v_source.name, 10);
+  perform trunkline._record_event(v_source.account_id, v_source.name, 'start_message_move_task', jsonb_strip_nulls(
+    jsonb_build_object(
+      'destination_queue_name', v_destination.name, 'max_number_of_messages_per_second', p_max_messages_per_second
+    )
+  ));
   return trunkline._task_handle(v_task_id, p_source_arn);
 end
 $$;

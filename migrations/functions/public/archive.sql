@@ -62,6 +62,7 @@ declare
   v_ids bigint[];
   v_batch record;
   v_sent record;
+  v_count bigint := 0;
 begin
   if (p_queue).is_fifo then
     -- The batches would take these locks out of order.
@@ -95,6 +96,8 @@ begin
     continue when v_batch.message_ids is null;
     v_sent := trunkline._send_to_queue(p_queue, v_batch.copies);
     return query select * from unnest(v_batch.message_ids, v_sent.message_ids);
+    v_count := v_count + cardinality(v_batch.message_ids);
   end loop;
+  perform trunkline._record_repair(p_queue, 'replay_messages', v_count);
 end
 $$;

@@ -1,3 +1,41 @@
+-- Returns a queue's attributes by their SQS names, without the message counts. Those that are not set are null.
+create or replace function trunkline._queue_attributes(p_queue trunkline.queues, p_region text)
+returns jsonb
+language plpgsql
+stable
+set search_path = pg_catalog, pg_temp
+as $$
+begin
+  return jsonb_build_object(
+    'QueueArn', trunkline._queue_arn(p_queue.account_id, p_queue.name, p_region),
+    'CreatedTimestamp', floor(extract(epoch from p_queue.created_at))::bigint::text,
+    'LastModifiedTimestamp', floor(extract(epoch from p_queue.modified_at))::bigint::text,
+    'VisibilityTimeout', p_queue.visibility_timeout_seconds::text,
+    'DelaySeconds', p_queue.delay_seconds::text,
+    'MaximumMessageSize', p_queue.maximum_message_size_bytes::text,
+    'MessageRetentionPeriod', p_queue.message_retention_seconds::text,
+    'ReceiveMessageWaitTimeSeconds', p_queue.receive_wait_seconds::text,
+    'SqsManagedSseEnabled', p_queue.is_sse_managed::text,
+    'Policy', p_queue.policy,
+    'RedrivePolicy', case when p_queue.dead_letter_target_arn is not null then
+      format(
+        '{"deadLetterTargetArn":%s,"maxReceiveCount":%s}',
+        to_json(p_queue.dead_letter_target_arn), p_queue.max_receive_count
+      )
+    end,
+    'RedriveAllowPolicy', p_queue.redrive_allow_policy,
+    'KmsMasterKeyId', p_queue.kms_master_key_id,
+    'KmsDataKeyReusePeriodSeconds', case when p_queue.kms_master_key_id is not null then
+      coalesce(p_queue.kms_data_key_reuse_seconds, 300)::text
+    end,
+    'FifoQueue', case when p_queue.is_fifo then 'true' end,
+    'ContentBasedDeduplication', case when p_queue.is_fifo then p_queue.content_based_deduplication::text end,
+    'DeduplicationScope', case when p_queue.is_fifo then p_queue.deduplication_scope end,
+    'FifoThroughputLimit', case when p_queue.is_fifo then p_queue.fifo_throughput_limit end
+  );
+end
+$$;
+
 -- Returns those attributes of a queue whose SQS names were given, as texts. 'All' stands for all of them. Attributes
 -- without a value are left out. Messages are only counted when a count was asked for.
 --
@@ -22,33 +60,7 @@ declare
   v_unknown text;
 begin
   v_queue := jsonb_populate_record(v_queue, v_queue.home_columns);
-  v_attributes := jsonb_build_object(
-    'QueueArn', trunkline._queue_arn(v_queue.account_id, v_queue.name, p_region),
-    'CreatedTimestamp', floor(extract(epoch from v_queue.created_at))::bigint::text,
-    'LastModifiedTimestamp', floor(extract(epoch from v_queue.modified_at))::bigint::text,
-    'VisibilityTimeout', v_queue.visibility_timeout_seconds::text,
-    'DelaySeconds', v_queue.delay_seconds::text,
-    'MaximumMessageSize', v_queue.maximum_message_size_bytes::text,
-    'MessageRetentionPeriod', v_queue.message_retention_seconds::text,
-    'ReceiveMessageWaitTimeSeconds', v_queue.receive_wait_seconds::text,
-    'SqsManagedSseEnabled', v_queue.is_sse_managed::text,
-    'Policy', v_queue.policy,
-    'RedrivePolicy', case when v_queue.dead_letter_target_arn is not null then
-      format(
-        '{"deadLetterTargetArn":%s,"maxReceiveCount":%s}',
-        to_json(v_queue.dead_letter_target_arn), v_queue.max_receive_count
-      )
-    end,
-    'RedriveAllowPolicy', v_queue.redrive_allow_policy,
-    'KmsMasterKeyId', v_queue.kms_master_key_id,
-    'KmsDataKeyReusePeriodSeconds', case when v_queue.kms_master_key_id is not null then
-      coalesce(v_queue.kms_data_key_reuse_seconds, 300)::text
-    end,
-    'FifoQueue', case when v_queue.is_fifo then 'true' end,
-    'ContentBasedDeduplication', case when v_queue.is_fifo then v_queue.content_based_deduplication::text end,
-    'DeduplicationScope', case when v_queue.is_fifo then v_queue.deduplication_scope end,
-    'FifoThroughputLimit', case when v_queue.is_fifo then v_queue.fifo_throughput_limit end
-  );
+  v_attributes := trunkline._queue_attributes(v_queue, p_region);
 
   select asked.name into v_unknown
   from unnest(p_names) with ordinality as asked (name, ordinality)

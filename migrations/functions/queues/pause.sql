@@ -4,12 +4,17 @@ returns boolean
 language plpgsql
 set search_path = pg_catalog, pg_temp
 as $$
+declare
+  v_queue constant trunkline.queues := trunkline._require_locked_queue(p_queue_id);
 begin
-  perform trunkline._require_locked_queue(p_queue_id);
+  if v_queue.paused_at is not null then
+    return false;
+  end if;
   update trunkline.queues as queue
   set paused_at = coalesce(p_now, clock_timestamp()), paused_by = p_paused_by
-  where queue.id = p_queue_id and queue.paused_at is null;
-  return found;
+  where queue.id = p_queue_id;
+  perform trunkline._record_event(v_queue.account_id, v_queue.name, 'pause_queue');
+  return true;
 end
 $$;
 
@@ -19,11 +24,14 @@ returns boolean
 language plpgsql
 set search_path = pg_catalog, pg_temp
 as $$
+declare
+  v_queue constant trunkline.queues := trunkline._require_locked_queue(p_queue_id);
 begin
-  if (trunkline._require_locked_queue(p_queue_id)).paused_at is null then
+  if v_queue.paused_at is null then
     return false;
   end if;
   update trunkline.queues as queue set paused_at = null, paused_by = null where queue.id = p_queue_id;
+  perform trunkline._record_event(v_queue.account_id, v_queue.name, 'resume_queue');
   -- Long polls watch the count deltas for queues that have changed.
   insert into trunkline.count_deltas (queue_id, added, removed) values (p_queue_id, 0, 0);
   return true;

@@ -139,6 +139,9 @@ begin
     trunkline._parse_policy(trunkline._replace_policy_statements(v_policy, v_statements)),
     coalesce(p_now, clock_timestamp())
   );
+  perform trunkline._record_event(
+    v_queue.account_id, v_queue.name, 'add_permission', jsonb_build_object('label', p_label)
+  );
 end
 $$;
 
@@ -180,6 +183,9 @@ begin
       case when cardinality(v_kept) > 0 then trunkline._replace_policy_statements(v_queue.policy, v_kept) end
     ),
     coalesce(p_now, clock_timestamp())
+  );
+  perform trunkline._record_event(
+    v_queue.account_id, v_queue.name, 'remove_permission', jsonb_build_object('label', p_label)
   );
 end
 $$;

@@ -36,6 +36,7 @@ begin
   end if;
 
   perform trunkline._keep_out_dead_letters(v_queue);
+  perform trunkline._record_removal(v_queue, 'purge_queue');
   update trunkline.queues
   set id = nextval('trunkline.queues_id_seq'),
       purged_at = v_now,
@@ -61,6 +62,7 @@ declare
   v_queue constant trunkline.queues := trunkline._require_locked_queue(p_queue_id, true);
 begin
   perform trunkline._keep_out_dead_letters(v_queue);
+  perform trunkline._record_removal(v_queue, 'delete_queue');
   if v_queue.detour_id is not null then
     perform trunkline._delete_queue(v_queue.detour_id, p_now);
   end if;

@@ -45,6 +45,7 @@ as $$
 declare
   -- Whether attributes go together depends on all of them, so nobody else may set one of the others meanwhile.
   v_queue trunkline.queues := trunkline._require_locked_queue(p_queue_id);
+  v_old constant jsonb := trunkline._settable_attributes(p_queue_id);
   v_columns jsonb;
 begin
   if p_attributes is null or p_attributes::jsonb = '{}' then
@@ -57,6 +58,9 @@ begin
   end if;
   perform trunkline._check_columns(v_queue, v_columns, p_attributes);
   perform trunkline._set_queue_columns(p_queue_id, v_columns, coalesce(p_now, clock_timestamp()));
+  perform trunkline._record_changes(
+    v_queue, 'set_queue_attributes', v_old, trunkline._settable_attributes(p_queue_id), '{Policy}'
+  );
   if v_columns ->> 'deduplication_scope' <> v_queue.deduplication_scope then
     update trunkline.queues as queue
     set has_changed_deduplication_scope = true

@@ -46,6 +46,12 @@ begin
         when queue.max_in_flight is null then coalesce(queue.limits_version, 0) + 1 else queue.counted_since_version
       end
   where queue.id = p_queue_id;
+  perform trunkline._record_changes(
+    v_queue,
+    'set_queue_limits',
+    jsonb_build_object('max_in_flight', v_queue.max_in_flight, 'max_per_second', v_queue.max_per_second),
+    jsonb_build_object('max_in_flight', p_max_in_flight, 'max_per_second', p_max_per_second)
+  );
   if v_queue.max_in_flight is null and v_queue.max_per_second is null then
     -- _confirm_no_limits conflicts with this row.
     insert into trunkline.limited_receives (queue_key, seat, version, messages, received_at)

@@ -78,6 +78,9 @@ begin
   end if;
   perform trunkline._check_tags(v_queue, p_tags);
   update trunkline.queues set tags = v_queue.tags || p_tags where id = p_queue_id;
+  perform trunkline._record_changes(
+    v_queue, 'tag_queue', v_queue.tags, v_queue.tags || p_tags, array(select jsonb_object_keys(p_tags))
+  );
 end
 $$;
 
@@ -101,5 +104,6 @@ begin
     raise exception using errcode = 'TQ012', message = v_error;
   end if;
   update trunkline.queues set tags = v_queue.tags - v_keys where id = p_queue_id;
+  perform trunkline._record_changes(v_queue, 'untag_queue', v_queue.tags, v_queue.tags - v_keys, v_keys);
 end
 $$;

@@ -17,6 +17,7 @@ declare
   v_hidden bigint[];
   v_locked record;
   v_now timestamptz;
+  v_count bigint := 0;
 begin
   for v_batch in select * from trunkline._id_batches(p_ids) loop
     -- Visible messages are not locked or changed, so that they and their groups keep their place in line.
@@ -38,9 +39,11 @@ begin
       update trunkline.messages as message
       set visible_at = v_now, is_expedited = true
       where message.ctid = any (v_locked.tids) and message.queue_id + 0 = (p_queue).id and message.visible_at > v_now;
+      v_count := v_count + cardinality(v_locked.tids);
       perform trunkline._announce_visibility(p_queue, v_locked.groups, v_now);
     end if;
     return query select * from unnest(v_hidden, v_locked.outcomes);
   end loop;
+  perform trunkline._record_repair(p_queue, 'expedite_messages', v_count);
 end
 $$;

@@ -14,6 +14,7 @@ begin
     return false;
   end if;
   perform trunkline._delete_schedules(array[trunkline._schedule_tid(v_schedule)]);
+  perform trunkline._record_schedule_event(v_schedule, 'delete_schedule');
   return true;
 end
 $$;
@@ -34,6 +35,9 @@ begin
   set paused_at = clock_timestamp(), attempt_at = null, failing_since = null, last_error = null, is_blocked = false,
     changed_at = clock_timestamp()
   where ctid = v_tid and paused_at is null;
+  if found then
+    perform trunkline._record_schedule_event(v_schedule, 'pause_schedule');
+  end if;
 end
 $$;
 
@@ -58,6 +62,9 @@ begin
   update trunkline.schedules
   set paused_at = null, due_at = v_schedule.due_at, attempt_at = v_schedule.due_at, changed_at = clock_timestamp()
   where ctid = v_tid;
+  if v_schedule.paused_at is not null or v_schedule.failing_since is not null then
+    perform trunkline._record_schedule_event(v_schedule, 'resume_schedule');
+  end if;
   return v_schedule.due_at;
 end
 $$;
@@ -92,6 +99,7 @@ begin
   else
     update trunkline.schedules set last_due_at = v_now, last_sent_at = v_now, changed_at = v_now where ctid = v_tid;
   end if;
+  perform trunkline._record_schedule_event(v_schedule, 'send_schedule_now');
   return v_message_id;
 end
 $$;

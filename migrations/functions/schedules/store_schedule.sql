@@ -108,7 +108,7 @@ end
 $$;
 
 -- Inserts a schedule or replaces the one of its name, and returns the time of its next run.
-create or replace function trunkline._store_schedule(p_new trunkline.schedules)
+create or replace function trunkline._store_schedule(p_new trunkline.schedules, p_action text default 'create_schedule')
 returns timestamptz
 language plpgsql
 set search_path = pg_catalog, pg_temp
@@ -130,6 +130,7 @@ begin
       -- A former logical replica can lack names, but its primary key is not versioned.
       insert into trunkline.schedules select (v_inserted).* on conflict do nothing;
       if found then
+        perform trunkline._record_schedule_changes(null, v_inserted, p_action);
         return p_new.due_at;
       end if;
     end if;
@@ -163,6 +164,7 @@ begin
     ),
     changed_at = clock_timestamp()
   where account_id = v_old.account_id and name = v_old.name and changed_at = v_old.changed_at;
+  perform trunkline._record_schedule_changes(v_old, p_new, p_action);
   return p_new.due_at;
 end
 $$;

@@ -55,6 +55,7 @@ export function addActionRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): vo
         const context = contexts.of(request, reply, accessOf(request), {
           baseUrl: () => baseUrl(request),
           pathQueue: undefined,
+          source: 'console',
         });
         const { body } = await execute(
           context,

@@ -4,6 +4,7 @@ import { readArchiveStatus } from '../archive-status.ts';
 import {
   type ConsoleApp,
   type ConsoleRouteOptions,
+  consoleActor,
   logChange,
   requireChanges,
   withQueue,
@@ -45,7 +46,11 @@ export function addArchiveRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): v
       }
       const use = { name: request.params.name, actions: ['SetQueueAttributes'] };
       return await withQueue(calls, request, use, async (queue, { engine }) => {
-        await queue.home.store.setArchiveRetention(queue.id, retentionSeconds);
+        await queue.home.store.setArchiveRetention(
+          queue.id,
+          retentionSeconds,
+          consoleActor(request, calls),
+        );
         logChange(request, calls, queue, { retentionSeconds }, 'The archive retention was set.');
         return await readArchiveStatus(engine.databases, queue);
       });

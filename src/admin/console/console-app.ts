@@ -7,9 +7,11 @@ import type {
 } from 'fastify';
 import type { Static, TSchema } from 'typebox';
 import type { Access, Resource } from '../../access/access.ts';
+import { actorOf } from '../../api/http/request-actor.ts';
 import { loggedOrigin } from '../../api/http/request-parts.ts';
 import type { GivenConfig } from '../../config/config.ts';
 import type { LocatedQueue } from '../../engine/queue-database.ts';
+import type { Actor } from '../../postgres/stores/actor.ts';
 import { SqsError } from '../../sqs/errors.ts';
 import type { ConsoleDatabase } from './console-database.ts';
 
@@ -83,6 +85,11 @@ export async function withQueue<Result>(
     }
     return work(queue, opened);
   });
+}
+
+/** Returns who is recorded in `queue_events` for a change that this request makes. */
+export function consoleActor(request: FastifyRequest, { accessOf }: ConsoleRouteOptions): Actor {
+  return actorOf(request, accessOf(request), 'console');
 }
 
 /** Writes an audit line. */

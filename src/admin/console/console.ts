@@ -13,6 +13,7 @@ import { addArchiveRoutes } from './archive-routes.ts';
 import type { ConsoleApp, ConsoleRouteOptions } from './console-app.ts';
 import { ConsoleDatabase } from './console-database.ts';
 import { requireOwnHost, requireSameSite } from './cross-site.ts';
+import { addEventRoutes } from './event-routes.ts';
 import { addMessageRoutes } from './message-routes.ts';
 import { openApiOptions, writeDescription } from './openapi.ts';
 import { addOperatorRoutes } from './operator-routes.ts';
@@ -138,6 +139,7 @@ export class Console {
     addRepairRoutes(typed, calls);
     addSearchRoutes(typed, calls);
     addArchiveRoutes(typed, calls);
+    addEventRoutes(typed, calls);
     addOperatorRoutes(typed, calls);
     addActionRoutes(typed, calls);
     addTopicRoutes(typed, calls);

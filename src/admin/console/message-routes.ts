@@ -1,11 +1,13 @@
 import { Readable } from 'node:stream';
 import { contention } from '../../postgres/contention/contention.ts';
 import { retryWhileBusy } from '../../postgres/contention/retries.ts';
+import { actingFor } from '../../postgres/stores/actor.ts';
 import { exportMessages } from '../../postgres/stores/export-messages.ts';
 import { requireFitting } from '../repair/repair-step.ts';
 import {
   type ConsoleApp,
   type ConsoleRouteOptions,
+  consoleActor,
   logChange,
   requireChanges,
   withQueue,
@@ -62,8 +64,11 @@ export function addMessageRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): v
         const { takesInFlight = false } = request.body;
         const outcome = await runOnSelection(request.body.ids, (ids) =>
           queue.home.statements.run(
-            'select trunkline._delete_selected_messages(trunkline._require_queue($1), $2, $3) as outcomes',
-            [queue.id, ids, takesInFlight],
+            ...actingFor(
+              consoleActor(request, calls),
+              'select trunkline._delete_selected_messages(trunkline._require_queue($1), $2, $3) as outcomes',
+              [queue.id, ids, takesInFlight],
+            ),
           ),
         );
         logChange(request, calls, queue, outcome, 'Selected messages were deleted.');
@@ -92,13 +97,16 @@ export function addMessageRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): v
           await engine.databases.route(queue.home, destination);
           const outcome = await runOnSelection(ids, (some) =>
             queue.home.statements.run(
-              `select trunkline._move_selected_messages(
+              ...actingFor(
+                consoleActor(request, calls),
+                `select trunkline._move_selected_messages(
                 trunkline._require_queue($1),
                 trunkline._require_queue((select id from trunkline.queues where account_id = $2 and name = $3)),
                 $4,
                 $5
               ) as outcomes`,
-              [queue.id, destination.accountId, destination.name, some, takesInFlight],
+                [queue.id, destination.accountId, destination.name, some, takesInFlight],
+              ),
             ),
           );
           destination.home.polls.wake(destination.id);

@@ -2,6 +2,7 @@ import Type from 'typebox';
 import {
   type ConsoleApp,
   type ConsoleRouteOptions,
+  consoleActor,
   logChange,
   requireChanges,
   withQueue,
@@ -26,9 +27,10 @@ export function addPauseRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): voi
         const user = userNameOf(calls.accessOf(request), calls.config.access.rootKey?.accessKeyId);
         return await withQueue(calls, request, use, async (queue) => {
           const { store } = queue.home;
+          const actor = consoleActor(request, calls);
           const isChanged = await (action === 'pause'
-            ? store.pauseQueue(queue.id, user ?? 'console')
-            : store.resumeQueue(queue.id));
+            ? store.pauseQueue(queue.id, user ?? 'console', actor)
+            : store.resumeQueue(queue.id, actor));
           logChange(request, calls, queue, { isChanged }, `A queue was ${action}d.`);
           return { isChanged };
         });

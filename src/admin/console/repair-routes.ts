@@ -1,8 +1,10 @@
+import { randomUUID } from 'node:crypto';
 import { noCounts, participles } from '../repair/repair-counts.ts';
 import { runRepairStep } from '../repair/repair-step.ts';
 import {
   type ConsoleApp,
   type ConsoleRouteOptions,
+  consoleActor,
   logChange,
   requireChanges,
   withQueue,
@@ -41,7 +43,8 @@ export function addRepairRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): vo
           const authorize = (destination: typeof queue): void =>
             calls.accessOf(request).require('SendMessage', destination);
           try {
-            const context = { databases, queue, counts, authorize };
+            const actor = { ...consoleActor(request, calls), operationId: randomUUID() };
+            const context = { databases, queue, counts, authorize, actor };
             return { ...(await runRepairStep(context, { ...request.body, action })), counts };
           } finally {
             if (!isDryRun && counts.matched > 0) {

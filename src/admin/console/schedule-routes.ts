@@ -4,7 +4,12 @@ import { loggedOrigin } from '../../api/http/request-parts.ts';
 import type { Engine } from '../../engine/engine.ts';
 import { Topics } from '../../engine/topics/topics.ts';
 import { SqsError } from '../../sqs/errors.ts';
-import { type ConsoleApp, type ConsoleRouteOptions, requireChanges } from './console-app.ts';
+import {
+  type ConsoleApp,
+  type ConsoleRouteOptions,
+  consoleActor,
+  requireChanges,
+} from './console-app.ts';
 import {
   type ScheduleAction,
   type ScheduleList,
@@ -67,7 +72,7 @@ export function addScheduleRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): 
         if (sends) {
           access.require(permissionsFor(target).send, resource);
         }
-        await changeSchedule(home, { ...key, ...target }, action);
+        await changeSchedule(home, { ...key, ...target }, action, consoleActor(request, calls));
         request.log.info(
           { ...loggedOrigin(request), accountId, accessKeyId, action, schedule: key.name },
           'A schedule was changed.',

@@ -4,6 +4,7 @@ import { fromDatabaseError } from '../../api/sns/errors.ts';
 import type { QueueDatabase } from '../../engine/queue-database.ts';
 import type { Databases } from '../../engine/routing/databases.ts';
 import { isLocked } from '../../postgres/contention/contention.ts';
+import { type Actor, actingFor } from '../../postgres/stores/actor.ts';
 import { SqsError } from '../../sqs/errors.ts';
 import type { Target } from '../viewer.ts';
 import type {
@@ -164,10 +165,13 @@ export async function changeSchedule(
   { statements }: QueueDatabase,
   { accountId, name, queueName, topicName }: ScheduleKey & ScheduleTarget,
   action: ScheduleAction,
+  actor: Actor,
 ): Promise<void> {
   const rows = await statements
     .run(
-      `with settings as materialized (
+      ...actingFor(
+        actor,
+        `with settings as materialized (
         select set_config('trunkline.account_id', $1, true), trunkline._limit_lock_waits(500)
       ),
       locked as materialized (
@@ -177,7 +181,8 @@ export async function changeSchedule(
         for update of schedule
       )
       select trunkline.${functions[action]}(name)::text from locked`,
-      [accountId, name, queueName, topicName],
+        [accountId, name, queueName, topicName],
+      ),
     )
     .catch((error: unknown) => Promise.reject(explain(error)));
   if (rows.length === 0) {

@@ -10,6 +10,7 @@ import {
 import { InputError } from '../../config/input/input-error.ts';
 import { escapeControls } from '../../config/terminal-text.ts';
 import { typedDatabase } from '../../postgres/statements/typed-database.ts';
+import { actingFor, localActor } from '../../postgres/stores/actor.ts';
 import { queueArn } from '../../sqs/queue-address.ts';
 import { requireValidTags } from './check-tags.ts';
 import type { Declaration } from './declaration.ts';
@@ -93,6 +94,7 @@ export async function applyQueues(
   if (changes.length > 0 || after) {
     const work = trunkline.transaction(async (transaction, executor) => {
       await takeTurn(executor);
+      await executor.query(...actingFor(localActor('queues_file', process.env)));
       await before?.(executor);
       // First, because one may name another as its dead-letter queue.
       for (const { name: queueName, isNew, declared: queue } of changes) {

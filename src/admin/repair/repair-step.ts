@@ -3,6 +3,7 @@ import type { LocatedQueue } from '../../engine/queue-database.ts';
 import type { Databases } from '../../engine/routing/databases.ts';
 import { contention } from '../../postgres/contention/contention.ts';
 import { retryWhileBusy } from '../../postgres/contention/retries.ts';
+import { type Actor, actingFor } from '../../postgres/stores/actor.ts';
 import { searchMessageIds } from '../../postgres/stores/search-messages.ts';
 import { invalidParameter, SqsError } from '../../sqs/errors.ts';
 import { isPossible } from '../../sqs/queue-address.ts';
@@ -29,6 +30,7 @@ interface RepairContext {
   queue: LocatedQueue;
   /** Incremented after each batch, so a step that fails still reports its progress. */
   counts: RepairCounts;
+  actor?: Actor;
   /** Throws if the caller may not send to the queue. */
   authorize?(destination: LocatedQueue): void;
 }
@@ -198,7 +200,7 @@ function countSkipped(
 }
 
 async function repairBatch(
-  { queue, counts }: RepairContext,
+  { queue, counts, actor }: RepairContext,
   { action, to }: RepairRequest,
   batch: Match[],
   blockedGroups: Set<string>,
@@ -216,8 +218,11 @@ async function repairBatch(
     busy: 'busy',
     async run(some) {
       const rows = await queue.home.statements.run<{ outcome: Outcome }>(
-        `select outcome from trunkline._require_home_queue($1) as queue, trunkline.${call} as result order by result.id`,
-        [queue.id, some.map(({ id }) => id), ...values],
+        ...actingFor(
+          actor,
+          `select outcome from trunkline._require_home_queue($1) as queue, trunkline.${call} as result order by result.id`,
+          [queue.id, some.map(({ id }) => id), ...values],
+        ),
       );
       return rows.map(({ outcome }) => outcome);
     },

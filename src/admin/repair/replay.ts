@@ -2,6 +2,7 @@ import type { MessageFilter } from '../../client/message-search.ts';
 import type { LocatedQueue } from '../../engine/queue-database.ts';
 import { contention } from '../../postgres/contention/contention.ts';
 import { retryWhileBusy } from '../../postgres/contention/retries.ts';
+import { type Actor, actingFor } from '../../postgres/stores/actor.ts';
 import { searchMessageIds } from '../../postgres/stores/search-messages.ts';
 import { invalidParameter } from '../../sqs/errors.ts';
 import type { RepairCounts } from './repair-counts.ts';
@@ -18,7 +19,7 @@ interface ReplayRequest {
  * none, so FIFO groups stay in order and a rejected step can be retried without duplicates.
  */
 export async function replayMatches(
-  { queue, counts }: { queue: LocatedQueue; counts: RepairCounts },
+  { queue, counts, actor }: { queue: LocatedQueue; counts: RepairCounts; actor?: Actor },
   { filter, cursor, isDryRun, to }: ReplayRequest,
 ): Promise<string | null> {
   if (to !== undefined) {
@@ -36,9 +37,12 @@ export async function replayMatches(
       busy: undefined,
       run: ([ids]) =>
         statements.run(
-          `select (select count(*)::integer from trunkline._replay_entries(trunkline._require_home_queue($1), $2)) as sent
+          ...actingFor(
+            actor,
+            `select (select count(*)::integer from trunkline._replay_entries(trunkline._require_home_queue($1), $2)) as sent
           from trunkline._limit_lock_waits(250)`,
-          [queue.id, ids],
+            [queue.id, ids],
+          ),
         ),
     });
     if (result === undefined) {

@@ -1,15 +1,19 @@
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { Access } from '../../access/access.ts';
 import type { Engine } from '../../engine/engine.ts';
+import type { Actor } from '../../postgres/stores/actor.ts';
 import type { RequestContext } from '../operations/operation.ts';
 import type { AuditLog } from './audit-log.ts';
 import { HangUpSignals, onResponseLost } from './disconnects.ts';
+import { actorOf } from './request-actor.ts';
 import { header } from './request-parts.ts';
 
 /** What depends on where the API is mounted. */
 interface Mount extends Pick<RequestContext, 'baseUrl' | 'pathQueue'> {
   /** The trace context of a client that sends no X-Amzn-Trace-Id. */
   traceHeader?: string | undefined;
+  /** Defaults to the HTTP API. */
+  source?: Actor['source'];
   /** Called after an action. */
   onDone?(output: unknown): void;
 }
@@ -29,7 +33,7 @@ export class RequestContexts {
     request: FastifyRequest,
     reply: FastifyReply,
     access: Access,
-    { baseUrl, pathQueue, traceHeader, onDone }: Mount,
+    { baseUrl, pathQueue, traceHeader, source = 'http', onDone }: Mount,
   ): RequestContext {
     const { socket } = request.raw;
     const hangUpSignal = () => this.#hangUpSignals.of(socket);
@@ -37,6 +41,7 @@ export class RequestContexts {
     return {
       access,
       senderId: access.senderId,
+      actor: () => actorOf(request, access, source),
       baseUrl,
       pathQueue,
       queue: undefined,

@@ -13,6 +13,8 @@ export const cancelMessageMoveTask = defineOperation({
     );
     const source = await requireOnArn(context, sourceArn, 'CancelMessageMoveTask');
     const { moveTasks } = source?.home ?? context.databases.main;
-    return { ApproximateNumberOfMessagesMoved: await moveTasks.cancel(TaskHandle) };
+    return {
+      ApproximateNumberOfMessagesMoved: await moveTasks.cancel(TaskHandle, context.actor()),
+    };
   },
 });

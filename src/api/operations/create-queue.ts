@@ -17,11 +17,15 @@ export const createQueue = defineOperation({
     if (tagChange.keys.length > 0) {
       context.access.require('TagQueue', queue, tagChange);
     }
-    await context.databases.createQueue(address, {
-      attributes,
-      tags: storableTags(tags),
-      cooldownSeconds: context.deletedNameCooldownSeconds,
-    });
+    await context.databases.createQueue(
+      address,
+      {
+        attributes,
+        tags: storableTags(tags),
+        cooldownSeconds: context.deletedNameCooldownSeconds,
+      },
+      context.actor(),
+    );
     context.queue = address;
     return { QueueUrl: queueUrl(context.baseUrl(), address) };
   },

@@ -5,7 +5,7 @@ export const deleteQueue = defineQueueOperation({
   action: 'DeleteQueue',
   shapes,
   async run(context, queue) {
-    await context.queues.change(queue, () => context.databases.deleteQueue(queue));
+    await context.queues.change(queue, () => context.databases.deleteQueue(queue, context.actor()));
     return {};
   },
 });

@@ -3,6 +3,7 @@ import type { Access } from '../../access/access.ts';
 import type { TagChange } from '../../access/policy/model.ts';
 import type { Engine } from '../../engine/engine.ts';
 import type { LocatedQueue } from '../../engine/queue-database.ts';
+import type { Actor } from '../../postgres/stores/actor.ts';
 import { SqsError } from '../../sqs/errors.ts';
 import type { QueueAddress } from '../../sqs/queue-address.ts';
 import type { Static, TSchema } from '../../sqs/shapes/schema.ts';
@@ -12,6 +13,8 @@ export interface RequestContext extends Engine {
   access: Access;
   /** The SenderId of messages. */
   senderId: string;
+  /** Returns who is recorded as having made a change. */
+  actor(): Actor;
   /** The base of queue URLs for this client. */
   baseUrl(): string;
   /** The queue that the request's path names. */

@@ -5,7 +5,7 @@ export const purgeQueue = defineQueueOperation({
   action: 'PurgeQueue',
   shapes,
   async run(context, queue) {
-    await context.queues.change(queue, () => context.databases.purgeQueue(queue));
+    await context.queues.change(queue, () => context.databases.purgeQueue(queue, context.actor()));
     return {};
   },
 });

@@ -5,7 +5,9 @@ export const removePermission = defineQueueOperation({
   action: 'RemovePermission',
   shapes,
   async run(context, queue, { Label: label }) {
-    await context.queues.change(queue, (store) => store.removePermission(queue.id, label));
+    await context.queues.change(queue, (store) =>
+      store.removePermission(queue.id, label, context.actor()),
+    );
     return {};
   },
 });

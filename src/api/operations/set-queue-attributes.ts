@@ -9,7 +9,9 @@ export const setQueueAttributes = defineQueueOperation({
     requireStorableAttributes(Attributes);
     const { databases } = context;
     await databases.routeDeadLetters(queue.home, Attributes['RedrivePolicy']);
-    await context.queues.change(queue, (store) => store.setQueueAttributes(queue.id, Attributes));
+    await context.queues.change(queue, (store) =>
+      store.setQueueAttributes(queue.id, Attributes, context.actor()),
+    );
     await databases.reconcile([queue]);
     return {};
   },

@@ -23,11 +23,14 @@ export const startMessageMoveTask = defineOperation({
       await requireOnArn(context, arn, 'SendMessage');
     }
     const start = async ({ moveTasks }: QueueDatabase) => ({
-      TaskHandle: await moveTasks.start({
-        sourceArn: SourceArn,
-        destinationArn: DestinationArn,
-        maxMessagesPerSecond: MaxNumberOfMessagesPerSecond,
-      }),
+      TaskHandle: await moveTasks.start(
+        {
+          sourceArn: SourceArn,
+          destinationArn: DestinationArn,
+          maxMessagesPerSecond: MaxNumberOfMessagesPerSecond,
+        },
+        context.actor(),
+      ),
     });
     const { databases } = context;
     if (source === undefined) {

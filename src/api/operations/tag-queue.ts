@@ -7,7 +7,9 @@ export const tagQueue = defineQueueOperation({
   shapes,
   tagChange: ({ Tags: tags = {} }) => ({ keys: Object.keys(tags), tags }),
   async run(context, queue, { Tags: tags = {} }) {
-    await context.queues.change(queue, (store) => store.tagQueue(queue.id, storableTags(tags)));
+    await context.queues.change(queue, (store) =>
+      store.tagQueue(queue.id, storableTags(tags), context.actor()),
+    );
     return {};
   },
 });

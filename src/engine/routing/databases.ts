@@ -1,5 +1,6 @@
 import { withResponseTimeout } from '../../postgres/statements/response-timeout.ts';
 import { isQueueGone } from '../../postgres/statements/sqlstate.ts';
+import { type Actor, actingFor } from '../../postgres/stores/actor.ts';
 import { SqsError } from '../../sqs/errors.ts';
 import type { QueueAddress } from '../../sqs/queue-address.ts';
 import type { LocatedQueue, QueueDatabase } from '../queue-database.ts';
@@ -96,15 +97,16 @@ export class Databases extends DatabaseSet {
   async createQueue(
     address: QueueAddress,
     request: NewQueue & { cooldownSeconds: number },
+    actor?: Actor,
   ): Promise<void> {
     if (this.all.length === 1) {
-      await this.main.store.createQueue(address, request);
+      await this.main.store.createQueue(address, request, actor);
       return;
     }
     const { queue, isFree } = await this.#lookUp(address);
     if (queue !== undefined) {
       try {
-        await queue.home.store.createQueue(address, { ...request, mustExist: true });
+        await queue.home.store.createQueue(address, { ...request, mustExist: true }, actor);
         return;
       } catch (error) {
         if (!isQueueGone(error)) {
@@ -114,7 +116,7 @@ export class Databases extends DatabaseSet {
     }
     const { home, isNew } = await this.#reserve(address, request, isFree);
     await this.routeDeadLetters(home, request.attributes['RedrivePolicy']);
-    await home.store.createQueue(address, request).catch(async (error: unknown) => {
+    await home.store.createQueue(address, request, actor).catch(async (error: unknown) => {
       if (isNew && !isUnavailable(error)) {
         await this.reservations.expireSoon(address, home.name);
       }
@@ -155,17 +157,17 @@ export class Databases extends DatabaseSet {
   }
 
   /** Removes all messages of a queue, also those that are on their way to it. */
-  async purgeQueue(queue: LocatedQueue): Promise<void> {
+  async purgeQueue(queue: LocatedQueue, actor?: Actor): Promise<void> {
     // Fails while that is down. Else its messages would still arrive.
     await queue.findOldPlace?.();
     const places = this.all.length > 1 ? (await new Reconciler(this).read(queue)).places : [];
-    await queue.home.store.purgeQueue(queue.id);
-    await this.#clearRoutes(places, '_purge_queue');
+    await queue.home.store.purgeQueue(queue.id, actor);
+    await this.#clearRoutes(places, '_purge_queue', actor);
   }
 
-  async deleteQueue(queue: LocatedQueue): Promise<void> {
+  async deleteQueue(queue: LocatedQueue, actor?: Actor): Promise<void> {
     if (this.all.length === 1) {
-      await queue.home.store.deleteQueue(queue.id);
+      await queue.home.store.deleteQueue(queue.id, actor);
       return;
     }
     // Fails while that is down. Else its messages would arrive in the next queue of the name.
@@ -174,8 +176,8 @@ export class Databases extends DatabaseSet {
     const { places } = await new Reconciler(this).reconcile(queue);
     // While the main database is down, nobody can create the queue elsewhere.
     await withResponseTimeout(this.reservations.expireSoon(queue, queue.home.name)).catch(() => {});
-    await queue.home.store.deleteQueue(queue.id);
-    await this.#clearRoutes(places, '_delete_queue');
+    await queue.home.store.deleteQueue(queue.id, actor);
+    await this.#clearRoutes(places, '_delete_queue', actor);
   }
 
   /** Reserves the names of the queues that a database has, so that nobody creates them elsewhere while it is down. */
@@ -230,6 +232,7 @@ export class Databases extends DatabaseSet {
   async #clearRoutes(
     places: readonly Place[],
     action: '_purge_queue' | '_delete_queue',
+    actor: Actor | undefined,
   ): Promise<void> {
     const text = `select trunkline.${action}(id)
       from trunkline._limit_lock_waits(500), trunkline.queues
@@ -238,7 +241,7 @@ export class Databases extends DatabaseSet {
       places
         .filter(({ role }) => role === 'route')
         .map(({ database, id, version }) =>
-          this.require(database).statements.run(text, [id, version]),
+          this.require(database).statements.run(...actingFor(actor, text, [id, version])),
         ),
     );
   }

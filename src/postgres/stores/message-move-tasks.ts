@@ -1,6 +1,7 @@
 import type { QueryResultRow } from 'pg';
 import { inAwsPartition } from '../../sqs/queue-address.ts';
 import type { StatementRunner } from '../statements/statement.ts';
+import type { Actor } from './actor.ts';
 import { QueueChanges } from './queue-changes.ts';
 
 export interface MessageMoveTask extends QueryResultRow {
@@ -33,19 +34,22 @@ export class MessageMoveTasks {
   }
 
   /** Returns the handle of the task. */
-  async start(request: {
-    sourceArn: string | undefined;
-    destinationArn: string | undefined;
-    maxMessagesPerSecond: number | undefined;
-  }): Promise<string> {
+  async start(
+    request: {
+      sourceArn: string | undefined;
+      destinationArn: string | undefined;
+      maxMessagesPerSecond: number | undefined;
+    },
+    actor?: Actor,
+  ): Promise<string> {
     const { sourceArn, destinationArn, maxMessagesPerSecond } = request;
     return String(
-      await this.#changes.run(sourceArn ?? '', '_start_message_move_task($1, $2, $3, $4)', [
-        toParameter(sourceArn),
-        toParameter(destinationArn),
-        maxMessagesPerSecond,
-        this.#region,
-      ]),
+      await this.#changes.run(
+        sourceArn ?? '',
+        '_start_message_move_task($1, $2, $3, $4)',
+        [toParameter(sourceArn), toParameter(destinationArn), maxMessagesPerSecond, this.#region],
+        actor,
+      ),
     );
   }
 
@@ -79,12 +83,14 @@ export class MessageMoveTasks {
   }
 
   /** Returns how many messages the task has moved. */
-  async cancel(taskHandle: string | undefined): Promise<number> {
+  async cancel(taskHandle: string | undefined, actor?: Actor): Promise<number> {
     return Number(
-      await this.#changes.run(taskHandle ?? '', '_cancel_message_move_task($1, $2)', [
-        taskHandle,
-        this.#region,
-      ]),
+      await this.#changes.run(
+        taskHandle ?? '',
+        '_cancel_message_move_task($1, $2)',
+        [taskHandle, this.#region],
+        actor,
+      ),
     );
   }
 }

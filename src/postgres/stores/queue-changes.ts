@@ -2,10 +2,12 @@ import { Batcher } from '../contention/batcher.ts';
 import { contention } from '../contention/contention.ts';
 import { retryWhileBusy } from '../contention/retries.ts';
 import type { StatementRunner } from '../statements/statement.ts';
+import { type Actor, actingFor } from './actor.ts';
 
 interface QueueChange {
   call: string;
   values: unknown[];
+  actor: Actor | undefined;
   arrivedAtMs: number;
 }
 
@@ -48,8 +50,8 @@ export class QueueChanges {
    * @param call the call of a function in the schema `trunkline`
    * @throws {SqsError} ServiceUnavailable when another transaction keeps the queue locked
    */
-  async run(queue: string, call: string, values: unknown[]): Promise<unknown> {
-    const change = { call, values, arrivedAtMs: performance.now() };
+  async run(queue: string, call: string, values: unknown[], actor?: Actor): Promise<unknown> {
+    const change = { call, values, actor, arrivedAtMs: performance.now() };
     const [outcome] = await this.#changes.submit(queue, [change]);
     if (outcome === undefined || outcome === 'busy') {
       throw this.#busyError();
@@ -57,10 +59,10 @@ export class QueueChanges {
     return outcome.result;
   }
 
-  async #run({ call, values }: QueueChange): Promise<ChangeOutcome> {
+  async #run({ call, values, actor }: QueueChange): Promise<ChangeOutcome> {
+    const text = `select trunkline.${call} as result from trunkline._limit_lock_waits(${lockWaitMs})`;
     const [row] = await this.#statements.run<{ result: unknown }>(
-      `select trunkline.${call} as result from trunkline._limit_lock_waits(${lockWaitMs})`,
-      values,
+      ...actingFor(actor, text, values),
     );
     return { result: row?.result };
   }

@@ -3,6 +3,7 @@ import { toLimitParameters } from '../../client/queue-limits.ts';
 import type { QueueAddress } from '../../sqs/queue-address.ts';
 import type { StatementRunner } from '../statements/statement.ts';
 import type { TypedDatabase } from '../statements/typed-database.ts';
+import type { Actor } from './actor.ts';
 import { QueueChanges } from './queue-changes.ts';
 import { type Queue, type QueueId, QueueLookups } from './queue-lookups.ts';
 
@@ -88,28 +89,34 @@ export class QueueStore {
   }
 
   /** Returns false if the queue was already paused. */
-  async pauseQueue(queueId: QueueId, pausedBy: string): Promise<boolean> {
-    return (await this.#changes.run(queueId, '_pause_queue($1, $2)', [queueId, pausedBy])) === true;
+  async pauseQueue(queueId: QueueId, pausedBy: string, actor?: Actor): Promise<boolean> {
+    return (
+      (await this.#changes.run(queueId, '_pause_queue($1, $2)', [queueId, pausedBy], actor)) ===
+      true
+    );
   }
 
   /** Returns false if the queue was not paused. */
-  async resumeQueue(queueId: QueueId): Promise<boolean> {
-    return (await this.#changes.run(queueId, '_resume_queue($1)', [queueId])) === true;
+  async resumeQueue(queueId: QueueId, actor?: Actor): Promise<boolean> {
+    return (await this.#changes.run(queueId, '_resume_queue($1)', [queueId], actor)) === true;
   }
 
-  async setArchiveRetention(queueId: QueueId, seconds: number): Promise<void> {
-    await this.#changes.run(queueId, '_set_archive_retention($1, $2)', [queueId, seconds]);
+  async setArchiveRetention(queueId: QueueId, seconds: number, actor?: Actor): Promise<void> {
+    await this.#changes.run(queueId, '_set_archive_retention($1, $2)', [queueId, seconds], actor);
   }
 
   /** Null removes a limit, and undefined keeps it. */
   async setLimits(
     queueId: QueueId,
     { maxInFlight, maxPerSecond }: Record<keyof QueueLimits, number | null | undefined>,
+    actor?: Actor,
   ): Promise<void> {
-    await this.#changes.run(queueId, '_set_queue_limits($1, $2, $3)', [
+    await this.#changes.run(
       queueId,
-      ...toLimitParameters({ maxInFlight, maxPerSecond }),
-    ]);
+      '_set_queue_limits($1, $2, $3)',
+      [queueId, ...toLimitParameters({ maxInFlight, maxPerSecond })],
+      actor,
+    );
   }
 
   async readLimits(queueId: QueueId): Promise<QueueLimits> {
@@ -153,6 +160,7 @@ export class QueueStore {
       cooldownSeconds: number;
       mustExist?: boolean;
     },
+    actor?: Actor,
   ): Promise<void> {
     const { accountId, name } = address;
     await this.#changes.run(
@@ -166,6 +174,7 @@ export class QueueStore {
         request.cooldownSeconds,
         request.mustExist ?? false,
       ],
+      actor,
     );
   }
 
@@ -181,19 +190,25 @@ export class QueueStore {
     return row?.attributes ?? {};
   }
 
-  async setQueueAttributes(queueId: QueueId, attributes: Record<string, string>): Promise<void> {
-    await this.#changes.run(queueId, '_set_queue_attributes($1, $2)', [
+  async setQueueAttributes(
+    queueId: QueueId,
+    attributes: Record<string, string>,
+    actor?: Actor,
+  ): Promise<void> {
+    await this.#changes.run(
       queueId,
-      JSON.stringify(attributes),
-    ]);
+      '_set_queue_attributes($1, $2)',
+      [queueId, JSON.stringify(attributes)],
+      actor,
+    );
   }
 
-  async tagQueue(queueId: QueueId, tags: Record<string, string>): Promise<void> {
-    await this.#changes.run(queueId, '_tag_queue($1, $2)', [queueId, JSON.stringify(tags)]);
+  async tagQueue(queueId: QueueId, tags: Record<string, string>, actor?: Actor): Promise<void> {
+    await this.#changes.run(queueId, '_tag_queue($1, $2)', [queueId, JSON.stringify(tags)], actor);
   }
 
-  async untagQueue(queueId: QueueId, keys: readonly string[]): Promise<void> {
-    await this.#changes.run(queueId, '_untag_queue($1, $2)', [queueId, keys]);
+  async untagQueue(queueId: QueueId, keys: readonly string[], actor?: Actor): Promise<void> {
+    await this.#changes.run(queueId, '_untag_queue($1, $2)', [queueId, keys], actor);
   }
 
   async listQueueTags(queueId: QueueId): Promise<Record<string, string>> {
@@ -212,26 +227,30 @@ export class QueueStore {
       accountIds: readonly string[] | undefined;
       actions: readonly string[] | undefined;
     },
+    actor?: Actor,
   ): Promise<void> {
     const { region, label, accountIds, actions } = permission;
-    await this.#changes.run(queueId, '_add_permission($1, $2, $3, $4, $5)', [
+    await this.#changes.run(
       queueId,
-      region,
-      label,
-      accountIds,
-      actions,
-    ]);
+      '_add_permission($1, $2, $3, $4, $5)',
+      [queueId, region, label, accountIds, actions],
+      actor,
+    );
   }
 
-  async removePermission(queueId: QueueId, label: string | undefined): Promise<void> {
-    await this.#changes.run(queueId, '_remove_permission($1, $2)', [queueId, label]);
+  async removePermission(
+    queueId: QueueId,
+    label: string | undefined,
+    actor?: Actor,
+  ): Promise<void> {
+    await this.#changes.run(queueId, '_remove_permission($1, $2)', [queueId, label], actor);
   }
 
-  async deleteQueue(queueId: QueueId): Promise<void> {
-    await this.#changes.run(queueId, `_delete_queue(${homeId})`, [queueId]);
+  async deleteQueue(queueId: QueueId, actor?: Actor): Promise<void> {
+    await this.#changes.run(queueId, `_delete_queue(${homeId})`, [queueId], actor);
   }
 
-  async purgeQueue(queueId: QueueId): Promise<void> {
-    await this.#changes.run(queueId, `_purge_queue(${homeId})`, [queueId]);
+  async purgeQueue(queueId: QueueId, actor?: Actor): Promise<void> {
+    await this.#changes.run(queueId, `_purge_queue(${homeId})`, [queueId], actor);
   }
 }

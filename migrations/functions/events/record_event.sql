@@ -1,0 +1,101 @@
+-- Names the person or access key for whom a server or command makes the changes of this transaction. The setting is
+-- local, so it cannot reach another client of a pooler. Batches of one repair pass the same p_operation_id.
+create or replace function trunkline._act_for(p_actor text, p_source text, p_operation_id text default null)
+returns text
+language sql
+return set_config('trunkline.acting_for', array[left(p_actor, 300), p_source, p_operation_id]::text, true);
+
+-- Adds an event in the caller's transaction. The details must contain no message contents, policies or tag values,
+-- which the reporting role cannot otherwise read.
+create or replace function trunkline._record_event(
+  p_account_id text,
+  p_queue_name text,
+  p_action text,
+  p_details jsonb default '{}'
+)
+returns void
+language plpgsql
+set search_path = pg_catalog, pg_temp
+set array_nulls = on
+as $$
+declare
+  v_caller constant name := trunkline._caller();
+  v_acting text[];
+begin
+  -- Detours and retired forwarding queues are internal.
+  if starts_with(p_account_id, '/') then
+    return;
+  end if;
+  -- Any role can change the setting, so it only counts for one that could also write to the table.
+  if pg_has_role(v_caller, current_user, 'usage') then
+    v_acting := nullif(current_setting('trunkline.acting_for', true), '');
+  end if;
+  insert into trunkline.event_log as event (
+    id, occurred_at, account_id, queue_name, action, actor, source, login_role, application_name, details
+  )
+  values (
+    coalesce(v_acting[3]::uuid, gen_random_uuid()), clock_timestamp(), p_account_id, p_queue_name, p_action,
+    coalesce(v_acting[1], v_caller), coalesce(v_acting[2], 'sql'), session_user,
+    nullif(current_setting('application_name'), ''), p_details
+  )
+  on conflict (id) do update
+  set details = event.details || jsonb_build_object(
+    'message_count', (event.details -> 'message_count')::bigint + (excluded.details -> 'message_count')::bigint
+  );
+end
+$$;
+
+-- Records a repair, unless it has changed no message.
+create or replace function trunkline._record_repair(
+  p_queue trunkline.queues,
+  p_action text,
+  p_message_count bigint,
+  p_destination_name text default null
+)
+returns void
+language plpgsql
+set search_path = pg_catalog, pg_temp
+as $$
+begin
+  if p_message_count > 0 then
+    perform trunkline._record_event((p_queue).account_id, (p_queue).name, p_action, jsonb_strip_nulls(
+      jsonb_build_object('message_count', p_message_count, 'destination_queue_name', p_destination_name)
+    ));
+  end if;
+end
+$$;
+
+-- Returns {"changes": {name: {"from": ..., "to": ...}}} for the members that differ, or null if none does. The members
+-- in p_hidden are listed without their values.
+create or replace function trunkline._changes_between(p_old jsonb, p_new jsonb, p_hidden text[] default '{}')
+returns jsonb
+language sql
+stable
+set search_path = pg_catalog, pg_temp
+as $$
+  select jsonb_build_object('changes', jsonb_object_agg(
+    name,
+    case when name = any (p_hidden) then '{}' else jsonb_build_object('from', earlier.value, 'to', later.value) end
+  ))
+  from jsonb_each(jsonb_strip_nulls(p_old)) as earlier (name, value)
+  full join jsonb_each(jsonb_strip_nulls(p_new)) as later (name, value) using (name)
+  where earlier.value is distinct from later.value
+  having count(*) > 0
+$$;
+
+-- Records the settings of a queue that differ, if any do.
+create or replace function trunkline._record_changes(
+  p_queue trunkline.queues,
+  p_action text,
+  p_old jsonb,
+  p_new jsonb,
+  p_hidden text[] default '{}'
+)
+returns void
+language sql
+set search_path = pg_catalog, pg_temp
+as $$
+  select trunkline._record_event((p_queue).account_id, (p_queue).name, p_action, details)
+  from trunkline._changes_between(p_old, p_new, p_hidden) as details
+  where details is not null
+$$;

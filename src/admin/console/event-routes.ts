@@ -1,0 +1,47 @@
+import Type, { type Static } from 'typebox';
+import { queueDoesNotExist } from '../../sqs/errors.ts';
+import { isPossible } from '../../sqs/queue-address.ts';
+import { mergeEvents, queueEvent, readEvents } from '../events.ts';
+import type { ConsoleApp, ConsoleRouteOptions } from './console-app.ts';
+import { queuePath } from './queue-routes.ts';
+
+const eventQuery = Type.Object({
+  action: Type.Optional(Type.String({ pattern: '^[a-z_]{1,64}$' })),
+  offset: Type.Integer({ minimum: 0, maximum: 100_000, default: 0 }),
+  limit: Type.Integer({ minimum: 1, maximum: 1_000, default: 50 }),
+});
+
+const eventList = Type.Object({ events: Type.Array(queueEvent), hasMore: Type.Boolean() });
+export type EventList = Static<typeof eventList>;
+
+export function addEventRoutes(app: ConsoleApp, { database, accessOf }: ConsoleRouteOptions): void {
+  app.get(
+    '/queues/:name/events',
+    {
+      schema: {
+        summary: 'The administrative changes to a queue, the newest first, even after its deletion',
+        params: queuePath,
+        querystring: eventQuery,
+        response: { 200: eventList },
+      },
+    },
+    async (request): Promise<EventList> => {
+      const access = accessOf(request);
+      const { accountId } = access;
+      const address = { accountId, name: request.params.name };
+      if (!isPossible(address)) {
+        throw queueDoesNotExist();
+      }
+      const { databases } = (await database()).engine;
+      // A deleted queue has neither a policy nor tags.
+      access.require('GetQueueAttributes', (await databases.findQueue(address)) ?? address);
+      const { action, offset, limit } = request.query;
+      const end = offset + limit;
+      const query = { accountId, queueName: address.name, action, limit: end + 1 };
+      const found = mergeEvents(
+        await databases.queryAll(({ statements }) => readEvents(statements.typed, query)),
+      );
+      return { events: found.slice(offset, end), hasMore: found.length > end };
+    },
+  );
+}
