@@ -24,9 +24,9 @@ it('creates something and drops nothing in each file of functions or views', () 
   expect(wrong).toEqual([]);
 });
 
-it('creates a function in one file only, except for forms that earlier releases call', () => {
+it('creates a function in one file only, except for earlier forms and those for fractional seconds', () => {
   const made = files
-    .filter(({ file }) => /^functions\/(?!previous|deprecated)/.test(file))
+    .filter(({ file }) => /^functions\/(?!previous|deprecated|public\/fractional)/.test(file))
     .flatMap(({ text }) => [
       ...new Set(
         [...text.matchAll(/^create or replace function trunkline\.(\w+)/gm)].map(
