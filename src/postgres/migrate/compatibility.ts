@@ -8,7 +8,15 @@ import { describeHiddenTables, findRestrictedTables } from './row-security.ts';
 import { readMigrationNames } from './schema-files.ts';
 import { parseStamp, stampQuery } from './schema-stamp.ts';
 
-const oldestPostgres = 150_000;
+export const oldestPostgres = 150_000;
+
+export function describeOldPostgres(version: string): string {
+  return `The database runs PostgreSQL ${version}. Trunkline needs PostgreSQL 15 or later.`;
+}
+
+export function describeEncoding(encoding: string | undefined): string {
+  return `The database has the encoding ${encoding}, which cannot store every message. Use a UTF8 database.`;
+}
 
 export interface Compatibility {
   /** Such as 18.1. */
@@ -36,9 +44,9 @@ export async function checkCompatibility(connection: ClientBase | Pool): Promise
   const { number = 0, version = 'unknown', encoding, is_read_only: isReadOnly } = rows[0] ?? {};
   let obstacle: string | undefined;
   if (number < oldestPostgres) {
-    obstacle = `The database runs PostgreSQL ${version}. Trunkline needs PostgreSQL 15 or later.`;
+    obstacle = describeOldPostgres(version);
   } else if (encoding !== 'UTF8' && encoding !== 'SQL_ASCII') {
-    obstacle = `The database has the encoding ${encoding}, which cannot store every message. Use a UTF8 database.`;
+    obstacle = describeEncoding(encoding);
   } else if (isReadOnly) {
     obstacle =
       'The database is read-only: it is a standby, or is configured to reject writes. Set its URL to the primary.';

@@ -1,125 +1,100 @@
-import { sql } from 'kysely';
 import { type Client, DatabaseError } from 'pg';
-import { typedDatabase } from '../statements/typed-database.ts';
+import { quote, runFiles } from './embedded-files.ts';
 import { MigrationError } from './migration-error.ts';
 import { snapshotPrivileges } from './roles.ts';
-import type { SchemaFile, SchemaFiles } from './schema-files.ts';
+import { listFiles, type SchemaFile, type SchemaFiles } from './schema-files.ts';
 
-/** Installs functions and views with their settings and rights, and records that. Returns what it dropped. */
+/** The SQL in this module is shared with the script. Arguments that go into SQL are expressions. */
+
+/** The settings under which files are installed. */
+export const installSettings: Record<string, string> = {
+  // Functions call each other, so none has to exist before the others.
+  check_function_bodies: 'off',
+  // Objects that a role has put into other schemas must not be found by name while functions are created.
+  search_path: 'pg_catalog, pg_temp',
+};
+
+/** The transactions that wrote the present functions. Files run in a subtransaction, whose id is not among them. */
+export const functionWriters = `array(
+      select distinct xmin::text from pg_proc where pronamespace = 'trunkline'::regnamespace
+    )`;
+
+/**
+ * Selects what to drop after the files have run: views and functions that no file defines any more, and former
+ * signatures, which would make calls ambiguous. Objects that no file ever defined are the user's, and stay.
+ *
+ * @param made the names that the files have just defined, with all their overloads
+ * @param removed the names that only earlier files defined
+ * @param writers `functionWriters` from before the files ran
+ */
+export function leftoversQuery(made: string, removed: string, writers: string): string {
+  return `select kind, array_agg(name order by name) as names
+      from (
+        select 'view', oid::regclass::text
+        from pg_class
+        where relnamespace = 'trunkline'::regnamespace and relkind = 'v' and relname = any (${removed})
+        union all
+        select 'routine', oid::regprocedure::text
+        from pg_proc
+        where pronamespace = 'trunkline'::regnamespace
+          and (proname = any (${removed}) or proname = any (${made}) and xmin::text = any (${writers}))
+      ) as leftover (kind, name)
+      group by kind
+      order by kind desc`;
+}
+
+export function describeDependents(dropped: string, detail: string | undefined): string {
+  return `This version drops ${dropped}, but other objects depend on it: ${detail}. Drop or change them, and try again. Nothing has been changed.`;
+}
+
+/** Makes `installed_files` list exactly these files, which have the form of `listFiles`. */
+export function recordFilesSql(files: string): string {
+  return `insert into trunkline.installed_files as installed (name, checksum, makes)
+    select * from jsonb_to_recordset(${files}) as file (name text, checksum text, makes text[])
+    on conflict (name) do update
+    set checksum = excluded.checksum, makes = excluded.makes, installed_at = clock_timestamp()
+    where installed.checksum <> excluded.checksum;
+    delete from trunkline.installed_files
+    where name not in (select file ->> 'name' from jsonb_array_elements(${files}) as file);`;
+}
+
+/** Installs functions and views with their privileges, and records that. Returns what it dropped. */
 export async function installFiles(
   client: Client,
   { definitions, afterwards }: SchemaFiles,
   { changed, removed }: { changed: SchemaFile[]; removed: string[] },
 ): Promise<string[]> {
-  await snapshotPrivileges(client);
-  const changedDefinitions = changed.filter((file) => definitions.includes(file));
-  const dropped = await installDefinitions(client, changedDefinitions, removed);
-  for (const { text } of afterwards) {
-    await client.query(text);
-  }
-  const files = [...definitions, ...afterwards];
-  const database = typedDatabase(client);
-  await database
-    .insertInto('trunkline.installed_files')
-    .values(files.map(({ name, checksum, makes }) => ({ name, checksum, makes })))
-    .onConflict((conflict) =>
-      conflict
-        .column('name')
-        .doUpdateSet(({ ref }) => ({
-          checksum: ref('excluded.checksum'),
-          makes: ref('excluded.makes'),
-          installed_at: sql`clock_timestamp()`,
-        }))
-        .whereRef('trunkline.installed_files.checksum', '<>', 'excluded.checksum'),
-    )
-    .execute();
-  const names = files.map(({ name }) => name);
-  await database.deleteFrom('trunkline.installed_files').where('name', 'not in', names).execute();
-  return dropped;
-}
-
-/**
- * Installs functions and views from their files. Drops what files made before and make no more: functions that no file
- * has now, and functions with a former signature. A function without a new default argument, for example, would make
- * calls ambiguous.
- *
- * Functions and views that no file made are the user's own and stay.
- *
- * @param changed the files that have changed, and all others that make a function of the same name
- * @param removed names of functions and views that files made before and no file makes now
- */
-async function installDefinitions(
-  client: Client,
-  changed: readonly SchemaFile[],
-  removed: readonly string[],
-): Promise<string[]> {
-  // Functions call each other, so none has to be there before the others.
-  await client.query('set local check_function_bodies = off');
-  // Objects that a role has put into other schemas must not be found by name while functions are made.
-  await client.query('set local search_path = pg_catalog, pg_temp');
-  for (const { text } of changed) {
-    await client.query(text);
-  }
-  const views = await findRemovedViews(client, removed);
-  const made = changed.flatMap(({ makes }) => makes);
-  const functions = await findLeftFunctions(client, made, removed);
-  await drop(client, 'view', views);
-  await drop(client, 'routine', functions);
-  return [...views, ...functions];
-}
-
-async function findRemovedViews(client: Client, removed: readonly string[]): Promise<string[]> {
-  const { rows } = await client.query<{ name: string }>(
-    `select relation.oid::regclass::text as name
-    from pg_class as relation
-    where relation.relnamespace = 'trunkline'::regnamespace
-      and relation.relkind = 'v'
-      and relation.relname = any ($1)
-    order by name`,
-    [removed],
+  const settings = Object.entries(installSettings);
+  await client.query(settings.map(([name, value]) => `set local ${name} = ${value};`).join(''));
+  const { rows } = await client.query<{ writers: string[] }>(
+    `select ${functionWriters} as writers, ${snapshotPrivileges}`,
   );
-  return rows.map(({ name }) => name);
-}
-
-/** Finds functions that no file makes any more, and overloads that this transaction did not make. */
-async function findLeftFunctions(
-  client: Client,
-  made: readonly string[],
-  removed: readonly string[],
-): Promise<string[]> {
-  const { rows } = await client.query<{ signature: string }>(
-    `select function.oid::regprocedure::text as signature
-    from pg_proc as function
-    where function.pronamespace = 'trunkline'::regnamespace
-      and (
-        function.proname = any ($2)
-        or function.proname = any ($1) and function.xmin <> pg_current_xact_id()::xid
-      )
-    order by signature`,
-    [made, removed],
+  await runFiles(
+    client,
+    changed.filter((file) => definitions.includes(file)),
   );
-  return rows.map(({ signature }) => signature);
+  const leftovers = await client.query<{ kind: string; names: string[] }>(
+    leftoversQuery('$1', '$2', '$3'),
+    [changed.flatMap(({ makes }) => makes), removed, rows[0]?.writers],
+  );
+  for (const { kind, names } of leftovers.rows) {
+    await drop(client, kind, names);
+  }
+  await runFiles(client, afterwards);
+  await client.query(recordFilesSql(quote(listFiles([...definitions, ...afterwards]))));
+  return leftovers.rows.flatMap(({ names }) => names);
 }
 
 /** SQLSTATE dependent_objects_still_exist. */
 const stillNeeded = '2BP01';
 
 /** Drops all of a kind at once, since they may need each other. Fails when something of the user's needs them. */
-async function drop(
-  client: Client,
-  kind: 'view' | 'routine',
-  names: readonly string[],
-): Promise<void> {
-  if (names.length === 0) {
-    return;
-  }
+async function drop(client: Client, kind: string, names: readonly string[]): Promise<void> {
   try {
     await client.query(`drop ${kind} ${names.join(', ')}`);
   } catch (error) {
     if (error instanceof DatabaseError && error.code === stillNeeded) {
-      throw new MigrationError(
-        `This version drops ${names.join(', ')}, but other objects depend on it: ${error.detail}. Drop or change them, and try again. Nothing has been changed.`,
-      );
+      throw new MigrationError(describeDependents(names.join(', '), error.detail));
     }
     throw error;
   }

@@ -1,13 +1,8 @@
 import { compareVersions } from 'compare-versions';
 import type { ClientBase } from 'pg';
+import { quote } from './embedded-files.ts';
 import type { Release } from './release.ts';
-
-/** A file that an earlier migration installed, and the names of the functions and views that it made. */
-export interface InstalledFile {
-  name: string;
-  checksum: string;
-  makes: string[];
-}
+import type { InstalledFile } from './schema-files.ts';
 
 /** What an earlier migration left in the database. */
 export interface InstalledSchema {
@@ -50,6 +45,13 @@ export async function readInstalled(client: ClientBase): Promise<InstalledSchema
     version: versions[0]?.version,
     oldestServerVersion: versions[0]?.oldest_server_version,
   };
+}
+
+export function recordVersionSql({ version, oldestServerVersion }: Release): string {
+  return `insert into trunkline.schema_version (version, oldest_server_version)
+    values (${quote(version)}, ${quote(oldestServerVersion)})
+    on conflict (is_only_row) do update
+    set version = excluded.version, oldest_server_version = excluded.oldest_server_version, installed_at = clock_timestamp()`;
 }
 
 type Versions = Pick<InstalledSchema, 'version' | 'oldestServerVersion'>;

@@ -1,12 +1,12 @@
 // First, so that a bundle fails with our explanation before a dependency fails without one.
 import '../../config/package.ts';
-import { sql } from 'kysely';
 import { runner } from 'node-pg-migrate';
 import type { Client } from 'pg';
-import { typedDatabase } from '../statements/typed-database.ts';
 import { catchUpSequences, sequencesNotice } from '../stores/sequences.ts';
+import { runFiles } from './embedded-files.ts';
 import { installFiles } from './file-installer.ts';
 import { convertFormat1, requireOldServersStopped } from './format-1.ts';
+import { recordVersionSql } from './installed-schema.ts';
 import {
   adviceForReplica,
   lockBookkeeping,
@@ -19,7 +19,7 @@ import { inTransactionWithLocks, lockAttempts } from './migration-locks.ts';
 import { type MigrationPlan, planMigration } from './migration-plan.ts';
 import { lockRelations } from './relation-locks.ts';
 import { type Release, thisRelease } from './release.ts';
-import { reportMissingRoles } from './roles.ts';
+import { actAsOwner, reportMissingRoles } from './roles.ts';
 import { describeHiddenTables, findHiddenTables } from './row-security.ts';
 import { correctHistory } from './schema-repair.ts';
 import { writeStamp } from './schema-stamp.ts';
@@ -36,14 +36,22 @@ export { MigrationError };
 type Log = (message: string) => void;
 
 /**
- * A client for node-pg-migrate that leaves the transaction to its caller. node-pg-migrate would commit when the
- * migrations are through, and until their functions are installed programs would meet new tables with old functions.
+ * A client for node-pg-migrate that collects the statements of its transaction instead of running them. It would take
+ * two round trips for each migration, and then commit, so that programs would meet new tables with old functions.
  */
-function withoutTransactions(client: Client): Client {
-  const query = (...parameters: unknown[]) =>
-    /^(begin|commit|rollback)$/i.test(String(parameters[0]))
-      ? Promise.resolve({ rows: [] })
-      : Reflect.apply(client.query, client, parameters);
+function collecting(client: Client, statements: string[]): Client {
+  let isInTransaction = false;
+  const query = (...parameters: unknown[]) => {
+    const text = String(parameters[0]);
+    if (/^(begin|commit|rollback)$/i.test(text)) {
+      isInTransaction = /^begin$/i.test(text);
+    } else if (isInTransaction) {
+      statements.push(text);
+    } else {
+      return Reflect.apply(client.query, client, parameters);
+    }
+    return Promise.resolve({ rows: [] });
+  };
   return Object.create(client, { query: { value: query } });
 }
 
@@ -51,8 +59,9 @@ async function runMigrations(client: Client, { migrationsDirectory }: Release): 
   // `create schema if not exists` needs the right to create schemas even where the schema exists.
   const { rows } = await client.query(`select from pg_namespace where nspname = 'trunkline'`);
   const hasSchema = rows.length > 0;
-  await runner({
-    dbClient: withoutTransactions(client),
+  const statements: string[] = [];
+  const migrations = await runner({
+    dbClient: collecting(client, statements),
     dir: migrationsDirectory,
     ignorePattern: '\\..*|.*\\.md',
     direction: 'up',
@@ -67,28 +76,11 @@ async function runMigrations(client: Client, { migrationsDirectory }: Release): 
     // It complains of file names that do not begin with a timestamp. Errors are thrown in any case.
     logger: { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} },
   });
-}
-
-/** New tables must belong to the owner of the existing ones, even when an administrator runs the migration. */
-async function actAsOwner(client: Client): Promise<void> {
-  await client.query(
-    `select set_config('role', pg_get_userbyid(relowner), true)
-    from pg_class
-    where oid = to_regclass('trunkline.queues')
-      and pg_has_role(relowner, 'usage')
-      and has_schema_privilege(relowner, relnamespace, 'create')`,
+  // Each migration has two statements: its file, and the insert into the history.
+  await runFiles(
+    client,
+    migrations.map(({ name }) => ({ name, text: statements.splice(0, 2).join('\n') })),
   );
-}
-
-async function recordVersion(client: Client, release: Release): Promise<void> {
-  const row = { version: release.version, oldest_server_version: release.oldestServerVersion };
-  await typedDatabase(client)
-    .insertInto('trunkline.schema_version')
-    .values(row)
-    .onConflict((conflict) =>
-      conflict.column('is_only_row').doUpdateSet({ ...row, installed_at: sql`clock_timestamp()` }),
-    )
-    .execute();
 }
 
 /** Applies a plan in the current transaction. Returns what to tell the user once that has committed. */
@@ -104,7 +96,7 @@ async function applyPlan(
     log('Upgrading the schema from storage format 1. This rewrites the table of messages.');
   }
   if (isMigrationDue) {
-    await actAsOwner(client);
+    await client.query(`select ${actAsOwner}`);
     // The owner may see less than the role that made the plan, and a migration must not miss rows.
     const hidden = await findHiddenTables(client);
     if (hidden.length > 0) {
@@ -130,7 +122,7 @@ async function applyPlan(
   if (format1) {
     await client.query(format1.after.text);
   }
-  await recordVersion(client, release);
+  await client.query(recordVersionSql(release));
   await writeStamp(client, plan.stamp);
   await prepareForPublisher(client, replication);
 

@@ -13,7 +13,7 @@ import { findRelations } from './relation-locks.ts';
  */
 
 /** Any number that nobody else uses: "trunkline" in ASCII, cut to 63 bits. Every release takes the same lock. */
-const migrationLock = '8390062851155749990';
+export const migrationLock = '8390062851155749990';
 
 /** Below `deadlock_timeout`, so that no transaction of an application becomes the victim of a deadlock. */
 const lockWaitMs = 500;
@@ -34,16 +34,14 @@ function isLockConflict(error: unknown): boolean {
   return error instanceof DatabaseError && (error.code === '55P03' || error.code === '40P01');
 }
 
+/** An expression for the longer `lock_timeout`. */
+export const longLockWait: string = `(
+    select greatest(${lockWaitMs}, least(setting::integer + 100, 2000))::text from pg_settings where name = 'deadlock_timeout'
+  )`;
+
 async function waitShortly(client: Client, isLong: boolean): Promise<void> {
   await client.query(
-    `select set_config(
-      'lock_timeout',
-      case when $2 then greatest($1, least(setting::integer + 100, 2000)) else $1 end || 'ms',
-      true
-    )
-    from pg_settings
-    where name = 'deadlock_timeout'`,
-    [lockWaitMs, isLong],
+    `select set_config('lock_timeout', ${isLong ? longLockWait : `'${lockWaitMs}'`}, true)`,
   );
 }
 

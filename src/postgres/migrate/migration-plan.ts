@@ -18,8 +18,8 @@ import { type Release, thisRelease } from './release.ts';
 import { arePrivilegesOutdated } from './roles.ts';
 import { describeHiddenTables, findHiddenTables } from './row-security.ts';
 import {
-  findChangedFiles,
-  findRemovedNames,
+  fileChangesQuery,
+  listFiles,
   readSchemaFiles,
   readScript,
   type SchemaFile,
@@ -67,18 +67,26 @@ const plannedFrom = [
   'settings',
 ];
 
+function describeNewer(release: Release): string {
+  return `The database's schema is newer than this Trunkline ${release.version}: it was migrated by`;
+}
+
+export function describeTooNew(release: Release, version: string, oldestServer: string): string {
+  return `${describeNewer(release)} ${version} and does not support servers before ${oldestServer}. Run that version or a later one.`;
+}
+
+export function describeUnknownMigration(release: Release, name: string): string {
+  return `${describeNewer(release)} another build, and has the migration ${name}. Start that build or a later version.`;
+}
+
 function refuseNewer(release: Release, installed: InstalledSchema, known: readonly string[]): void {
-  const newer = `The database's schema is newer than this Trunkline ${release.version}: it was migrated by`;
+  const { version = '', oldestServerVersion = '' } = installed;
   const unknown = installed.migrations.find((name) => !known.includes(name));
   if (isTooNewFor(installed, release)) {
-    throw new MigrationError(
-      `${newer} ${installed.version} and does not support servers before ${installed.oldestServerVersion}. Run that version or a later one.`,
-    );
+    throw new MigrationError(describeTooNew(release, version, oldestServerVersion));
   }
   if (unknown !== undefined && !isOfLaterVersion(installed, release)) {
-    throw new MigrationError(
-      `${newer} another build, and has the migration ${unknown}. Start that build or a later version.`,
-    );
+    throw new MigrationError(describeUnknownMigration(release, unknown));
   }
 }
 
@@ -157,12 +165,17 @@ export async function planMigration(
   const isRecordForeign =
     migrations.some(({ name }) => installed.migrations.includes(name) && !format1) ||
     (!isConfirmed && compareVersions(installed.version ?? '0', firstStampedVersion) >= 0);
-  const changed = findChangedFiles(files, isConfirmed ? installed.files : []);
   const unrecorded = isRecordForeign ? await findPrivateFunctions(client) : [];
-  const removed = findRemovedNames(files, [
-    ...installed.files,
-    { name: '', checksum: '', makes: unrecorded },
-  ]);
+  const { rows: changes } = await client.query<{ changed: string[]; removed: string[] }>(
+    fileChangesQuery('$1', '$2', '$3'),
+    [
+      listFiles(files),
+      listFiles([...installed.files, { name: '', checksum: '', makes: unrecorded }]),
+      isConfirmed,
+    ],
+  );
+  const changed = files.filter(({ name }) => changes[0]?.changed.includes(name));
+  const removed = changes[0]?.removed ?? [];
   const areFilesDue =
     changed.length > 0 ||
     removed.length > 0 ||

@@ -3,10 +3,8 @@ import type { ClientBase, Pool } from 'pg';
 export const rowSecurityAdvice =
   "Trunkline has its own access control and must see every row. Run as the tables' owner, for each of them: alter table trunkline.<table> no force row level security, disable row level security;";
 
-/** Returns the tables in which row-level security hides every row from the current role, since no policy admits it. */
-export async function findHiddenTables(client: ClientBase | Pool): Promise<string[]> {
-  const { rows } = await client.query<{ name: string }>(
-    `select relation.relname::text as name
+/** Selects the tables in which row-level security hides every row from the current role, since no policy admits it. */
+export const hiddenTablesQuery = `select relation.relname::text as name
     from pg_class as relation
     where relation.relnamespace = to_regnamespace('trunkline')
       and relation.relrowsecurity
@@ -18,8 +16,10 @@ export async function findHiddenTables(client: ClientBase | Pool): Promise<strin
           and policy.polpermissive
           and case when role_id = 0 then true else pg_has_role(role_id, 'usage') end
       )
-    order by name`,
-  );
+    order by name`;
+
+export async function findHiddenTables(client: ClientBase | Pool): Promise<string[]> {
+  const { rows } = await client.query<{ name: string }>(hiddenTablesQuery);
   return rows.map(({ name }) => name);
 }
 

@@ -1,7 +1,6 @@
 import { createHash } from 'node:crypto';
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { InstalledFile } from './installed-schema.ts';
 
 /** What the files of a release make in the database. */
 export interface SchemaFiles {
@@ -22,6 +21,13 @@ export interface Script {
 export interface SchemaFile extends Script {
   checksum: string;
   /** Names of the functions and views that it makes. */
+  makes: string[];
+}
+
+/** A file that an earlier migration installed, and the names of the functions and views that it made. */
+export interface InstalledFile {
+  name: string;
+  checksum: string;
   makes: string[];
 }
 
@@ -70,41 +76,41 @@ export async function readSchemaFiles(migrationsDirectory: string): Promise<Sche
   };
 }
 
-/** Before 0.8.0, this file altered the functions that it listed. A function loses those settings when it is replaced. */
-const plannerSettings = 'installing/planner_settings';
-
-/**
- * Returns the files that differ from what is installed, and others that make functions of the same names, also those of
- * a file that is gone. Then all overloads of a function are made again, and any other is left over.
- */
-export function findChangedFiles(
-  files: readonly SchemaFile[],
-  installed: readonly InstalledFile[],
-): SchemaFile[] {
-  const checksums = new Map(installed.map(({ name, checksum }) => [name, checksum]));
-  const changed = files.filter(({ name, checksum }) => checksums.get(name) !== checksum);
-  if (checksums.has(plannerSettings)) {
-    return [...files];
-  }
-  const gone = installed.filter(({ name }) => !files.some((file) => file.name === name));
-  // A file that is added may bring further names, whose other overloads would be dropped unless they are added too.
-  for (let due = changed; ; ) {
-    const made = new Set([...due, ...gone].flatMap(({ makes }) => makes));
-    const related = files.filter(
-      (file) => due.includes(file) || file.makes.some((name) => made.has(name)),
-    );
-    if (related.length === due.length) {
-      return related;
-    }
-    due = related;
-  }
+/** Returns JSON with the columns of `installed_files`, one file per line. */
+export function listFiles(files: readonly InstalledFile[]): string {
+  const lines = files.map(({ name, checksum, makes }) => JSON.stringify({ name, checksum, makes }));
+  return `[\n${lines.join(',\n')}\n]`;
 }
 
-/** Returns the names of functions and views that installed files made and no file makes any more. */
-export function findRemovedNames(
-  files: readonly SchemaFile[],
-  installed: readonly InstalledFile[],
-): string[] {
-  const made = new Set(files.flatMap(({ makes }) => makes));
-  return installed.flatMap(({ makes }) => makes).filter((name) => !made.has(name));
+/**
+ * Selects `changed`, the files to run in order, and `removed`, the functions and views that no file defines any more.
+ *
+ * A file runs if it differs from what is installed, or shares a function's name with one that does or is gone. So all
+ * overloads of a function are created again, and any other is left over.
+ *
+ * @param files an expression for this release's files, in the form of `listFiles`
+ * @param installed likewise for the installed ones
+ * @param isTrusted an expression for whether their checksums can be believed
+ */
+export function fileChangesQuery(files: string, installed: string, isTrusted: string): string {
+  return `with recursive
+      file as (
+        select * from rows from (jsonb_to_recordset(${files}) as (name text, checksum text, makes text[])) with ordinality
+      ),
+      installed as (select * from jsonb_to_recordset(${installed}) as file (name text, checksum text, makes text[])),
+      due (name, makes) as (
+        select name, makes
+        from file
+        where not ${isTrusted}
+          or (name, checksum) not in (select name, checksum from installed)
+          -- Before 0.8.0, this file altered the functions that it listed. Replacing a function undoes that.
+          or 'installing/planner_settings' in (select name from installed)
+        union
+        select name, makes from installed where name not in (select name from file)
+        union
+        select file.name, file.makes from due join file on file.makes && due.makes
+      )
+      select
+        array(select name from file where name in (select name from due) order by ordinality) as changed,
+        array(select unnest(makes) from installed except select unnest(makes) from file order by 1) as removed`;
 }

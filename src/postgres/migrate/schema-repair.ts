@@ -13,6 +13,14 @@ export function firstObjectOf({ text }: Script): string | undefined {
   return name ?? (table && `${table}.${column}`);
 }
 
+/** Selects the objects of the schema, in the form of `firstObjectOf`. */
+export const objectsQuery = `select typname::text as name from pg_type where typnamespace = to_regnamespace('trunkline')
+    union
+    select unnest(array[relname::text, relname || '.' || attname])
+    from pg_class
+    join pg_attribute on attrelid = pg_class.oid
+    where relnamespace = to_regnamespace('trunkline')`;
+
 /**
  * Returns the names of the migrations that have run. The catalog decides, because the history may be missing or may
  * have been replicated from another database.
@@ -24,14 +32,7 @@ export async function detectMigrations(
   migrations: readonly Script[],
   history: readonly string[],
 ): Promise<string[]> {
-  const { rows } = await client.query<{ name: string }>(
-    `select typname::text as name from pg_type where typnamespace = to_regnamespace('trunkline')
-    union
-    select unnest(array[relname::text, relname || '.' || attname])
-    from pg_class
-    join pg_attribute on attrelid = pg_class.oid
-    where relnamespace = to_regnamespace('trunkline')`,
-  );
+  const { rows } = await client.query<{ name: string }>(objectsQuery);
   const objects = new Set(rows.map(({ name }) => name));
   const hasRun = (migration: Script) => {
     const object = firstObjectOf(migration);
@@ -88,6 +89,13 @@ export async function findMissingRows(
   return missing;
 }
 
+export const catchUpHistory = `(
+      select setval('trunkline.schema_migrations_id_seq', history.last_id)
+      from (select max(id) as last_id from trunkline.schema_migrations) as history,
+        trunkline.schema_migrations_id_seq as present
+      where present.last_value - (not present.is_called)::integer < history.last_id
+    )`;
+
 /** Readies a history that may have been replicated: it can list pending migrations, and its sequence can be behind. */
 export async function correctHistory(
   client: ClientBase,
@@ -100,12 +108,7 @@ export async function correctHistory(
     await client.query('delete from trunkline.schema_migrations where name = any ($1)', [
       pending.map(({ name }) => name),
     ]);
-    await client.query(
-      `select setval('trunkline.schema_migrations_id_seq', history.last_id)
-      from (select max(id) as last_id from trunkline.schema_migrations) as history,
-        trunkline.schema_migrations_id_seq as present
-      where present.last_value - (not present.is_called)::integer < history.last_id`,
-    );
+    await client.query(`select ${catchUpHistory}`);
   }
 }
 

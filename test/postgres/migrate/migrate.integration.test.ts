@@ -90,7 +90,7 @@ describe('Migrating', () => {
       });
       const before = await fingerprint(current);
       await expect(migrate(current.url, undefined, { release })).rejects.toThrow(
-        'division by zero',
+        `division by zero (in migrations/${file})`,
       );
       expect(await fingerprint(current)).toEqual(before);
     },
