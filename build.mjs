@@ -1,11 +1,12 @@
 /**
- * Compiles the package: dist/ with the pages of the console, and library/dist/ for CommonJS. Further projects, such as
- * bench, are arguments.
+ * Compiles the package: dist/ with the pages of the console and the SQL script, and library/dist/ for CommonJS. Further
+ * projects, such as bench, are arguments.
  *
  * npm runs `build.mjs prepare` after an install in a clone, and so for a dependency from git. It does nothing where the
  * compiler is not installed, as with `npm ci --omit=dev`.
  */
-import { existsSync, readdirSync, rmSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { existsSync, openSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 
 /** Where the compiler writes, and the folder of what it compiles. */
@@ -35,6 +36,9 @@ if (!isPrepare || existsSync('node_modules/typescript')) {
   const { build } = await import('vite');
   await build({ root: 'console', logLevel: 'warn' });
   await build({ logLevel: 'warn' });
+  execFileSync(process.execPath, ['dist/cli/main.js', 'sql'], {
+    stdio: ['ignore', openSync('dist/trunkline.sql', 'w'), 'inherit'],
+  });
   // In this process, which the compiler replaces where Node.js can do that. So a signal ends both.
   process.argv.splice(
     2,

@@ -40,3 +40,26 @@ jobs:
           NPM_TOKEN: ${{ secrets.NPM_TOKEN }}
       - run: npm publish --provenance --access public
       - run: npm publish ./library --provenance --access public
+
+  # A job of its own, so that no job can both publish packages and write to the repository.
+  script:
+    needs: publish
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
+        with:
+          node-version: 24
+      - run: npm ci --ignore-scripts
+      - run: npm run build
+      - name: Attach the SQL script to the release
+        run: |
+          gh release view "$GITHUB_REF_NAME" || gh release create "$GITHUB_REF_NAME" --verify-tag --notes 'See CHANGELOG.md.'
+          gh release upload "$GITHUB_REF_NAME" dist/trunkline.sql --clobber
+        env:
+          GH_TOKEN: ${{ github.token }}

@@ -22,6 +22,7 @@ import { queuesCommand } from './queues.ts';
 import { redriveCommand } from './redrive.ts';
 import { discardCommand, expediteCommand } from './repair.ts';
 import { schedulesCommand } from './schedules.ts';
+import { sqlCommand } from './sql.ts';
 import { publishCommand } from './topics/publish.ts';
 import { topicsCommand } from './topics/topics.ts';
 
@@ -39,10 +40,10 @@ function readBooleans(words: readonly string[], options: Record<string, unknown>
   }
 }
 
-/** The server prints this notice itself, and `copy` and `completion` need no database. */
+/** The server prints this notice itself, and `copy`, `sql` and `completion` need no database. */
 function noteIgnoredDotenv({ _: [command = 'serve'] }: { _: (string | number)[] }): void {
   const notice = ignoredDotenvNotice(host().env);
-  if (notice !== undefined && !['serve', 'copy', 'completion'].includes(String(command))) {
+  if (notice !== undefined && !['serve', 'copy', 'sql', 'completion'].includes(String(command))) {
     remark(notice);
   }
 }
@@ -104,6 +105,7 @@ function createParser(words: readonly string[]): Argv<{ json: boolean }> {
   copyCommand(parser);
   doctorCommand(parser);
   migrateCommand(parser);
+  sqlCommand(parser);
 
   return parser
     .command('keys', 'Manage the access keys with which clients sign requests', keysCommands)

@@ -5,7 +5,7 @@ import { exportMessages } from '../postgres/stores/export-messages.ts';
 import { withDatabases } from './command-database.ts';
 import { host } from './host.ts';
 import { queueName } from './options.ts';
-import { clearProgress, remark, showProgress } from './output.ts';
+import { clearProgress, endWithReader, remark, showProgress } from './output.ts';
 
 /** The command that writes the messages of a queue as text, for `import`. */
 export function exportCommand(parser: Argv<{ json: boolean }>) {
@@ -34,14 +34,6 @@ export function exportCommand(parser: Argv<{ json: boolean }>) {
         remark(`Messages exported: ${count}.`);
       }),
   );
-}
-
-/** As other programs do in front of `head`. */
-function endWithReader(error: NodeJS.ErrnoException): void {
-  if (error.code !== 'EPIPE') {
-    throw error;
-  }
-  process.exit();
 }
 
 async function print(lines: readonly string[]): Promise<void> {

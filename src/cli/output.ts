@@ -18,6 +18,14 @@ export function report(isJson: boolean, data: unknown, text: string): void {
   host().stdout.write(`${output}\n`);
 }
 
+/** As other programs do in front of `head`. */
+export function endWithReader(error: NodeJS.ErrnoException): void {
+  if (error.code !== 'EPIPE') {
+    throw error;
+  }
+  process.exit();
+}
+
 /** Tells the user something that does not belong into a file with the output. */
 export function remark(text: string): void {
   host().stderr.write(`${forTerminal(text)}\n`);

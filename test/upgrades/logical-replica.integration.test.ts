@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { examine } from '../../src/admin/doctor/examine.ts';
 import { readConfig } from '../../src/config/config.ts';
 import { reasonAgainstUse } from '../../src/postgres/migrate/migrate.ts';
+import { buildScript } from '../../src/postgres/migrate/script.ts';
 import {
   countErrors,
   type Database,
@@ -33,6 +34,9 @@ async function receiveOrders({ pool }: Database): Promise<string[]> {
 describe('An upgrade with a logical replica', { timeout: 240_000 }, () => {
   it('never interrupts replication when the replica goes first, and the replica can take over', async () => {
     const { primary, replica } = await setUp(clusters);
+    await expect(replica.pool.query(await buildScript())).rejects.toThrow(
+      /is a logical replica.*Run `trunkline migrate`/,
+    );
     expect(await upgrade(replica)).toMatch(/logical replica.*subscription copy/);
     expect(await reasonAgainstUse(replica.pool)).toBeUndefined();
     await expectReplicating(primary, replica);

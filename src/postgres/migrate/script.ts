@@ -1,0 +1,330 @@
+import { describeEncoding, describeOldPostgres, oldestPostgres } from './compatibility.ts';
+import { embed, quote, runFilesBlock } from './embedded-files.ts';
+import {
+  describeDependents,
+  functionWriters,
+  installSettings,
+  leftoversQuery,
+  recordFilesSql,
+} from './file-installer.ts';
+import { format1Notice } from './format-1.ts';
+import { recordVersionSql } from './installed-schema.ts';
+import { longLockWait, migrationLock } from './migration-locks.ts';
+import { describeTooNew, describeUnknownMigration } from './migration-plan.ts';
+import { lockRelationsBlock, namesIn, relationsNamed } from './relation-locks.ts';
+import { type Release, thisRelease } from './release.ts';
+import {
+  actAsOwner,
+  builtInRoles,
+  ownsSchema,
+  privilegesAreOutdated,
+  privilegesSetting,
+  snapshotPrivileges,
+} from './roles.ts';
+import { describeHiddenTables, hiddenTablesQuery } from './row-security.ts';
+import {
+  fileChangesQuery,
+  listFiles,
+  readSchemaFiles,
+  readScript,
+  type Script,
+} from './schema-files.ts';
+import { catchUpHistory, firstObjectOf, initialRowsOf, objectsQuery } from './schema-repair.ts';
+import {
+  checksumOf,
+  firstStampedVersion,
+  installedChecksum,
+  type Stamp,
+  stampPattern,
+  stampQuery,
+  stampSql,
+} from './schema-stamp.ts';
+
+/**
+ * Builds the script of `trunkline sql`, which does in PL/pgSQL what `planMigration` and `applyPlan` do for a healthy
+ * schema. It is one statement, so it is atomic even without a transaction. Only the embedded files are escaped, so the
+ * code here must avoid the characters that embedded-files.ts lists.
+ */
+
+/** Waiting for another migration blocks nobody, so it may take longer than waiting for a table. */
+const turnWait = '5s';
+
+/** A private SQLSTATE. Raising it rolls back a run that has nothing to do, which releases its locks. */
+const nothingToDo = 'TQ999';
+
+/** Returns an expression for a message, in which `{{…}}` encloses an expression. */
+function message(text: string): string {
+  const parts = text.split(/\{\{|\}\}/).map((part, index) => (index % 2 ? part : quote(part)));
+  return `concat(${parts.join(', ')})`;
+}
+
+function refuse(text: string): string {
+  return `raise object_not_in_prerequisite_state using message = ${message(text)};`;
+}
+
+function refuseRepair(reason: string): string {
+  return refuse(
+    `The schema trunkline needs a repair that this script cannot make: ${reason}. Run \`trunkline migrate\`. Nothing has been changed.`,
+  );
+}
+
+/** Returns an expression that sorts versions as Semantic Versioning does. `~` puts a release after its pre-releases. */
+function versionKey(version: string): string {
+  return `array(
+      select case when part ~ '^[0-9]+$' then lpad(part, 20, '0') else part end
+      from regexp_split_to_table(split_part(${version}, '+', 1) || case when ${version} ~ '^[^+]*-' then '' else '-~' end, '[.-]') as part
+    ) collate "C"`;
+}
+
+function isLater(version: string, other: string): string {
+  return `${versionKey(version)} > ${versionKey(other)}`;
+}
+
+/** Returns JSON that says how to recognize each migration, what it locks, and which tables it gives a row. */
+function listMigrations(migrations: readonly Script[]): string {
+  const lines = migrations.map((migration) =>
+    JSON.stringify({
+      name: migration.name,
+      object: firstObjectOf(migration),
+      mentions: namesIn(migration),
+      fills: initialRowsOf([migration]).map(({ table }) => table),
+    }),
+  );
+  return `[\n${lines.join(',\n')}\n]`;
+}
+
+const eachMigration = `rows from (jsonb_to_recordset(v_migrations) as (name text, object text, mentions text[], fills text[]))
+      with ordinality as migration`;
+
+const checkRowSecurity = `v_text := array_to_string(array(${hiddenTablesQuery}), ', ');
+  if v_text <> '' then
+    ${refuse(describeHiddenTables(['{{v_text}}']))}
+  end if;`;
+
+const checkDatabase = `if current_setting('server_version_num')::integer < ${oldestPostgres} then
+    ${refuse(describeOldPostgres(`{{current_setting('server_version')}}`))}
+  elsif current_setting('server_encoding') not in ('UTF8', 'SQL_ASCII') then
+    ${refuse(describeEncoding(`{{current_setting('server_encoding')}}`))}
+  elsif to_regclass('trunkline.installed_functions') is not null then
+    ${refuse(format1Notice)}
+  elsif exists (
+    select from pg_subscription_rel join pg_class on oid = srrelid where relnamespace = to_regnamespace('trunkline')
+  ) then
+    ${refuse('The schema trunkline is a logical replica, which this script cannot upgrade. Run `trunkline migrate` here, before upgrading the publisher. Nothing has been changed.')}
+  end if;
+  ${checkRowSecurity}`;
+
+/** Reads the bookkeeping, and ends the run if a later release has installed the schema. */
+function readInstalled(release: Release): string {
+  const version = quote(release.version);
+  return `if to_regclass('trunkline.schema_migrations') is not null then
+    v_history := array(select name::text from trunkline.schema_migrations);
+  end if;
+  if to_regclass('trunkline.installed_files') is not null then
+    select version, oldest_server_version into v_version, v_oldest_server from trunkline.schema_version;
+    select coalesce(jsonb_agg(file), '[]') into v_installed from trunkline.installed_files as file;
+    v_checksum := ${installedChecksum};
+    v_stamp := regexp_match((${stampQuery}), ${quote(stampPattern)});
+  end if;
+
+  if ${isLater('v_oldest_server', version)} then
+    ${refuse(describeTooNew(release, '{{v_version}}', '{{v_oldest_server}}'))}
+  elsif ${isLater('v_version', version)} then
+    raise notice using message = ${message(`The schema was installed by Trunkline {{v_version}}, which still works with ${release.version}.`)};
+    raise sqlstate '${nothingToDo}';
+  end if;
+  v_text := (select min(name) from unnest(v_history) as name where v_texts -> name is null);
+  if v_text is not null then
+    ${refuse(describeUnknownMigration(release, '{{v_text}}'))}
+  end if;`;
+}
+
+/** Refuses a schema whose bookkeeping disagrees with the catalog. */
+function checkInstalled(stamp: Stamp): string {
+  return `select coalesce(max(ordinality), 0) into v_applied
+  from ${eachMigration}
+  where case when object is null then name = any (v_history) else object in (${objectsQuery}) end;
+  if exists (select from ${eachMigration} where (name = any (v_history)) <> (ordinality <= v_applied))
+    or v_applied > 0 and v_version is null
+  then
+    ${refuseRepair('its migration history does not match its tables, as after a schema-only dump or a test cleaner')}
+  end if;
+  foreach v_text in array array(select unnest(fills) from ${eachMigration} where ordinality <= v_applied) loop
+    execute concat('select exists (select from ', v_text, ')') into v_has_row;
+    if not v_has_row then
+      ${refuseRepair('{{v_text}} lacks its initial row')}
+    end if;
+  end loop;
+  v_is_confirmed := (v_stamp[2] in (${quote(stamp.checksum)}, v_checksum)) is true;
+  if not v_is_confirmed and v_version is not null and not ${isLater(quote(firstStampedVersion), 'v_version')} then
+    ${refuseRepair('the comment on trunkline.installed_files does not confirm its rows')}
+  end if;`;
+}
+
+function plan(release: Release): string {
+  const version = quote(release.version);
+  return `v_pending := array(select name from ${eachMigration} where ordinality > v_applied order by ordinality);
+  select changed, removed into v_changed, v_removed
+  from (
+    ${fileChangesQuery('v_files', 'v_installed', 'v_is_confirmed')}
+  ) as changes;
+  v_made := array(
+    select unnest(makes) from jsonb_to_recordset(v_files) as file (name text, makes text[]) where name = any (v_changed)
+  );
+  v_are_files_due := v_changed <> '{}' or v_removed <> '{}';
+  if not v_are_files_due and v_pending = '{}' and ${ownsSchema} then
+    v_are_files_due := ${privilegesAreOutdated};
+  end if;
+  v_is_due := v_pending <> '{}' or v_are_files_due or v_version = ${version} and v_stamp[1] <> ${version};`;
+}
+
+/** The history table is the one that node-pg-migrate creates. */
+const runMigrations = `-- An older snapshot would hide the rows that were committed before the tables were locked.
+    if v_applied > 0 and current_setting('transaction_isolation') in ('repeatable read', 'serializable') then
+      ${refuse(`Upgrading the schema trunkline needs the isolation level read committed, but this transaction has {{current_setting('transaction_isolation')}}. Begin it with \`set transaction isolation level read committed\`, or run \`trunkline migrate\`. Nothing has been changed.`)}
+    end if;
+    perform ${actAsOwner};
+    ${checkRowSecurity}
+    v_names := v_made || array(select unnest(mentions) from ${eachMigration} where ordinality > v_applied);
+    ${lockRelationsBlock(relationsNamed('v_names'))}
+    if to_regnamespace('trunkline') is null then
+      create schema trunkline;
+    end if;
+    if to_regclass('trunkline.schema_migrations') is null then
+      create table trunkline.schema_migrations (id serial primary key, name varchar(255) not null, run_on timestamp not null);
+    end if;
+    ${runFilesBlock('v_texts', 'v_pending')}
+    perform ${catchUpHistory};
+    insert into trunkline.schema_migrations (name, run_on) select unnest(v_pending), now();`;
+
+const installFiles = `perform ${snapshotPrivileges};
+    v_writers := ${functionWriters};
+    v_names := array(select name from unnest(v_changed) as name where name <> all (v_afterwards));
+    ${runFilesBlock('v_texts', 'v_names')}
+    for v_kind, v_names in ${leftoversQuery('v_made', 'v_removed', 'v_writers')}
+    loop
+      begin
+        execute concat('drop ', v_kind, ' ', array_to_string(v_names, ', '));
+      exception when dependent_objects_still_exist then
+        get stacked diagnostics v_text = pg_exception_detail;
+        raise dependent_objects_still_exist
+          using message = ${message(describeDependents(`{{array_to_string(v_names, ', ')}}`, '{{v_text}}'))};
+      end;
+    end loop;
+    ${runFilesBlock('v_texts', 'v_afterwards')}
+    ${recordFilesSql('v_files')}`;
+
+const advise = `v_text := (
+      select string_agg(concat('create role ', name, ' nologin;'), ' ')
+      from unnest(${textArray(builtInRoles)}) as name
+      where to_regrole(name) is null
+    );
+    if v_text is not null then
+      raise warning using message = ${message(`Trunkline's built-in roles are missing, and this role may not create them. The owner can use queues without them. To add them, run this as an administrator, then run this script again: {{v_text}}`)};
+    end if;
+    if exists (select from pg_publication_tables where schemaname = 'trunkline') then
+      raise warning 'The schema trunkline is published for logical replication. Each subscriber needs \`trunkline migrate\` of this version. See docs/operations/logical-replication.md.';
+    end if;`;
+
+function textArray(values: readonly string[]): string {
+  return `array[${values.map(quote).join(', ')}]::text[]`;
+}
+
+/** Returns the script that installs this release, or upgrades any release since 0.1.0 to it. */
+export async function buildScript(release: Release = thisRelease): Promise<string> {
+  const directory = release.migrationsDirectory;
+  const { migrations: names, definitions, afterwards } = await readSchemaFiles(directory);
+  const migrations = await Promise.all(names.map((name) => readScript(directory, name)));
+  const files = [...definitions, ...afterwards];
+  const stamp = { version: release.version, checksum: checksumOf(files) };
+  const settings = ['role', 'lock_timeout', privilegesSetting, ...Object.keys(installSettings)];
+  const changeSettings = Object.entries(installSettings).map(
+    ([name, value]) => `perform pg_catalog.set_config(${quote(name)}, ${quote(value)}, true);`,
+  );
+  return `-- Installs Trunkline ${release.version} in the schema trunkline, or upgrades any release since 0.1.0. A second run changes nothing.
+--
+-- This is one statement. Run it as the schema's owner, in a transaction or without one, and do not split it.
+-- Generated by \`trunkline sql\`; see docs/reference/sql-script.md.
+do $trunkline$
+declare
+  -- The files of Trunkline's directory migrations/. Characters that tools take for placeholders are written as @o and
+  -- an octal code, such as @o045 for a percent sign. The code that runs the files is at the end.
+  v_texts constant jsonb := ${embed([...migrations, ...files])};
+
+  v_migrations constant jsonb := ${quote(listMigrations(migrations))};
+  v_files constant jsonb := ${quote(listFiles(files))};
+  v_afterwards constant text[] := ${textArray(afterwards.map(({ name }) => name))};
+  v_settings constant jsonb := (
+    select pg_catalog.jsonb_object_agg(name, pg_catalog.current_setting(name, true))
+    from pg_catalog.unnest(${textArray(settings)}) as name
+  );
+  -- What is installed.
+  v_history text[] := '{}';
+  v_applied integer;
+  v_installed jsonb := '[]';
+  v_version text;
+  v_oldest_server text;
+  v_checksum text;
+  v_stamp text[];
+  v_is_confirmed boolean;
+  -- What has to be done.
+  v_pending text[];
+  v_changed text[];
+  v_made text[];
+  v_removed text[];
+  v_are_files_due boolean;
+  v_is_due boolean;
+  -- Intermediate values.
+  v_has_row boolean;
+  v_kind text;
+  v_names text[];
+  v_text text;
+  v_writers text[];
+begin
+  ${changeSettings.join('\n  ')}
+  perform set_config('lock_timeout', '${turnWait}', true);
+  perform pg_advisory_xact_lock(${migrationLock});
+  perform set_config('lock_timeout', ${longLockWait}, true);
+
+  ${checkDatabase}
+
+  ${readInstalled(release)}
+
+  ${checkInstalled(stamp)}
+
+  ${plan(release)}
+
+  if v_pending <> '{}' then
+    ${runMigrations}
+  end if;
+
+  if v_are_files_due then
+    ${installFiles}
+  end if;
+
+  if v_is_due then
+    ${recordVersionSql(release)};
+    ${stampSql(stamp)};
+    ${advise}
+  end if;
+
+  -- Sequences are behind in a database that was once filled by logical replication.
+  if has_function_privilege('trunkline._catch_up_sequences()', 'execute') then
+    v_is_due := trunkline._catch_up_sequences() or v_is_due;
+  end if;
+  if not v_is_due then
+    raise sqlstate '${nothingToDo}';
+  end if;
+
+  perform set_config(key, coalesce(value, ''), true)
+  from jsonb_each_text(v_settings)
+  where value is distinct from current_setting(key, true);
+exception
+  when sqlstate '${nothingToDo}' then
+    null;
+  when lock_not_available then
+    raise lock_not_available using
+      message = ${message('The schema trunkline cannot be changed while another transaction is using or migrating it: {{sqlerrm}}. Try again, or run `trunkline migrate`, which retries. Nothing has been changed.')};
+end
+$trunkline$;`;
+}

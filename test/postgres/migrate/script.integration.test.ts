@@ -1,0 +1,233 @@
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { Client } from 'pg';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { packageDirectory, version } from '../../../src/config/package.ts';
+import { migrate } from '../../../src/postgres/migrate/migrate.ts';
+import { previewMigration } from '../../../src/postgres/migrate/migration-plan.ts';
+import { thisRelease } from '../../../src/postgres/migrate/release.ts';
+import { buildScript } from '../../../src/postgres/migrate/script.ts';
+import { temporaryRole } from '../../sql/access/temporary-role.ts';
+import { runCli } from '../../support/command.ts';
+import { useDatabase } from '../../support/database.ts';
+import { openSession, openSessionAs } from '../../support/sessions.ts';
+import { makeRelease } from '../../upgrades/made-up-release.ts';
+import { describeInstallation, listWriters } from './scripted.ts';
+
+const script = await buildScript();
+
+async function readSettings(session: Client): Promise<unknown[]> {
+  const { rows } = await session.query(
+    `select name, setting from pg_settings where name not like 'plpgsql.%'
+    union all select 'role', current_setting('role')
+    union all select 'privileges', nullif(current_setting('trunkline.privileges_before', true), '')`,
+  );
+  return rows;
+}
+
+const addColumn = 'alter table trunkline.messages add column note text;';
+let nextScript: string | undefined;
+
+/** The script of a later release that adds a column. */
+async function scriptOfNext(): Promise<string> {
+  nextScript ??= await buildScript(
+    await makeRelease({ version: '99.0.0' }, (files) => files.write('9001_next.sql', addColumn)),
+  );
+  return nextScript;
+}
+
+describe('trunkline sql', () => {
+  it('prints the script of the package, without a database', async () => {
+    const packaged = await readFile(join(packageDirectory, 'dist/trunkline.sql'), 'utf8');
+    const { output, errors, exitCode } = await runCli(['sql']);
+    expect({ errors, exitCode }).toEqual({ errors: '', exitCode: 0 });
+    expect([output === packaged, output === `${script}\n`]).toEqual([true, true]);
+  });
+
+  it('has nothing that a tool takes for a placeholder, an escape or a separator', () => {
+    expect(script.match(/.*(?:[%?\\]|[^\n -~]|(?<![:\w]):\w|\$\{|--> ).*/g)).toBeNull();
+  });
+});
+
+describe('The script on an empty database', () => {
+  const scripted = useDatabase({ isMigrated: false });
+  const migrated = useDatabase({ isMigrated: false });
+
+  it("installs what the migrator does, in the transaction of an ordinary role, and keeps that role's settings", async () => {
+    const owner = await temporaryRole(scripted.pool);
+    onTestFinished(async () => void (await migrated.pool.query(`drop owned by ${owner} cascade`)));
+    await scripted.pool.query(
+      `grant create on database ${new URL(scripted.url).pathname.slice(1)} to ${owner}`,
+    );
+    // An administrator may create the schema instead.
+    await migrated.pool.query(`create schema trunkline authorization ${owner}`);
+    await migrate(`${migrated.url}?options=-crole=${owner}`);
+
+    const session = await openSessionAs(scripted, owner);
+    await session.query(
+      `set lock_timeout = '7s'; set array_nulls = off; set quote_all_identifiers = on; set transform_null_equals = on`,
+    );
+    const outside = await readSettings(session);
+    await session.query(
+      `begin isolation level serializable; set local search_path = nowhere; set local lock_timeout = '9s'`,
+    );
+    const inside = await readSettings(session);
+    // As a checkout on Windows would leave it.
+    await session.query(script.replaceAll('\n', '\r\n'));
+    expect(await readSettings(session)).toEqual(inside);
+    const seen = await scripted.pool.query(`select from pg_namespace where nspname = 'trunkline'`);
+    expect(seen.rows).toEqual([]);
+    await session.query(`select trunkline.create_queue('jobs'); commit`);
+    expect(await readSettings(session)).toEqual(outside);
+
+    expect(await describeInstallation(scripted.pool)).toEqual(
+      await describeInstallation(migrated.pool),
+    );
+    expect(await previewMigration(session, () => {})).toBe('');
+  });
+});
+
+describe('The script on an installed schema', () => {
+  const database = useDatabase();
+
+  /** The transaction is rolled back when the test ends. */
+  async function begin(sql = ''): Promise<Client> {
+    const session = await openSession(database);
+    await session.query(`begin; ${sql}`);
+    return session;
+  }
+
+  it('writes nothing, and keeps no lock and no setting', async () => {
+    const session = await begin();
+    const settings = await readSettings(session);
+    await session.query(script);
+    const { rows } = await session.query(
+      `select pg_current_xact_id_if_assigned() as id, count(*)::integer as locks
+      from pg_locks where pid = pg_backend_pid() and (locktype = 'advisory' or relation >= 16384)`,
+    );
+    expect(rows).toEqual([{ id: null, locks: 0 }]);
+    expect(await readSettings(session)).toEqual(settings);
+  });
+
+  it.each([
+    ['no history', 'truncate trunkline.schema_migrations'],
+    [
+      'a history that is ahead of its tables',
+      `insert into trunkline.schema_migrations (name, run_on) values ('9001_next', now())`,
+    ],
+    ['no version', 'truncate trunkline.schema_version'],
+    ['no settings', 'delete from trunkline.settings'],
+    ['no record of its files', 'comment on table trunkline.installed_files is null'],
+    ['storage format 1', 'create table trunkline.installed_functions ()'],
+  ])('refuses one with %s, and names the migrator', async (_what, damage) => {
+    const session = await begin(damage);
+    await expect(session.query(await scriptOfNext())).rejects.toMatchObject({
+      code: '55000',
+      message: expect.stringMatching(/[Rr]un `trunkline migrate`/),
+    });
+  });
+
+  it('refuses a migration of another build', async () => {
+    const session = await begin(
+      `insert into trunkline.schema_migrations (name, run_on) values ('9999_other', now())`,
+    );
+    await expect(session.query(script)).rejects.toThrow('has the migration 9999_other');
+  });
+
+  it('leaves a later schema alone if it supports this version, and refuses it otherwise', async () => {
+    const session = await begin();
+    await session.query(await scriptOfNext());
+    const notices: unknown[] = [];
+    session.on('notice', ({ message }) => notices.push(message));
+    await session.query(script);
+    expect(notices).toEqual([
+      `The schema was installed by Trunkline 99.0.0, which still works with ${version}.`,
+    ]);
+    const { rows } = await session.query('select version from trunkline.schema_version');
+    expect(rows).toEqual([{ version: '99.0.0' }]);
+    await session.query(`update trunkline.schema_version set oldest_server_version = '98.0.0'`);
+    await expect(session.query(script)).rejects.toThrow('does not support servers before 98.0.0');
+  });
+
+  it.each([
+    ['0.10.0-rc.2', '0.9.0', false],
+    ['0.10.0-rc.2', '0.10.0-rc.10', true],
+    ['0.10.0-rc.2', '0.10.0', true],
+    ['0.10.0', '0.10.0-rc.10', false],
+  ])('of %s finds that %s is later: %s', async (own, installed, isLater) => {
+    const session = await begin(`update trunkline.schema_version set version = '${installed}'`);
+    const notices: unknown[] = [];
+    session.on('notice', ({ message }) => notices.push(message));
+    await session.query(await buildScript({ ...thisRelease, version: own }));
+    expect(notices).toHaveLength(isLater ? 1 : 0);
+  });
+
+  it("drops former signatures and keeps users' objects, even when two releases run in one transaction", async () => {
+    const withFile = async (release: string, text: string) =>
+      buildScript(
+        await makeRelease({ version: release }, (files) =>
+          files.write('functions/base/next.sql', `create or replace function trunkline.${text};`),
+        ),
+      );
+    const session = await begin(`create function trunkline._mine() returns integer return 1`);
+    await session.query(await withFile('98.0.0', '_next() returns text return null'));
+    const odd = `50% ? :a \${b} \\ @o045 @? $file$ $trunkline$ ’ 😀\t\r '`;
+    await session.query(
+      await withFile('99.0.0', `_next(p integer default 0) returns text return $x$${odd}$x$`),
+    );
+    const { rows } = await session.query('select trunkline._next(), trunkline._mine()');
+    expect(rows).toEqual([{ _next: odd, _mine: 1 }]);
+
+    await session.query('create view public.mine as select trunkline._next()');
+    await expect(
+      session.query(await withFile('99.1.0', '_other() returns text return null')),
+    ).rejects.toThrow(/drops trunkline\._next\(integer\), but .* view public\.mine depends/);
+  });
+
+  it('names the file that fails, and changes nothing even without a transaction', async () => {
+    const before = await listWriters(database.pool);
+    const release = await makeRelease({ version: '99.0.0' }, async (files) => {
+      await files.write('9001_next.sql', addColumn);
+      await files.write('installing/zz_fails.sql', 'select 1 / 0;');
+    });
+    await expect(database.pool.query(await buildScript(release))).rejects.toMatchObject({
+      code: '22012',
+      message: 'division by zero (in migrations/installing/zz_fails.sql)',
+    });
+    expect(await listWriters(database.pool)).toEqual(before);
+  });
+
+  it('gives up on a table that stays in use', async () => {
+    await begin('select from trunkline.messages');
+    await expect(database.pool.query(await scriptOfNext())).rejects.toMatchObject({
+      code: '55P03',
+      message: expect.stringContaining('Try again, or run `trunkline migrate`'),
+    });
+  });
+
+  it("waits for the migrator's lock", async () => {
+    const holder = await begin('select pg_advisory_xact_lock(8390062851155749990)');
+    async function release(): Promise<void> {
+      const waiting = `select from pg_stat_activity where datname = current_database() and wait_event = 'advisory'`;
+      await expect.poll(async () => (await database.pool.query(waiting)).rowCount).toBe(1);
+      await holder.query('rollback');
+    }
+    await Promise.all([database.pool.query(script), release()]);
+  });
+
+  it('does not migrate tables under a snapshot that could miss rows', async () => {
+    const session = await begin('set transaction isolation level repeatable read');
+    await expect(session.query(await scriptOfNext())).rejects.toThrow(
+      'needs the isolation level read committed',
+    );
+  });
+
+  it('grants privileges again after a restore without them', async () => {
+    const session = await begin('grant execute on function trunkline._caller() to public');
+    await session.query(script);
+    const { rows } = await session.query(
+      `select has_function_privilege('public', 'trunkline._caller()', 'execute') as is_open`,
+    );
+    expect(rows).toEqual([{ is_open: false }]);
+  });
+});

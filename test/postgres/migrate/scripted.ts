@@ -1,0 +1,44 @@
+import type { Pool } from 'pg';
+import { describeSchema } from '../../support/schema-description.ts';
+
+/** Returns what a dump of the schema would show, owners and privileges included, and the bookkeeping. */
+export async function describeInstallation(pool: Pool): Promise<string[]> {
+  const { rows } = await pool.query<{ line: string }>(
+    `select concat_ws(
+      ' ', name, owner::regrole, array(select unnest(acl)::text order by 1), acl is null, comment
+    ) as line
+    from (
+      select oid::regprocedure::text, proowner, proacl, obj_description(oid, 'pg_proc'), pronamespace from pg_proc
+      union all
+      select oid::regclass::text, relowner, relacl, relreplident::text, relnamespace from pg_class
+      union all
+      select nspname, nspowner, nspacl, obj_description(oid, 'pg_namespace'), oid from pg_namespace
+    ) as object (name, owner, acl, comment, schema_id)
+    where schema_id = 'trunkline'::regnamespace
+    union all
+    select pg_get_triggerdef(oid) from pg_trigger where not tgisinternal
+    union all
+    select concat_ws(' ', id, name) from trunkline.schema_migrations
+    union all
+    select concat_ws(' ', name, checksum, makes) from trunkline.installed_files
+    union all
+    select concat_ws(' ', version, oldest_server_version) from trunkline.schema_version
+    union all
+    select role_name from trunkline.initialized_roles`,
+  );
+  return [...(await describeSchema(pool)), ...rows.map(({ line }) => line).sort()];
+}
+
+/** Returns the transactions that last wrote the schema's objects and bookkeeping. */
+export async function listWriters(pool: Pool): Promise<unknown[]> {
+  const { rows } = await pool.query(
+    `select xmin::text from pg_proc where pronamespace = 'trunkline'::regnamespace
+    union select xmin::text from pg_description where objoid = 'trunkline.installed_files'::regclass
+    union select xmin::text from trunkline.schema_migrations
+    union select xmin::text from trunkline.installed_files
+    union select xmin::text from trunkline.schema_version
+    union select xmin::text from trunkline.initialized_roles
+    order by 1`,
+  );
+  return rows;
+}
