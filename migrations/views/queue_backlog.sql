@@ -42,7 +42,9 @@ select
     when (backlog.counts).visible > 0 and queue.paused_at is null
       and num_nonnulls(queue.max_in_flight, queue.max_per_second) > 0
       then trunkline._report_reached_limit(queue.id, statement_timestamp())
-  end as limited_by
+  end as limited_by,
+  trunkline._report_dead_letters(queue.dead_letter_target_arn, queue.name) as dead_letters,
+  trunkline._report_last_received_at(queue.id, statement_timestamp()) as last_received_at
 from trunkline.queues as queue
 -- The planner drops a subquery's unused columns, but never a function in FROM. OFFSET keeps it from repeating the call
 -- for each field.
@@ -90,3 +92,7 @@ comment on column trunkline.queue_backlog.limited_by is
 comment on column trunkline.queue_backlog.stuck_group_id is
   'A FIFO group whose first message has a recorded error or three receives. Checks up to 1,000 blocked groups.';
 comment on column trunkline.queue_backlog.retrying is 'Messages in flight that were failed or released, and are not due.';
+comment on column trunkline.queue_backlog.dead_letters is
+  'Messages in the dead-letter queue that came from this queue. Null without a dead-letter queue.';
+comment on column trunkline.queue_backlog.last_received_at is
+  'When a message was last received, to within a few seconds. Null if no receive is known.';

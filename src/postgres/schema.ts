@@ -127,9 +127,19 @@ export interface TrunklineCommitHorizon {
 export interface TrunklineCountDeltas {
   added: Int8;
   cause: string | null;
+  dead_letters: Json | null;
+  failed: Generated<number | null>;
   id: Generated<Int8>;
   queue_id: Int8;
+  received_at: Timestamp | null;
   removed: Int8;
+}
+
+export interface TrunklineDeadLetterCounts {
+  messages: Int8;
+  queue_id: Int8;
+  source_name: string;
+  version: Int8;
 }
 
 export interface TrunklineDeadLetterReasons {
@@ -187,6 +197,29 @@ export interface TrunklineFailedDeliveries {
   reason: string | null;
   subscription_id: string | null;
   topic_name: string | null;
+}
+
+export interface TrunklineFormerQueues {
+  account_id: string;
+  ended_at: Timestamp;
+  folded: string | null;
+  needs_sample: Generated<boolean>;
+  queue_id: Int8;
+  queue_name: string;
+  sampled: string | null;
+}
+
+export interface TrunklineHourlyStatistics {
+  account_id: string;
+  added: Int8 | null;
+  delayed: Int8;
+  elapsed: unknown | null;
+  in_flight: Int8;
+  outcomes: string | null;
+  queue_name: string;
+  removed: Int8 | null;
+  sampled_at: Timestamp;
+  visible: Int8;
 }
 
 export interface TrunklineInFlightMessages {
@@ -385,12 +418,14 @@ export interface TrunklinePreferenceScans {
 
 export interface TrunklineQueueBacklog {
   account_id: string | null;
+  dead_letters: Int8 | null;
   dead_letters_waiting: Int8 | null;
   delayed: Int8 | null;
   estimated_drain_time: unknown | null;
   forwards_to: string | null;
   in_flight: Int8 | null;
   in_per_minute: Numeric | null;
+  last_received_at: Timestamp | null;
   left_to_move: Int8 | null;
   limited_by: string | null;
   max_in_flight: number | null;
@@ -434,12 +469,18 @@ export interface TrunklineQueueGrants {
 export interface TrunklineQueueHistory {
   account_id: string | null;
   added: Int8 | null;
+  dead_lettered: Int8 | null;
   delayed: Int8 | null;
+  deleted: Int8 | null;
+  discarded: Int8 | null;
   elapsed: unknown | null;
+  expired: Int8 | null;
+  failed: Int8 | null;
   in_flight: Int8 | null;
   queue_name: string | null;
   removed: Int8 | null;
   sampled_at: Timestamp | null;
+  sent: Int8 | null;
   visible: Int8 | null;
 }
 
@@ -489,8 +530,10 @@ export interface TrunklineQueueProgress {
   given_back_from: Timestamp | null;
   hidden_sample: Int8 | null;
   in_flight_sample: Int8 | null;
+  last_received_at: Timestamp | null;
   moved_in: Generated<Int8>;
   moved_out: Generated<Int8>;
+  outcomes: string | null;
   preferred_from: Generated<Timestamp>;
   queue_id: Int8;
   removed: Generated<Int8>;
@@ -562,6 +605,9 @@ export interface TrunklineQueueStatistics {
   added_total: Int8;
   delayed: Int8;
   in_flight: Int8;
+  is_merged: boolean | null;
+  outcome_totals: string | null;
+  outcomes: string | null;
   queue_id: Int8;
   queue_name: string;
   removed_total: Int8;
@@ -835,11 +881,14 @@ export interface DB {
   "trunkline.archived_messages": TrunklineArchivedMessages;
   "trunkline.commit_horizon": TrunklineCommitHorizon;
   "trunkline.count_deltas": TrunklineCountDeltas;
+  "trunkline.dead_letter_counts": TrunklineDeadLetterCounts;
   "trunkline.dead_letter_reasons": TrunklineDeadLetterReasons;
   "trunkline.deduplications": TrunklineDeduplications;
   "trunkline.delivery_failures": TrunklineDeliveryFailures;
   "trunkline.event_log": TrunklineEventLog;
   "trunkline.failed_deliveries": TrunklineFailedDeliveries;
+  "trunkline.former_queues": TrunklineFormerQueues;
+  "trunkline.hourly_statistics": TrunklineHourlyStatistics;
   "trunkline.in_flight_messages": TrunklineInFlightMessages;
   "trunkline.initialized_roles": TrunklineInitializedRoles;
   "trunkline.installed_files": TrunklineInstalledFiles;

@@ -29,6 +29,7 @@ begin
     from drawn
     where exists (select from trunkline.queues as queue where queue.id > drawn.queue_id)
       or exists (select from trunkline.queue_tombstones as tombstone where tombstone.queue_id > drawn.queue_id)
+      or exists (select from trunkline.former_queues as former where former.queue_id > drawn.queue_id)
       or exists (select from trunkline.messages as message where message.queue_id > drawn.queue_id)
       or exists (select from trunkline.queue_progress as progress where progress.queue_id > drawn.queue_id)
       or exists (select from trunkline.count_deltas as delta where delta.id > drawn.delta_id)
@@ -70,6 +71,7 @@ begin
   v_queues_last_id := greatest(
     (select max(queue.id) from trunkline.queues as queue),
     (select max(tombstone.queue_id) from trunkline.queue_tombstones as tombstone),
+    (select max(former.queue_id) from trunkline.former_queues as former),
     (select max(message.queue_id) from trunkline.messages as message),
     (select max(progress.queue_id) from trunkline.queue_progress as progress),
     (select max(sample.queue_id) from trunkline.queue_statistics as sample)

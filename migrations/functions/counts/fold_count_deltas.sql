@@ -20,12 +20,13 @@ declare
   -- How many expired messages the marks may pass. A hundred thousand take about twenty milliseconds.
   v_max_expired constant integer := 50000;
   v_folded bigint;
+  v_ignored bigint;
 begin
   -- Before a delta below gets its id.
   perform pg_current_xact_id();
 
   with taken as materialized (
-    select *, count(*) over () as queue_count from trunkline._take_count_deltas(p_after, p_through, p_now)
+    select *, count(*) over () as queue_count from trunkline._take_deltas(p_after, p_through, p_now)
   ),
   advanced as materialized (
     select
@@ -37,6 +38,7 @@ begin
       coalesce(present.moved_in, 0) + taken.moved_in as moved_in,
       coalesce(present.moved_out, 0) + taken.moved_out as moved_out,
       coalesce(present.expired, 0) + taken.expired as expired,
+      trunkline._add_outcomes(present.outcomes, taken.outcomes) as outcomes,
       marks.*,
       trunkline._given_back_low_water_mark(taken.queue_id, present.given_back_from, p_horizon_at) as given_back_from,
       sample.*
@@ -45,7 +47,9 @@ begin
     cross join lateral trunkline._advanced_marks(
       taken.queue, present.progress, p_horizon_at, (v_max_expired / taken.queue_count)::integer + 100
     ) as marks
-    cross join lateral trunkline._current_hidden_sample(taken.queue_id, present.progress, p_now) as sample
+    cross join lateral trunkline._current_sample(
+      taken.queue_id, present.progress, greatest(present.last_received_at, taken.received_at), p_now
+    ) as sample
     where (taken.queue).id is not null
   ),
   updated as (
@@ -56,6 +60,8 @@ begin
         moved_in = advanced.moved_in,
         moved_out = advanced.moved_out,
         expired = advanced.expired,
+        outcomes = advanced.outcomes,
+        last_received_at = advanced.last_received_at,
         folded_through = p_through,
         visible_from = advanced.visible_from,
         emptied_from = advanced.emptied_from,
@@ -74,12 +80,12 @@ begin
     insert into trunkline.queue_progress (
       queue_id, version, added, removed, moved_in, moved_out, expired, folded_through, visible_from, emptied_from,
       preferred_from, given_back_from, retention_seconds, in_flight_sample, hidden_sample, retrying_sample, sampled_at,
-      watched_until
+      watched_until, outcomes, last_received_at
     )
     select
       queue_id, version, added, removed, moved_in, moved_out, expired, p_through, visible_from, emptied_from,
       preferred_from, given_back_from, retention_seconds, in_flight_sample, hidden_sample, retrying_sample, sampled_at,
-      trunkline._watched_until(hidden_sample, p_now)
+      trunkline._watched_until(hidden_sample, p_now), outcomes, last_received_at
     from advanced
     where advanced.tid is null
   ),
@@ -87,7 +93,12 @@ begin
     insert into trunkline.count_deltas (queue_id, added, removed)
     select advanced.queue_id, 0, 0 from advanced where advanced.has_more
   )
-  select coalesce(sum(taken.delta_count), 0) into v_folded from taken;
+  select
+    coalesce(sum(taken.delta_count), 0),
+    count(trunkline._fold_dead_letters(taken.queue_id, taken.dead_letters, p_through))
+      filter (where taken.dead_letters is not null and (taken.queue).id is not null)
+  into v_folded, v_ignored
+  from taken;
   return v_folded;
 end
 $$;
@@ -95,8 +106,8 @@ $$;
 -- Deletes a range of count deltas and returns their sums per queue. queue is null if it was purged or deleted.
 --
 -- A transaction that found the queue before then may have added messages since. Its tombstone is then written again, so
--- that they are reaped.
-create or replace function trunkline._take_count_deltas(p_after bigint, p_through bigint, p_now timestamptz)
+-- that they are reaped. Its outcomes still belong in the history.
+create or replace function trunkline._take_deltas(p_after bigint, p_through bigint, p_now timestamptz)
 returns table (
   queue_id bigint,
   delta_count bigint,
@@ -105,6 +116,9 @@ returns table (
   moved_in bigint,
   moved_out bigint,
   expired bigint,
+  outcomes trunkline.outcomes,
+  dead_letters jsonb[],
+  received_at timestamptz,
   queue trunkline.queues
 )
 language plpgsql
@@ -117,7 +131,7 @@ begin
   with folded as (
     delete from trunkline.count_deltas as delta
     where delta.id > p_after and delta.id <= p_through
-    returning delta.queue_id, delta.added, delta.removed, delta.cause
+    returning delta.*
   ),
   active as materialized (
     select
@@ -126,11 +140,24 @@ begin
       sum(folded.added)::bigint as added,
       sum(folded.removed)::bigint as removed,
       coalesce(sum(folded.added) filter (where folded.cause = 'moved'), 0)::bigint as moved_in,
-      coalesce(sum(folded.removed) filter (where folded.cause = 'moved'), 0)::bigint as moved_out,
+      coalesce(sum(folded.removed) filter (where folded.cause in ('moved', 'dead_lettered')), 0)::bigint as moved_out,
       coalesce(sum(folded.removed) filter (where folded.cause = 'expired'), 0)::bigint as expired,
+      row(
+        sum(counted.sent), sum(counted.deleted), sum(counted.failed), sum(counted.dead_lettered), sum(counted.expired),
+        sum(counted.discarded)
+      )::trunkline.outcomes as outcomes,
+      array_agg(folded.dead_letters) filter (where folded.dead_letters is not null) as dead_letters,
+      max(folded.received_at) as received_at,
       (select queue from trunkline.queues as queue where queue.id = folded.queue_id) as queue
     from folded
+    cross join lateral trunkline._delta_outcomes(folded.added, folded.removed, folded.cause, folded.failed) as counted
     group by folded.queue_id
+  ),
+  late as (
+    update trunkline.former_queues as former
+    set folded = trunkline._add_outcomes(former.folded, active.outcomes), needs_sample = true
+    from active
+    where (active.queue).id is null and former.queue_id = active.queue_id
   ),
   tombstone as (
     insert into trunkline.queue_tombstones as tombstone (queue_id, account_id, name, is_deleted, added_at)

@@ -114,12 +114,13 @@ begin
 end
 $$;
 
--- Returns how many messages of a queue are in flight, hidden and retrying. Reads all of them.
+-- Returns how many messages of a queue are in flight, hidden and retrying, and the later of their last receive and
+-- p_received_at. Reads all of them.
 --
 -- It has its own planner settings. Wherever sorts are allowed, some statistics lead to the primary key instead, and so
 -- through the whole backlog and every dead row.
-create or replace function trunkline._count_hidden_messages(p_queue_id bigint, p_now timestamptz)
-returns table (in_flight bigint, hidden bigint, retrying bigint)
+create or replace function trunkline._count_hidden_messages(p_queue_id bigint, p_now timestamptz, p_received_at timestamptz)
+returns table (in_flight bigint, hidden bigint, retrying bigint, last_received_at timestamptz)
 language plpgsql
 stable
 rows 1
@@ -132,7 +133,8 @@ begin
   select
     count(*) filter (where message.receive_count > 0 or message.received_at is not null),
     count(*),
-    count(*) filter (where message.receipt_nonce is null and message.received_at is not null)
+    count(*) filter (where message.receipt_nonce is null and message.received_at is not null),
+    greatest(max(message.received_at), p_received_at)
   from (
     select receive_count, received_at, receipt_nonce
     from trunkline.messages
@@ -140,6 +142,42 @@ begin
     -- Only the index on visible_at has this order.
     order by visible_at
   ) as message;
+end
+$$;
+
+-- Returns the counts alone. Inlined.
+create or replace function trunkline._count_hidden_messages(p_queue_id bigint, p_now timestamptz)
+returns table (in_flight bigint, hidden bigint, retrying bigint)
+language sql
+stable
+begin atomic
+  select in_flight, hidden, retrying from trunkline._count_hidden_messages(p_queue_id, p_now, null);
+end;
+
+-- Returns a new in-flight sample. A queue with a recent receive is spared the search for a later one.
+create or replace function trunkline._take_sample(
+  p_queue_id bigint,
+  p_progress trunkline.queue_progress,
+  p_received_at timestamptz,
+  p_now timestamptz,
+  out in_flight bigint,
+  out hidden bigint,
+  out retrying bigint,
+  out last_received_at timestamptz
+)
+language plpgsql
+stable
+set search_path = pg_catalog, pg_temp
+as $$
+begin
+  select * into in_flight, hidden, retrying, last_received_at
+  from trunkline._count_hidden_messages(p_queue_id, p_now, p_received_at);
+  if (last_received_at > p_now - interval '2 seconds') is not true then
+    last_received_at := greatest(
+      last_received_at,
+      trunkline._last_lapsed_receive(p_queue_id, last_received_at, p_progress.sampled_at, 1000, p_now)
+    );
+  end if;
 end
 $$;
 
@@ -160,40 +198,53 @@ begin
       in_flight_sample = changed.in_flight,
       hidden_sample = changed.hidden,
       retrying_sample = changed.retrying,
+      last_received_at = changed.last_received_at,
       sampled_at = p_now,
       watched_until = trunkline._watched_until(changed.hidden, p_now)
   from (
-    select watched.queue_id, watched.ctid as tid, sample.in_flight, sample.hidden, sample.retrying
+    select watched.queue_id, watched.ctid as tid, sample.*
     from trunkline.queue_progress as watched
-    cross join lateral trunkline._count_hidden_messages(watched.queue_id, p_now) as sample
+    cross join lateral trunkline._take_sample(watched.queue_id, watched, watched.last_received_at, p_now) as sample
     where watched.watched_until > p_now
       and watched.sampled_at <= p_now - trunkline._sample_lifetime(watched.hidden_sample)
-      and (sample.in_flight, sample.hidden, sample.retrying)
-        <> (watched.in_flight_sample, watched.hidden_sample, coalesce(watched.retrying_sample, 0))
+      and (
+        (sample.in_flight, sample.hidden, sample.retrying)
+          <> (watched.in_flight_sample, watched.hidden_sample, coalesce(watched.retrying_sample, 0))
+        or sample.last_received_at is distinct from watched.last_received_at
+      )
   ) as changed
   where progress.ctid = changed.tid and progress.queue_id + 0 = changed.queue_id;
 end
 $$;
 
--- Returns the in-flight sample of p_progress, or a new one if that is due. Inlined.
-create or replace function trunkline._current_hidden_sample(
+-- Returns the in-flight sample of p_progress, or a new one if that is due. p_received_at is the latest known receive.
+create or replace function trunkline._current_sample(
   p_queue_id bigint,
   p_progress trunkline.queue_progress,
-  p_now timestamptz
+  p_received_at timestamptz,
+  p_now timestamptz,
+  out in_flight_sample bigint,
+  out hidden_sample bigint,
+  out retrying_sample bigint,
+  out last_received_at timestamptz,
+  out sampled_at timestamptz
 )
-returns table (in_flight_sample bigint, hidden_sample bigint, retrying_sample bigint, sampled_at timestamptz)
-language sql
+language plpgsql
 stable
-begin atomic
-  select
-    case when due.is_due then counted.in_flight else (p_progress).in_flight_sample end,
-    case when due.is_due then counted.hidden else (p_progress).hidden_sample end,
-    case when due.is_due then counted.retrying else (p_progress).retrying_sample end,
-    case when due.is_due then p_now else (p_progress).sampled_at end
-  from (
-    select (p_progress).sampled_at is null
-      or (p_progress).sampled_at <= p_now - trunkline._sample_lifetime((p_progress).hidden_sample)
-      or (p_progress).sampled_at > p_now as is_due
-  ) as due
-  cross join lateral trunkline._count_hidden_messages(case when due.is_due then p_queue_id end, p_now) as counted;
-end;
+set search_path = pg_catalog, pg_temp
+as $$
+begin
+  if p_progress.sampled_at > p_now - trunkline._sample_lifetime(p_progress.hidden_sample)
+    and p_progress.sampled_at <= p_now
+  then
+    in_flight_sample := p_progress.in_flight_sample;
+    hidden_sample := p_progress.hidden_sample;
+    retrying_sample := p_progress.retrying_sample;
+    last_received_at := p_received_at;
+    sampled_at := p_progress.sampled_at;
+  else
+    select sample.*, p_now into in_flight_sample, hidden_sample, retrying_sample, last_received_at, sampled_at
+    from trunkline._take_sample(p_queue_id, p_progress, p_received_at, p_now) as sample;
+  end if;
+end
+$$;

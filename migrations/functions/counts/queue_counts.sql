@@ -21,7 +21,7 @@ begin atomic
     coalesce((p_progress).moved_in, 0)
       + coalesce(sum(delta.added) filter (where delta.cause = 'moved'), 0)::bigint as moved_in,
     coalesce((p_progress).moved_out, 0)
-      + coalesce(sum(delta.removed) filter (where delta.cause = 'moved'), 0)::bigint as moved_out,
+      + coalesce(sum(delta.removed) filter (where delta.cause in ('moved', 'dead_lettered')), 0)::bigint as moved_out,
     coalesce((p_progress).expired, 0)
       + coalesce(sum(delta.removed) filter (where delta.cause = 'expired'), 0)::bigint as expired
   from trunkline.count_deltas as delta

@@ -32,7 +32,6 @@ declare
   v_noisy_groups constant text[] := case
     when (p_destination).has_noisy_groups then trunkline._noisy_groups((p_destination).id)
   end;
-  v_moved bigint;
 begin
   with taken as (
     delete from trunkline.messages as message
@@ -41,6 +40,28 @@ begin
       message.*,
       message.ctid as tid,
       case when p_is_redrive then gen_random_uuid() else message.message_id end as new_message_id
+  ),
+  counted as (
+    insert into trunkline.count_deltas (queue_id, added, removed, cause, received_at, dead_letters)
+    select delta.*
+    from (
+      select
+        count(*) as messages,
+        max(taken.received_at) as received_at,
+        array_agg(taken.dead_letter_source_arn) filter (where taken.dead_letter_source_arn is not null) as source_arns
+      from taken
+    ) as moved
+    cross join lateral (
+      values
+        (
+          (p_queue).id, 0, moved.messages, case when p_is_redrive then 'moved' else 'dead_lettered' end,
+          moved.received_at, trunkline._tally_dead_letters(moved.source_arns, -1)
+        ),
+        (
+          (p_destination).id, moved.messages, 0, 'moved',
+          null, case when not p_is_redrive then jsonb_build_object((p_queue).name, moved.messages) end
+        )
+    ) as delta
   )
   insert into trunkline.messages (
     queue_id, id, visible_at, sent_at, first_received_at, receive_count, receive_count_on_arrival, message_id,
@@ -74,9 +95,5 @@ begin
     case when not p_is_redrive then p_now end
   from taken
   join unnest(p_tids, p_ids) as given (tid, id) on given.tid = taken.tid;
-
-  get diagnostics v_moved = row_count;
-  insert into trunkline.count_deltas (queue_id, added, removed, cause)
-  values ((p_queue).id, 0, v_moved, 'moved'), ((p_destination).id, v_moved, 0, 'moved');
 end
 $$;

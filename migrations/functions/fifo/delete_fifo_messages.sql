@@ -29,6 +29,7 @@ declare
   v_now timestamptz;
   v_outcomes text[];
   v_tids tid[];
+  v_ignored integer;
 begin
   select array_agg(handle.id order by handle.ordinality), array_agg(handle.nonce order by handle.ordinality)
   into v_ids, v_nonces
@@ -71,10 +72,7 @@ begin
     if (p_queue).archive_id is not null then
       perform trunkline._archive_messages(p_queue, v_tids, 'deleted', p_now);
     end if;
-    delete from trunkline.messages as message
-    where message.ctid = any (v_tids) and message.queue_id + 0 = (p_queue).id;
-    insert into trunkline.count_deltas (queue_id, added, removed)
-    values ((p_queue).id, 0, cardinality(v_tids));
+    v_ignored := trunkline._remove_messages((p_queue).id, v_tids, null);
   end if;
 
   perform trunkline._refresh_message_groups(p_queue, v_groups, p_is_autocommit, v_now);

@@ -136,13 +136,7 @@ begin
   if v_queue.archive_id is not null then
     perform trunkline._archive_messages(v_queue, v_tids, 'expired', p_now);
   end if;
-  with expired as (
-    delete from trunkline.messages as message
-    where message.ctid = any (v_tids) and message.queue_id + 0 = p_queue_id
-    returning 1
-  )
-  insert into trunkline.count_deltas (queue_id, added, removed, cause)
-  select p_queue_id, 0, count(*), 'expired' from expired having count(*) > 0;
+  perform trunkline._remove_messages(p_queue_id, v_tids, 'expired');
   update trunkline.queue_moves as move set is_drained = true where move.queue_id = p_queue_id;
   return true;
 end

@@ -18,6 +18,7 @@ declare
   v_tids tid[];
   v_messages text;
   v_count bigint;
+  v_source_arns text[];
 begin
   p_queue.max_receive_count := null;
   if (p_queue).is_fifo then
@@ -64,7 +65,8 @@ begin
     where message.ctid = any (v_tids) and message.queue_id + 0 = (p_queue).id
     returning message.*
   )
-  select json_agg(given order by given.id), count(*) into v_messages, v_count
+  select json_agg(given order by given.id), count(*), array_agg(given.dead_letter_source_arn)
+  into v_messages, v_count, v_source_arns
   from (
     select
       taken.id, taken.message_id, taken.sent_at, taken.first_received_at, taken.receive_count,
@@ -87,7 +89,8 @@ begin
       ) as deduplicated_until
     from taken
   ) as given;
-  insert into trunkline.count_deltas (queue_id, added, removed, cause) values ((p_queue).id, 0, v_count, 'moved');
+  insert into trunkline.count_deltas (queue_id, added, removed, cause, dead_letters)
+  values ((p_queue).id, 0, v_count, 'moved', trunkline._tally_dead_letters(v_source_arns, -1));
   if (p_queue).is_fifo then
     perform trunkline._refresh_message_groups(
       p_queue,

@@ -130,14 +130,19 @@ begin
       from json_populate_recordset(null::trunkline.messages, p_messages) as listed
     ) as given
     where given.new_id <> all (v_duplicates)
-    returning group_id, id
+    returning group_id, id, dead_letter_source_arn
   )
-  select array_agg(stored.group_id) as group_ids, array_agg(stored.id) as ids into v_stored from stored;
+  select
+    array_agg(stored.group_id) as group_ids,
+    array_agg(stored.id) as ids,
+    array_agg(stored.dead_letter_source_arn) as source_arns
+  into v_stored
+  from stored;
   if v_stored.ids is null then
     return;
   end if;
-  insert into trunkline.count_deltas (queue_id, added, removed, cause)
-  values ((p_queue).id, cardinality(v_stored.ids), 0, 'moved');
+  insert into trunkline.count_deltas (queue_id, added, removed, cause, dead_letters)
+  values ((p_queue).id, cardinality(v_stored.ids), 0, 'moved', trunkline._tally_dead_letters(v_stored.source_arns, 1));
   if (p_queue).is_fifo then
     perform trunkline._open_message_groups(p_queue, v_stored.group_ids, v_stored.ids, v_now, true, v_now);
   end if;

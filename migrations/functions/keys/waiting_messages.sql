@@ -88,9 +88,7 @@ begin
   if p_queue.archive_id is not null then
     perform trunkline._archive_messages(p_queue, array[v_tid], p_outcome, p_now);
   end if;
-  delete from trunkline.messages as message where message.ctid = v_tid and message.queue_id + 0 = p_queue.id;
-  insert into trunkline.count_deltas (queue_id, added, removed, cause)
-  values (p_queue.id, 0, 1, nullif(p_outcome, 'discarded'));
+  perform trunkline._remove_messages(p_queue.id, array[v_tid], p_outcome);
   return true;
 end
 $$;

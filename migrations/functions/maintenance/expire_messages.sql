@@ -138,14 +138,7 @@ begin
   if (p_queue).archive_id is not null then
     perform trunkline._archive_messages(p_queue, v_tids, 'expired', p_now);
   end if;
-  delete from trunkline.messages as message
-  where message.ctid = any (v_tids) and message.queue_id + 0 = (p_queue).id;
-  get diagnostics v_removed = row_count;
-
-  if v_removed > 0 then
-    insert into trunkline.count_deltas (queue_id, added, removed, cause)
-    values ((p_queue).id, 0, v_removed, 'expired');
-  end if;
+  v_removed := trunkline._remove_messages((p_queue).id, v_tids, 'expired');
   if v_locked_groups <> '{}' then
     -- The commit horizon requires that the clock is read after rows are locked.
     perform trunkline._refresh_message_groups(p_queue, v_locked_groups, false, coalesce(p_now, clock_timestamp()));

@@ -28,6 +28,7 @@ declare
   v_tombstone trunkline.queue_tombstones;
   v_removed bigint;
   v_through text;
+  v_outcomes trunkline.outcomes;
   v_now timestamptz := coalesce(p_now, clock_timestamp());
 begin
   if not exists (select from trunkline.queue_tombstones)
@@ -80,8 +81,15 @@ begin
       update trunkline.queue_tombstones as tombstone
       set reaped_table = null, reaped_through = null
       where tombstone.queue_id = v_tombstone.queue_id;
-    else
-      delete from trunkline.queue_progress as progress where progress.queue_id = v_tombstone.queue_id;
+    -- A fold that began before the purge may still be adding to these counts.
+    elsif pg_try_advisory_xact_lock(hashtext('trunkline'), hashtext('advance commit horizon')) then
+      delete from trunkline.dead_letter_counts as counted where counted.queue_id = v_tombstone.queue_id;
+      delete from trunkline.queue_progress as progress
+      where progress.queue_id = v_tombstone.queue_id
+      returning (progress.outcomes).* into v_outcomes;
+      update trunkline.former_queues as former
+      set folded = trunkline._add_outcomes(former.folded, v_outcomes)
+      where former.queue_id = v_tombstone.queue_id;
       update trunkline.queue_tombstones as tombstone
       set is_reaped = true, reaped_table = null, reaped_through = null
       where tombstone.queue_id = v_tombstone.queue_id;

@@ -29,6 +29,9 @@ declare
   v_now constant timestamptz := coalesce(p_now, clock_timestamp());
   v_minute constant timestamptz := date_trunc('minute', v_now);
   v_samples trunkline.queue_statistics[];
+  v_former trunkline.former_queues[];
+  v_previous_at timestamptz;
+  v_is_locked boolean;
 begin
   is_sampled := false;
   delta_id := p_delta_id;
@@ -49,44 +52,59 @@ begin
     delta_id := null;
   end if;
   -- Another server has sampled all that had changed by then.
-  select max(sample.sampled_at) into sampled_at
+  select max(sample.sampled_at) into v_previous_at
   from trunkline.queue_statistics as sample
-  where sample.sampled_at > '-infinity'
-    and sample.sampled_at >= v_minute
-    and sample.sampled_at < v_minute + interval '1 minute';
-  if sampled_at is not null then
+  where sample.sampled_at > '-infinity';
+  if v_previous_at >= v_minute then
+    sampled_at := v_previous_at;
     return;
   end if;
 
   select
     (horizon).horizon_delta_id,
     coalesce((select max(queue.id) from trunkline.queues as queue), 0),
-    trunkline._new_statistics(horizon, p_sampled_at, p_delta_id, p_queue_id, v_now)
-  into delta_id, queue_id, v_samples
+    trunkline._new_statistics(horizon, p_sampled_at, p_delta_id, p_queue_id, v_now),
+    array(select former.changed from trunkline._former_outcomes() as former)
+  into delta_id, queue_id, v_samples, v_former
   from (select horizon from trunkline.commit_horizon as horizon order by horizon.version desc limit 1) as latest;
   sampled_at := v_now;
 
   -- In an idle database it takes no lock.
-  if v_samples = '{}' then
+  if v_samples = '{}' and v_former = '{}' then
     return;
   end if;
   -- Another server may have done it meanwhile. This statement sees a sample that was committed before the lock was
-  -- taken.
-  if not pg_try_advisory_xact_lock(hashtext('trunkline'), hashtext('sample statistics')) or exists (
+  -- taken. Even one of another minute has counted the same outcomes.
+  v_is_locked := pg_try_advisory_xact_lock(hashtext('trunkline'), hashtext('sample statistics'));
+  if not v_is_locked or exists (
     select
     from trunkline.queue_statistics as sample
-    where sample.sampled_at > '-infinity'
-    and sample.sampled_at >= v_minute
-    and sample.sampled_at < v_minute + interval '1 minute'
+    where sample.sampled_at > '-infinity' and sample.sampled_at > coalesce(v_previous_at, '-infinity')
   ) then
     sampled_at := p_sampled_at;
     delta_id := p_delta_id;
     queue_id := p_queue_id;
     return;
   end if;
+  if v_former <> '{}' then
+    perform pg_advisory_xact_lock(hashtext('trunkline'), hashtext('advance commit horizon'));
+    update trunkline.former_queues as former
+    set sampled = changed.sampled, needs_sample = former.folded is distinct from changed.folded
+    from unnest(v_former) as changed
+    where former.queue_id = changed.queue_id;
+  end if;
+  -- Under repeatable read, the check above can miss another server's samples. Then this update raises an error.
+  update trunkline.queue_statistics as sample
+  set visible = sample.visible
+  where sample.ctid = (
+    select previous.ctid
+    from trunkline.queue_statistics as previous
+    where previous.sampled_at > '-infinity' and previous.sampled_at = v_previous_at
+    limit 1
+  );
   insert into trunkline.queue_statistics
   select * from unnest(v_samples);
-  is_sampled := true;
+  is_sampled := v_samples <> '{}';
 end
 $$;
 
@@ -108,6 +126,26 @@ declare
   v_horizon_at constant timestamptz := trunkline._horizon_time(p_horizon, p_now);
 begin
   return array(
+    with carried as materialized (
+      select
+        former.account_id,
+        former.queue_name,
+        (
+          select queue.id
+          from trunkline.queues as queue
+          where queue.account_id = former.account_id and queue.name = former.queue_name
+        ) as queue_id,
+        row(
+          sum(former.sent), sum(former.deleted), sum(former.failed), sum(former.dead_lettered), sum(former.expired),
+          sum(former.discarded)
+        )::trunkline.outcomes as outcomes
+      from (
+        select (changed).account_id, (changed).queue_name, (outcomes).*
+        from trunkline._former_outcomes()
+        where outcomes <> trunkline._add_outcomes(null, null)
+      ) as former
+      group by former.account_id, former.queue_name
+    )
     select row(
       (candidate.queue).account_id,
       (candidate.queue).name,
@@ -125,9 +163,14 @@ begin
           case when p_sampled_at < p_now then p_sampled_at end
         )
       end,
-      counted.retrying
+      counted.retrying,
+      trunkline._add_outcomes(own.outcomes, carried.outcomes),
+      own.totals,
+      null
     )::trunkline.queue_statistics
     from trunkline._queues_to_sample(p_horizon, p_delta_id, p_queue_id, p_now) as candidate
+    left join carried on carried.queue_id = (candidate.queue).id
+    cross join lateral trunkline._unsampled_outcomes(candidate.queue, candidate.sample) as own
     cross join lateral trunkline._count_hidden_messages((candidate.queue).id, p_now) as counted
     cross join lateral trunkline._queue_totals((candidate.queue).id) as totals
     cross join lateral trunkline._counts_by_state(
@@ -155,9 +198,17 @@ begin
         totals.removed
       )
       or counted.retrying <> coalesce((candidate.sample).retrying, 0)
+      or (own.outcomes).failed > 0
+      or carried.queue_id is not null
       -- _queue_counts needs a new sample.
       or counted.hidden > trunkline._max_counted_hidden()
       or mark.visible_from < (candidate.sample).visible_from
+    union all
+    select row(
+      carried.account_id, carried.queue_name, p_now, 0, 0, 0, 0, 0, 0, '-infinity', null, 0, carried.outcomes, null, null
+    )::trunkline.queue_statistics
+    from carried
+    where carried.queue_id is null
   );
 end
 $$;
@@ -184,21 +235,29 @@ begin
       changed.queue_id,
       max(changed.added) as added,
       max(changed.removed) as removed,
+      max(changed.failed) as failed,
       bool_or(changed.has_delta) as has_delta
     from (
-      select progress.queue_id, progress.added, progress.removed, false as has_delta
+      select progress.queue_id, progress.added, progress.removed, (progress.outcomes).failed, false as has_delta
       from trunkline.queue_progress as progress
       where progress.folded_through > case when v_are_all then -1 else p_delta_id end
       union all
-      select progress.queue_id, progress.added, progress.removed, false
+      select progress.queue_id, progress.added, progress.removed, (progress.outcomes).failed, false
       from trunkline.queue_progress as progress
       where progress.added <> progress.removed
       union all
-      select delta.queue_id, null, null, true
+      select delta.queue_id, null, null, null, true
       from trunkline.count_deltas as delta
       where delta.id > (p_horizon).horizon_delta_id
       union all
-      select queue.id, null, null, false
+      select queue.id, null, null, null, true
+      from trunkline.former_queues as former
+      cross join lateral (
+        select id from trunkline.queues where account_id = former.account_id and name = former.queue_name limit 1
+      ) as queue
+      where former.needs_sample
+      union all
+      select queue.id, null, null, null, false
       from trunkline.queues as queue
       where queue.id > case when v_are_all then -1 else p_queue_id end
     ) as changed
@@ -223,6 +282,7 @@ begin
     or examined.has_delta
     or (latest.sample).added_total <> coalesce(examined.added, 0)
     or (latest.sample).removed_total <> coalesce(examined.removed, 0)
+    or coalesce(((latest.sample).outcome_totals).failed, 0) <> coalesce(examined.failed, 0)
     or (latest.sample).in_flight > 0
     or (latest.sample).delayed > 0
     or (

@@ -135,10 +135,7 @@ begin
     if (p_queue).archive_id is not null then
       perform trunkline._archive_messages(p_queue, v_locked.tids, 'discarded', p_now);
     end if;
-    delete from trunkline.messages as message
-    where message.ctid = any (v_locked.tids) and message.queue_id + 0 = (p_queue).id;
-    insert into trunkline.count_deltas (queue_id, added, removed)
-    values ((p_queue).id, 0, cardinality(v_locked.tids));
+    perform trunkline._remove_messages((p_queue).id, v_locked.tids, 'discarded');
     if (p_queue).is_fifo then
       perform trunkline._refresh_message_groups(
         p_queue, v_locked.groups, p_is_autocommit, coalesce(p_now, clock_timestamp())

@@ -12,6 +12,8 @@ as $$
   insert into trunkline.queue_tombstones
     (queue_id, account_id, name, is_deleted, added_at)
   values ((p_queue).id, (p_queue).account_id, (p_queue).name, p_is_deleted, p_now);
+  insert into trunkline.former_queues (queue_id, account_id, queue_name, ended_at)
+  values ((p_queue).id, (p_queue).account_id, (p_queue).name, p_now);
   delete from trunkline.noisy_groups as noisy where noisy.queue_id = (p_queue).id;
   delete from trunkline.preference_scans as scan where scan.queue_id = (p_queue).id;
 $$;
@@ -47,6 +49,11 @@ begin
   returning id into v_new_id;
   update trunkline.queue_moves as move set queue_id = v_new_id where move.queue_id = p_queue_id;
   perform trunkline._add_queue_tombstone(v_queue, false, v_now);
+  -- A purge does not change when the queue was last received from. At infinity no message is hidden, so this reads few.
+  insert into trunkline.count_deltas (queue_id, added, removed, received_at)
+  select v_new_id, 0, 0, received_at
+  from trunkline._last_received_at(p_queue_id, 'infinity') as received_at
+  where received_at is not null;
   return v_new_id;
 end
 $$;

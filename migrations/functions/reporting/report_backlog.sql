@@ -95,6 +95,38 @@ begin
 end
 $$;
 
+-- Returns how many of them came from one queue.
+create or replace function trunkline._report_dead_letters(p_arn text, p_source_name text)
+returns bigint
+language plpgsql
+stable
+strict
+security definer
+set search_path = pg_catalog, pg_temp
+set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
+set enable_seqscan = off set enable_bitmapscan = off
+as $$
+begin
+  return (
+    select trunkline._dead_letters_from(target.id, p_source_name)
+    from trunkline.queues as target
+    where target.account_id = split_part(p_arn, ':', 5) and target.name = split_part(p_arn, ':', 6)
+  );
+end
+$$;
+
+create or replace function trunkline._report_last_received_at(p_queue_id bigint, p_now timestamptz)
+returns timestamptz
+language plpgsql
+stable
+security definer
+set search_path = pg_catalog, pg_temp
+as $$
+begin
+  return trunkline._last_received_at(p_queue_id, p_now);
+end
+$$;
+
 -- Compares a queue's totals with those of some minutes ago.
 create or replace function trunkline._report_rates(
   p_queue_id bigint,

@@ -57,7 +57,8 @@ $$;
 create or replace function trunkline._announce_visibility(
   p_queue trunkline.queues,
   p_groups trunkline.locked_group[],
-  p_now timestamptz
+  p_now timestamptz,
+  p_failed integer default 0
 )
 returns void
 language plpgsql
@@ -67,7 +68,7 @@ begin
   if (p_queue).is_fifo then
     perform trunkline._refresh_message_groups(p_queue, p_groups, false, p_now);
   end if;
-  insert into trunkline.count_deltas (queue_id, added, removed) values ((p_queue).id, 0, 0);
+  insert into trunkline.count_deltas (queue_id, added, removed, failed) values ((p_queue).id, 0, 0, p_failed);
 end
 $$;
 
@@ -112,6 +113,7 @@ begin
     where message.ctid = v_tid and message.queue_id + 0 = (p_queue).id
     returning message.ctid into v_tid;
     if trunkline._dead_letter_message(p_queue, p_receipt_handle, null, p_now) = 'deleted' then
+      insert into trunkline.count_deltas (queue_id, added, removed, failed) values ((p_queue).id, 0, 0, 1);
       return 'dead_lettered';
     elsif v_is_too_late then
       perform trunkline._warn_of_expiry(p_queue, v_message.message_id);
@@ -124,7 +126,7 @@ begin
       last_error = trunkline._bounded_error(p_error),
       last_error_at = v_held.locked_at
   where message.ctid = v_tid and message.queue_id + 0 = (p_queue).id;
-  perform trunkline._announce_visibility(p_queue, v_held.groups, v_held.locked_at);
+  perform trunkline._announce_visibility(p_queue, v_held.groups, v_held.locked_at, p_failed => 1);
   return 'retrying';
 end
 $$;

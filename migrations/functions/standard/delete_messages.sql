@@ -23,6 +23,9 @@ declare
   v_tids tid[];
   v_deleted bytea[];
   v_removed integer;
+  v_gone record;
+  v_received_at timestamptz;
+  v_source_arns text[];
 begin
   -- Messages are locked in the order of ids, as by every statement that waits for messages of a standard queue. So two
   -- batches cannot deadlock.
@@ -44,9 +47,7 @@ begin
     if (p_queue).archive_id is not null then
       perform trunkline._archive_messages(p_queue, v_tids, 'deleted');
     end if;
-    delete from trunkline.messages as message
-    where message.ctid = any (v_tids) and message.queue_id + 0 = (p_queue).id;
-    get diagnostics v_removed = row_count;
+    v_removed := trunkline._remove_messages((p_queue).id, v_tids, null);
   elsif (p_queue).archive_id is not null then
     select array_agg(locked.tid), array_agg(handle.nonce)
     into v_tids, v_deleted
@@ -59,24 +60,31 @@ begin
       for update
     ) as locked;
     perform trunkline._archive_messages(p_queue, v_tids, 'deleted');
-    delete from trunkline.messages as message
-    where message.ctid = any (v_tids) and message.queue_id + 0 = (p_queue).id;
-    get diagnostics v_removed = row_count;
+    v_removed := trunkline._remove_messages((p_queue).id, v_tids, null);
   elsif cardinality(p_receipt_handles) = 1 then
     -- As the last statement, in half of the time.
     v_id := trunkline._receipt_message_id(p_receipt_handles[1]);
     delete from trunkline.messages as message
     where message.queue_id = (p_queue).id
       and message.id = v_id
-      and trunkline._receipt_handle(message.id, message.receipt_nonce) = p_receipt_handles[1];
+      and trunkline._receipt_handle(message.id, message.receipt_nonce) = p_receipt_handles[1]
+    returning
+      message.received_at,
+      case when message.dead_letter_source_arn is not null then array[message.dead_letter_source_arn] end
+    into v_received_at, v_source_arns;
     get diagnostics v_removed = row_count;
   elsif current_setting('server_version_num')::integer < 170000 then
     -- For the statement below, these read the whole queue if the plan was made when it was empty.
     for v_handle in select id, nonce from trunkline._read_receipt_handles(p_receipt_handles) order by id loop
       delete from trunkline.messages as message
-      where message.queue_id = (p_queue).id and message.id = v_handle.id and message.receipt_nonce = v_handle.nonce;
+      where message.queue_id = (p_queue).id and message.id = v_handle.id and message.receipt_nonce = v_handle.nonce
+      returning message.received_at, message.dead_letter_source_arn into v_gone;
       if found then
         v_deleted := v_deleted || v_handle.nonce;
+        v_received_at := greatest(v_received_at, v_gone.received_at);
+        if v_gone.dead_letter_source_arn is not null then
+          v_source_arns := v_source_arns || v_gone.dead_letter_source_arn;
+        end if;
       end if;
     end loop;
     v_removed := cardinality(v_deleted);
@@ -89,12 +97,22 @@ begin
         and (
           trunkline._receipt_handle(message.id, message.receipt_nonce) in (select unnest(p_receipt_handles))
         ) is true
-      returning message.receipt_nonce
+      returning message.receipt_nonce, message.received_at, message.dead_letter_source_arn as source_arn
     )
-    select array_agg(deleted.receipt_nonce), count(*) into v_deleted, v_removed from deleted;
+    select
+      array_agg(deleted.receipt_nonce),
+      count(*),
+      max(deleted.received_at),
+      array_agg(deleted.source_arn) filter (where deleted.source_arn is not null)
+    into v_deleted, v_removed, v_received_at, v_source_arns
+    from deleted;
   end if;
   if v_removed > 0 then
-    insert into trunkline.count_deltas (queue_id, added, removed) values ((p_queue).id, 0, v_removed);
+    -- Messages that were deleted by TID are counted already.
+    if v_tids is null then
+      insert into trunkline.count_deltas (queue_id, added, removed, received_at, dead_letters)
+      values ((p_queue).id, 0, v_removed, v_received_at, trunkline._tally_dead_letters(v_source_arns, -1));
+    end if;
     if v_removed = cardinality(p_receipt_handles) then
       return array_fill('deleted'::text, array[v_removed]);
     end if;

@@ -1,10 +1,10 @@
-import { describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 import { Maintenance } from '../../../src/engine/maintenance/maintenance.ts';
 import { useDatabase } from '../../support/database.ts';
 import { serviceNamed } from '../../support/maintenance-services.ts';
 import { call, createQueue, deleteMessage, receiveOne, send } from '../../support/sql-api-calls.ts';
 import { onlyItem } from '../../support/values.ts';
-import { historyOf, sample, sampleSince } from './reports.ts';
+import { historyOf, outcomesOf, sample, sampleSince } from './reports.ts';
 
 const database = useDatabase();
 const { pool } = database;
@@ -181,9 +181,8 @@ describe('Sampling', () => {
     maintenance.start();
     await maintenance.stop();
     expect(errors).toEqual([]);
-    // The sample of a month ago says how it was until now.
     expect(await historyOf(pool, name)).toMatchObject([
-      { sampled_at: month_ago, added: null },
+      { sampled_at: month_ago, added: 1 },
       { visible: 2, added: 1 },
     ]);
     const isRecent = await pool.query(
@@ -196,41 +195,74 @@ describe('Sampling', () => {
 });
 
 describe('Samples past their retention', () => {
-  it('removes samples in batches, the oldest first', async () => {
-    await pool.query('truncate trunkline.queue_statistics');
-    const name = await createQueue(pool);
-    for (const minute of [0, 1, 2]) {
-      await send(pool, name, 'a');
-      await sample(pool, later(10_000 + minute * 60));
-    }
-    const twoDays = 2 * 86_400;
-    expect(await forget(1_000, later(10_059 + twoDays))).toBe(0);
-    expect(await forget(1, later(10_121 + twoDays))).toBe(1);
-    expect(await forget(1_000, later(10_121 + twoDays))).toBe(1);
-    expect(await historyOf(pool, name)).toMatchObject([{ sampled_at: later(10_120) }]);
+  const hour = 3_600;
+  const day = 86_400;
+
+  beforeEach(async () => {
+    await pool.query(
+      'truncate trunkline.queue_statistics, trunkline.hourly_statistics, trunkline.former_queues',
+    );
+    await pool.query('delete from trunkline.queues');
   });
 
-  it('keeps the last sample of a queue, for as long as the queue', async () => {
-    await pool.query('truncate trunkline.queue_statistics');
+  async function sendAndSample(name: string, times: number[]): Promise<void> {
+    for (const seconds of times) {
+      await send(pool, name, 'a');
+      await sample(pool, later(seconds));
+    }
+  }
+
+  async function forgetAll(seconds: number): Promise<void> {
+    while ((await forget(1_000, later(seconds))) > 0) {}
+  }
+
+  it('merges whole hours in batches, the oldest first', async () => {
     const name = await createQueue(pool);
-    await sample(pool, later(20_000));
-    const days = later(20_000 + 10 * 86_400);
-    expect(await forget(1_000, days)).toBe(0);
-    expect(await historyOf(pool, name)).toHaveLength(1);
+    await sendAndSample(name, [0, 60, 120, hour, hour + 60, 2 * hour]);
+    expect(await forget(1_000, later(2 * day + hour - 1))).toBe(0);
+    expect(await forget(1, later(2 * day + 2 * hour))).toBe(3);
+    expect(await forget(1_000, later(2 * day + 2 * hour))).toBe(2);
+    expect(await forget(1_000, later(2 * day + 2 * hour))).toBe(0);
+    expect(await historyOf(pool, name)).toMatchObject([
+      { sampled_at: later(120), visible: 3, added: 2, elapsed_seconds: 120 },
+      { sampled_at: later(hour + 60), visible: 5, added: 2, elapsed_seconds: hour - 60 },
+      { sampled_at: later(2 * hour), visible: 6, added: 1, elapsed_seconds: hour - 60 },
+    ]);
+    expect(await outcomesOf(pool, name)).toMatchObject({ sent: 6 });
+  });
+
+  it('removes hourly rows after 90 days, also those of a deleted queue', async () => {
+    const name = await createQueue(pool);
+    await sendAndSample(name, [0, 60, day]);
     await call(pool, 'delete_queue', { queue_name: name });
-    expect(await forget(1_000, days)).toBe(1);
+    await sample(pool, later(day + 60));
+    await forgetAll(89 * day);
+    expect(await outcomesOf(pool, name)).toMatchObject({ sent: 3 });
+    await forgetAll(90 * day + hour);
+    expect(await outcomesOf(pool, name)).toMatchObject({ sent: 1 });
+    await forgetAll(92 * day);
     expect(await historyOf(pool, name)).toEqual([]);
   });
 
-  it('removes samples by the retention that is set', async () => {
-    await pool.query('truncate trunkline.queue_statistics');
+  it('keeps the last figures of an idle queue, and counts on from them', async () => {
     const name = await createQueue(pool);
-    await sample(pool, later(20_000));
+    await sendAndSample(name, [0, 60]);
+    await forgetAll(100 * day);
+    expect(await historyOf(pool, name)).toMatchObject([{ sampled_at: later(60), visible: 2 }]);
+    expect(await outcomesOf(pool, name)).toMatchObject({ sent: 0 });
     await send(pool, name, 'a');
-    await sample(pool, later(20_060));
+    await call(pool, 'delete_queue', { queue_name: name });
+    await forgetAll(100 * day);
+    await sample(pool, later(100 * day));
+    expect(await outcomesOf(pool, name)).toMatchObject({ sent: 1 });
+  });
+
+  it('merges samples after the retention that is set', async () => {
+    const name = await createQueue(pool);
+    await sendAndSample(name, [0, 60]);
     await pool.query(`update trunkline.settings set statistics_retention = '10 minutes'`);
-    expect(await forget(1_000, later(20_659))).toBe(0);
-    expect(await forget(1_000, later(20_661))).toBe(1);
+    expect(await forget(1_000, later(hour + 599))).toBe(0);
+    expect(await forget(1_000, later(hour + 601))).toBe(2);
     await expect(
       pool.query(`update trunkline.settings set statistics_retention = '1 year'`),
     ).rejects.toMatchObject({ code: '23514' });

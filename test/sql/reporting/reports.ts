@@ -90,6 +90,27 @@ export async function historyOf(connection: Connection, queueName: string): Prom
   return rows;
 }
 
+export const outcomeNames = [
+  'sent',
+  'deleted',
+  'failed',
+  'dead_lettered',
+  'expired',
+  'discarded',
+] as const;
+
+export type Outcomes = Record<(typeof outcomeNames)[number], number>;
+
+/** Sums the outcomes over the whole history of a queue. */
+export async function outcomesOf(connection: Connection, queueName: string): Promise<Outcomes> {
+  const sums = outcomeNames.map((name) => `coalesce(sum(${name}), 0)::integer as ${name}`);
+  const { rows } = await connection.query<Outcomes>(
+    `select ${sums} from trunkline.queue_history where queue_name = $1`,
+    [queueName],
+  );
+  return onlyItem(rows);
+}
+
 /** When figures were sampled, and up to which changes; in milliseconds. */
 export interface SamplePosition {
   is_sampled: boolean;
