@@ -34,15 +34,46 @@ select
   entry.dead_letter_source_arn as dead_letter_queue_source_arn,
   split_part(entry.dead_letter_source_arn, ':', 6) as dead_letter_source,
   trunkline._last_error(entry.last_error, entry.attributes) as last_error,
-  trunkline._failure_reason(trunkline._last_error(entry.last_error, entry.attributes)) as reason
+  trunkline._failure_reason(trunkline._last_error(entry.last_error, entry.attributes)) as reason,
+  trunkline._error_history(entry.earlier_errors, entry.last_error, entry.last_error_at, entry.last_error_attempt)
+    as errors
 from trunkline._peekable_archives as queue
 cross join lateral (
   select *
   from trunkline._stored_archive_entries as stored
-  where stored.archive_id between queue.archive_id and queue.archive_id
+  -- The equality lets a period bound the index scan.
+  where stored.archive_id = queue.archive_id
+    and stored.archive_id between queue.archive_id and queue.archive_id
     and stored.archived_at > (select statement_timestamp() - make_interval(secs => queue.archive_retention_seconds))
-  offset 0
+  -- This sorts nothing. Like `offset 0` it keeps the subquery apart from the join, but it admits the reader's conditions.
+  -- The barrier then passes only leakproof ones on to the table, such as a comparison of archived_at.
+  order by queue.archive_id
 ) as entry;
+
+create or replace view trunkline.archive_timings as
+select
+  queue.account_id,
+  queue.name as queue_name,
+  entry.message_id,
+  entry.outcome,
+  entry.archived_at,
+  entry.group_id as message_group_id,
+  entry.sent_at,
+  entry.first_received_at,
+  entry.received_at,
+  entry.receive_count,
+  entry.waiting_time,
+  entry.processing_time
+from trunkline.queues as queue
+cross join lateral (
+  select *
+  from trunkline._stored_archive_entries as stored
+  where stored.archive_id = queue.archive_id
+    and stored.archive_id between queue.archive_id and queue.archive_id
+    and stored.archived_at > (select statement_timestamp() - make_interval(secs => queue.archive_retention_seconds))
+  order by queue.archive_id
+) as entry
+where queue.archive_id is not null and not starts_with(queue.account_id, '/');
 
 comment on view trunkline.archived_messages is 'The archived messages of every queue that the reader may peek.';
 comment on column trunkline.archived_messages.account_id is 'Owning account.';
@@ -69,3 +100,21 @@ comment on column trunkline.archived_messages.dead_letter_queue_source_arn is 'A
 comment on column trunkline.archived_messages.dead_letter_source is 'Name of the queue that dead-lettered it.';
 comment on column trunkline.archived_messages.last_error is 'The last recorded error or dead-letter reason.';
 comment on column trunkline.archived_messages.reason is 'First line of the error, with # in place of IDs and numbers.';
+comment on column trunkline.archived_messages.errors is
+  'The last five errors, oldest first, with their times and attempts.';
+
+comment on view trunkline.archive_timings is 'The times of all archived messages, without their contents.';
+comment on column trunkline.archive_timings.account_id is 'Owning account.';
+comment on column trunkline.archive_timings.queue_name is 'Queue name.';
+comment on column trunkline.archive_timings.message_id is 'Message ID.';
+comment on column trunkline.archive_timings.outcome is 'deleted, discarded or expired.';
+comment on column trunkline.archive_timings.archived_at is 'When the message left the queue.';
+comment on column trunkline.archive_timings.message_group_id is 'Group ID, if set.';
+comment on column trunkline.archive_timings.sent_at is 'Time of the send.';
+comment on column trunkline.archive_timings.first_received_at is 'Time of the first receive.';
+comment on column trunkline.archive_timings.received_at is 'Time of the last receive from this queue.';
+comment on column trunkline.archive_timings.receive_count is 'Number of deliveries.';
+comment on column trunkline.archive_timings.waiting_time is
+  'From the send to the first receive, including any delay.';
+comment on column trunkline.archive_timings.processing_time is
+  'From the last receive to the delete. Null for other outcomes.';

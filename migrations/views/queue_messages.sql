@@ -16,7 +16,7 @@ select
     when dead_letter_source_arn is not null then coalesce(dead_lettered_at, least(received_at, visible_at))
   end as dead_lettered_at,
   case when receipt_nonce is null and received_at is not null then visible_at end as retry_at,
-  message_key
+  message_key, last_error_attempt, earlier_errors
 from trunkline.messages;
 
 create or replace view trunkline.queue_messages as
@@ -51,7 +51,9 @@ select
   message.last_error_at,
   trunkline._failure_reason(trunkline._last_error(message.last_error, message.attributes)) as reason,
   case when message.retry_at > statement_timestamp() then message.retry_at end as retry_at,
-  message.message_key
+  message.message_key,
+  trunkline._error_history(message.earlier_errors, message.last_error, message.last_error_at, message.last_error_attempt)
+    as errors
 from trunkline._peekable_queues as queue
 cross join lateral (
   select *
@@ -102,6 +104,7 @@ comment on column trunkline.queue_messages.last_error_at is 'When that error was
 comment on column trunkline.queue_messages.reason is 'First line of the error, with # in place of IDs and numbers.';
 comment on column trunkline.queue_messages.retry_at is 'When a retrying message is due. Null for all others.';
 comment on column trunkline.queue_messages.message_key is 'The key it was sent with, if any.';
+comment on column trunkline.queue_messages.errors is 'The last five errors, oldest first, with their times and attempts.';
 
 comment on view trunkline.dead_letter_reasons is 'The dead letters in queue_messages, grouped by source and reason.';
 comment on column trunkline.dead_letter_reasons.account_id is 'Owning account.';

@@ -7,12 +7,13 @@ import { messageBody, messageOptions, readAttributes, readStandardInput } from '
 import { queueName, wholeNumber } from './options.ts';
 import { report } from './output.ts';
 import { peekCommand } from './peek.ts';
+import { statusCommand } from './status.ts';
 
 const keyedOutcomes = { sent: 'Sent', kept: 'Kept', replaced: 'Replaced' };
 
 /** The commands about the messages of a queue. */
 export function messageCommands(parser: Argv<{ json: boolean }>) {
-  return peekCommand(parser)
+  return statusCommand(peekCommand(parser))
     .command(
       'send <queue> [body]',
       'Send a message',

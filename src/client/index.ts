@@ -43,6 +43,7 @@ export type {
   MessageAttributeValues,
 } from './message-attributes.ts';
 export type { MessageFilter, StoredMessage } from './message-search.ts';
+export type { MessageError, MessageStatus, MessageStatusRequest } from './message-status.ts';
 export type {
   NewQueueAttributes,
   QueueAttributes,

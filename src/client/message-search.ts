@@ -4,6 +4,7 @@ import {
   type StoredAttributes,
 } from './message-attributes.ts';
 import { type backlogStates, outcomes } from './message-states.ts';
+import { type DescribedError, type MessageError, toMessageError } from './message-status.ts';
 
 export function searchesArchive({ state }: MessageFilter): boolean {
   return state === 'archived' || outcomes.some((outcome) => outcome === state);
@@ -55,6 +56,8 @@ export interface StoredMessage {
   sequenceNumber: string | undefined;
   deadLetterQueueSourceArn: string | undefined;
   lastError: string | undefined;
+  /** The last five, oldest first. Undefined with a schema from before 0.8.0. */
+  errors?: MessageError[] | undefined;
   /** The first line of `lastError`, with `#` in place of IDs and numbers. */
   reason: string | undefined;
 }
@@ -81,6 +84,7 @@ export interface DescribedMessage {
   deadLetterQueueSourceArn: string | null;
   lastError: string | null;
   lastErrorAt: string | null;
+  errors: DescribedError[];
   reason: string | null;
 }
 
@@ -99,6 +103,7 @@ export function toStoredMessage(message: DescribedMessage): StoredMessage {
     sequenceNumber: message.sequenceNumber ?? undefined,
     deadLetterQueueSourceArn: message.deadLetterQueueSourceArn ?? undefined,
     lastError: message.lastError ?? undefined,
+    errors: message.errors?.map(toMessageError),
     reason: message.reason ?? undefined,
   };
 }

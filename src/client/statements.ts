@@ -108,6 +108,10 @@ from trunkline.expedite_messages(
   queue_name => $1::text, message_ids => array(select json_array_elements_text($2::text::json))
 )`,
 
+  messageStatus: `
+select to_json(status)::text as result
+from trunkline.message_status(queue_name => $1::text, message_id => $2::text) as status`,
+
   searchMessages: `
 select to_json(step)::text as result
 from trunkline.search_messages(

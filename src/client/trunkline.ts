@@ -26,6 +26,11 @@ import {
 import { type Message, type ReceivedRow, readReceive } from './message.ts';
 import { toMessageIdsJson } from './message-ids.ts';
 import { type StoredMessage, toStoredMessage } from './message-search.ts';
+import {
+  type MessageStatus,
+  type MessageStatusRequest,
+  toMessageStatus,
+} from './message-status.ts';
 import { type SentRow, toSendParameters, toSentMessage } from './message-to-send.ts';
 import { requireBetween, requireFinite } from './number-range.ts';
 import { markOriginalMethods } from './overrides.ts';
@@ -338,6 +343,15 @@ export class Trunkline<Database extends DatabaseLike = DatabaseLike> extends Sch
   ): Promise<ExpediteResult[]> {
     const values = [queueName, toMessageIdsJson(messageIds)];
     return await this.call(statements.expediteMessages, values, transaction);
+  }
+
+  /** Says what has become of a message. Follows it into its dead-letter queue and the archive. */
+  async messageStatus(
+    { queueName, messageId }: MessageStatusRequest,
+    transaction?: TransactionLike,
+  ): Promise<MessageStatus> {
+    const values = [queueName, messageId];
+    return toMessageStatus(await this.callForValue(statements.messageStatus, values, transaction));
   }
 
   /** Yields the matching messages of a queue without receiving them. Holds no connection between steps. */

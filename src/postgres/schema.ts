@@ -50,6 +50,7 @@ export interface TrunklineArchivedMessages {
   body_json: Json | null;
   dead_letter_queue_source_arn: string | null;
   dead_letter_source: string | null;
+  errors: Json | null;
   first_received_at: Timestamp | null;
   last_error: string | null;
   message_attributes: Json | null;
@@ -74,11 +75,15 @@ export interface TrunklineArchiveEntries {
   attributes: Json | null;
   body: string;
   dead_letter_source_arn: string | null;
+  dead_lettered_at: Timestamp | null;
   deduplication_id: string | null;
+  earlier_errors: Json | null;
   first_received_at: Timestamp | null;
   group_id: string | null;
   id: Int8;
   last_error: string | null;
+  last_error_at: Timestamp | null;
+  last_error_attempt: number | null;
   message_id: string;
   outcome: string;
   processing_time: unknown | null;
@@ -104,6 +109,21 @@ export interface TrunklineArchiveStatistics {
   waiting_p50: unknown | null;
   waiting_p95: unknown | null;
   waiting_p99: unknown | null;
+}
+
+export interface TrunklineArchiveTimings {
+  account_id: string | null;
+  archived_at: Timestamp | null;
+  first_received_at: Timestamp | null;
+  message_group_id: string | null;
+  message_id: string | null;
+  outcome: string | null;
+  processing_time: unknown | null;
+  queue_name: string | null;
+  receive_count: number | null;
+  received_at: Timestamp | null;
+  sent_at: Timestamp | null;
+  waiting_time: unknown | null;
 }
 
 export interface TrunklineArchiveTotals {
@@ -335,6 +355,15 @@ export interface TrunklineMessageKeys {
   transaction_id: string | null;
 }
 
+export interface TrunklineMessageLocations {
+  account_id: string;
+  check_at: Timestamp;
+  id: Int8;
+  message_id: string;
+  queue_name: string;
+  recorded_at: Timestamp;
+}
+
 export interface TrunklineMessageMoveProgress {
   after_id: Generated<Int8>;
   due_at: Timestamp;
@@ -365,6 +394,7 @@ export interface TrunklineMessages {
   dead_letter_source_arn: string | null;
   dead_lettered_at: Timestamp | null;
   deduplication_id: string | null;
+  earlier_errors: Json | null;
   first_received_at: Timestamp | null;
   group_id: string | null;
   id: Int8;
@@ -372,6 +402,7 @@ export interface TrunklineMessages {
   is_preferred: boolean | null;
   last_error: string | null;
   last_error_at: Timestamp | null;
+  last_error_attempt: number | null;
   message_id: string;
   message_key: string | null;
   precedence: number | null;
@@ -491,6 +522,7 @@ export interface TrunklineQueueMessages {
   dead_letter_queue_source_arn: string | null;
   dead_letter_source: string | null;
   dead_lettered_at: Timestamp | null;
+  errors: Json | null;
   first_received_at: Timestamp | null;
   last_error: string | null;
   last_error_at: Timestamp | null;
@@ -725,6 +757,7 @@ export interface TrunklineSettings {
   region: Generated<string>;
   retention_limit_seconds: Generated<number>;
   statistics_retention: Generated<unknown>;
+  unlocated_until_id: Int8 | null;
   visibility_timeout_limit_seconds: Generated<number>;
 }
 
@@ -751,11 +784,15 @@ export interface TrunklineStoredArchiveEntries {
   attributes: Json | null;
   body: string | null;
   dead_letter_source_arn: string | null;
+  dead_lettered_at: Timestamp | null;
   deduplication_id: string | null;
+  earlier_errors: Json | null;
   first_received_at: Timestamp | null;
   group_id: string | null;
   id: Int8 | null;
   last_error: string | null;
+  last_error_at: Timestamp | null;
+  last_error_attempt: number | null;
   message_id: string | null;
   outcome: string | null;
   processing_time: unknown | null;
@@ -773,11 +810,13 @@ export interface TrunklineStoredMessages {
   dead_letter_source_arn: string | null;
   dead_lettered_at: Timestamp | null;
   deduplication_id: string | null;
+  earlier_errors: Json | null;
   first_received_at: Timestamp | null;
   group_id: string | null;
   id: Int8 | null;
   last_error: string | null;
   last_error_at: Timestamp | null;
+  last_error_attempt: number | null;
   message_id: string | null;
   message_key: string | null;
   queue_id: Int8 | null;
@@ -877,6 +916,7 @@ export interface DB {
   "trunkline.access_keys": TrunklineAccessKeys;
   "trunkline.archive_entries": TrunklineArchiveEntries;
   "trunkline.archive_statistics": TrunklineArchiveStatistics;
+  "trunkline.archive_timings": TrunklineArchiveTimings;
   "trunkline.archive_totals": TrunklineArchiveTotals;
   "trunkline.archived_messages": TrunklineArchivedMessages;
   "trunkline.commit_horizon": TrunklineCommitHorizon;
@@ -899,6 +939,7 @@ export interface DB {
   "trunkline.message_group_names": TrunklineMessageGroupNames;
   "trunkline.message_groups": TrunklineMessageGroups;
   "trunkline.message_keys": TrunklineMessageKeys;
+  "trunkline.message_locations": TrunklineMessageLocations;
   "trunkline.message_move_progress": TrunklineMessageMoveProgress;
   "trunkline.message_move_tasks": TrunklineMessageMoveTasks;
   "trunkline.messages": TrunklineMessages;

@@ -32,6 +32,8 @@ declare
   v_noisy_groups constant text[] := case
     when (p_destination).has_noisy_groups then trunkline._noisy_groups((p_destination).id)
   end;
+  v_message_ids uuid[];
+  v_ids bigint[];
 begin
   with taken as (
     delete from trunkline.messages as message
@@ -39,7 +41,10 @@ begin
     returning
       message.*,
       message.ctid as tid,
-      case when p_is_redrive then gen_random_uuid() else message.message_id end as new_message_id
+      case
+        when v_reason is null then message.earlier_errors
+        else trunkline._errors_before(message, v_reason)
+      end as new_earlier_errors
   ),
   counted as (
     insert into trunkline.count_deltas (queue_id, added, removed, cause, received_at, dead_letters)
@@ -62,38 +67,51 @@ begin
           null, case when not p_is_redrive then jsonb_build_object((p_queue).name, moved.messages) end
         )
     ) as delta
+  ),
+  stored as (
+    insert into trunkline.messages (
+      queue_id, id, visible_at, sent_at, first_received_at, receive_count, receive_count_on_arrival, message_id,
+      sender_id, group_id, deduplication_id, trace_header, dead_letter_source_arn, attributes, is_preferred, body,
+      last_error, last_error_at, last_error_attempt, earlier_errors, dead_lettered_at
+    )
+    select
+      (p_destination).id,
+      coalesce(given.id, taken.id),
+      p_now + v_delay,
+      case when p_is_redrive or (p_queue).is_fifo then p_now else taken.sent_at end,
+      case when not p_is_redrive then taken.first_received_at end,
+      case when p_is_redrive then 0 else taken.receive_count end,
+      case when not p_is_redrive then taken.receive_count end,
+      coalesce(given.message_id, taken.message_id),
+      taken.sender_id,
+      taken.group_id,
+      case when (p_queue).is_fifo then coalesce(given.message_id, taken.message_id)::text end,
+      taken.trace_header,
+      v_source_arn,
+      case
+        when p_is_redrive then nullif(taken.attributes - 'DeadLetterReason', '{}')
+        when v_reason is not null then coalesce(taken.attributes, '{}')
+          || jsonb_build_object('DeadLetterReason', jsonb_build_object('DataType', 'String', 'StringValue', v_reason))
+        else taken.attributes
+      end,
+      trunkline._is_preferred(taken.group_id, v_noisy_groups),
+      taken.body,
+      case when not p_is_redrive then coalesce(v_reason, taken.last_error) end,
+      case when v_reason is not null then p_now when not p_is_redrive then taken.last_error_at end,
+      case when v_reason is not null then taken.receive_count when not p_is_redrive then taken.last_error_attempt end,
+      case when not p_is_redrive then taken.new_earlier_errors end,
+      case when not p_is_redrive then p_now end
+    from taken
+    join (
+      select tid, id, case when p_is_redrive then trunkline._message_id(gen_random_uuid(), (p_destination).id, id) end
+      from unnest(p_tids, p_ids) as listed (tid, id)
+    ) as given (tid, id, message_id) on given.tid = taken.tid
+    returning message_id, id
   )
-  insert into trunkline.messages (
-    queue_id, id, visible_at, sent_at, first_received_at, receive_count, receive_count_on_arrival, message_id,
-    sender_id, group_id, deduplication_id, trace_header, dead_letter_source_arn, attributes, is_preferred, body,
-    last_error, last_error_at, dead_lettered_at
-  )
-  select
-    (p_destination).id,
-    coalesce(given.id, taken.id),
-    p_now + v_delay,
-    case when p_is_redrive or (p_queue).is_fifo then p_now else taken.sent_at end,
-    case when not p_is_redrive then taken.first_received_at end,
-    case when p_is_redrive then 0 else taken.receive_count end,
-    case when not p_is_redrive then taken.receive_count end,
-    taken.new_message_id,
-    taken.sender_id,
-    taken.group_id,
-    case when (p_queue).is_fifo then taken.new_message_id::text end,
-    taken.trace_header,
-    v_source_arn,
-    case
-      when p_is_redrive then nullif(taken.attributes - 'DeadLetterReason', '{}')
-      when v_reason is not null then coalesce(taken.attributes, '{}')
-        || jsonb_build_object('DeadLetterReason', jsonb_build_object('DataType', 'String', 'StringValue', v_reason))
-      else taken.attributes
-    end,
-    trunkline._is_preferred(taken.group_id, v_noisy_groups),
-    taken.body,
-    case when not p_is_redrive then coalesce(v_reason, taken.last_error) end,
-    case when v_reason is not null then p_now when not p_is_redrive then taken.last_error_at end,
-    case when not p_is_redrive then p_now end
-  from taken
-  join unnest(p_tids, p_ids) as given (tid, id) on given.tid = taken.tid;
+  select array_agg(stored.message_id), array_agg(stored.id) into v_message_ids, v_ids from stored;
+
+  if not p_is_redrive then
+    perform trunkline._record_locations(p_destination, v_message_ids, v_ids);
+  end if;
 end
 $$;

@@ -1,5 +1,6 @@
 -- Numbers, deduplicates and inserts messages, and opens their groups. The caller holds the send locks and has a
--- transaction id. For a duplicate, the results are those of the first send.
+-- transaction id. For a duplicate, the results are those of the first send. The batch's message IDs only supply the
+-- random part of the real ones.
 create or replace function trunkline._store_fifo_messages(
   p_queue trunkline.queues,
   p_batch trunkline.message_batch,
@@ -23,12 +24,17 @@ begin
   -- The commit horizon requires a transaction id and a write lock before the clock is read.
   lock table only trunkline.messages in row exclusive mode;
   v_now := coalesce(p_now, clock_timestamp());
-  message_ids := p_batch.message_ids;
   if p_is_autocommit then
     v_ignored := trunkline._limit_lock_waits();
   end if;
   v_numbered := trunkline._number_messages((p_queue).id, p_batch.group_ids);
   ids := v_numbered.ids;
+  message_ids := p_batch.message_ids;
+  for v_number in 1..cardinality(message_ids) loop
+    continue when message_ids[v_number] is null;
+    message_ids[v_number] := trunkline._message_id(message_ids[v_number], (p_queue).id, ids[v_number]);
+  end loop;
+  p_batch.message_ids := message_ids;
   -- Only a snapshot taken under the locks shows what others have changed.
   if current_setting('transaction_isolation') = 'read committed' then
     v_is_in_use := v_numbered.are_in_use;

@@ -98,7 +98,7 @@ begin
     insert into trunkline.messages (
       queue_id, id, visible_at, sent_at, first_received_at, receive_count, receive_count_on_arrival, message_id,
       sender_id, group_id, deduplication_id, trace_header, dead_letter_source_arn, attributes, is_preferred, body,
-      last_error, last_error_at, dead_lettered_at
+      last_error, last_error_at, last_error_attempt, earlier_errors, dead_lettered_at
     )
     select
       (p_queue).id,
@@ -124,23 +124,27 @@ begin
       given.body,
       given.last_error,
       given.last_error_at,
+      given.last_error_attempt,
+      given.earlier_errors,
       given.dead_lettered_at
     from (
       select listed.*, v_ids[row_number() over (order by listed.id)] as new_id
       from json_populate_recordset(null::trunkline.messages, p_messages) as listed
     ) as given
     where given.new_id <> all (v_duplicates)
-    returning group_id, id, dead_letter_source_arn
+    returning group_id, id, message_id, dead_letter_source_arn
   )
   select
     array_agg(stored.group_id) as group_ids,
     array_agg(stored.id) as ids,
+    array_agg(stored.message_id) as message_ids,
     array_agg(stored.dead_letter_source_arn) as source_arns
   into v_stored
   from stored;
   if v_stored.ids is null then
     return;
   end if;
+  perform trunkline._record_locations(p_queue, v_stored.message_ids, v_stored.ids);
   insert into trunkline.count_deltas (queue_id, added, removed, cause, dead_letters)
   values ((p_queue).id, cardinality(v_stored.ids), 0, 'moved', trunkline._tally_dead_letters(v_stored.source_arns, 1));
   if (p_queue).is_fifo then

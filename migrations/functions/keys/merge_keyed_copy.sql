@@ -60,6 +60,9 @@ begin
         )
       end
   where message.ctid = v_copy_tid and message.queue_id + 0 = p_key.queue_id;
+  perform trunkline._record_locations(queue, array[v_original.message_id], array[p_key.id])
+  from trunkline.queues as queue
+  where queue.id = p_key.queue_id;
   -- This takes back the copy's count, so that the metrics show neither a send nor a delete.
   insert into trunkline.count_deltas (queue_id, added, removed) values (p_key.queue_id, -1, 0);
 end

@@ -82,7 +82,7 @@ declare
   v_delay_seconds constant bigint := coalesce(p_batch.delays_seconds[1], v_queue.delay_seconds);
   -- Every send gives the message a new id. That keeps ids in the order of age, and spares lookups the versions that an
   -- old snapshot keeps.
-  v_id constant bigint := nextval('trunkline.messages_id_seq');
+  v_id bigint := nextval('trunkline.messages_id_seq');
   v_waiting record;
   v_ids bigint[] := '{}';
   v_newest_id bigint;
@@ -122,6 +122,10 @@ begin
   where message.queue_id = v_queue.id and message.id = v_newest_id
   limit 1;
   if found then
+    -- Lookups by message ID rely on rising ids, but a copied database can have a sequence that is behind.
+    if v_id <= v_message.id then
+      v_id := (trunkline._draw_ids_after(1, v_message.id))[1];
+    end if;
     v_action := trunkline._choose_keyed_action(v_key, v_message, v_is_contended, v_sent_after, v_now);
     if p_replaces then
       p_max_delay_seconds := coalesce(p_max_delay_seconds, v_key.max_delay_seconds);
@@ -137,13 +141,13 @@ begin
     v_key.original_id := v_message.id;
     message_id := v_message.message_id;
     v_message.id := nextval('trunkline.messages_id_seq');
-    v_message.message_id := gen_random_uuid();
+    v_message.message_id := trunkline._message_id(gen_random_uuid(), v_queue.id, v_message.id);
     v_message.visible_at := v_now;
     insert into trunkline.messages select (v_message).* returning ctid into v_tid;
   end if;
 
   if v_tid is null then
-    message_id := gen_random_uuid();
+    message_id := trunkline._message_id(gen_random_uuid(), v_queue.id, v_id);
     outcome := 'sent';
     p_batch.message_ids := array[message_id];
     p_batch.delays_seconds := array[least(v_delay_seconds, p_max_delay_seconds)];
@@ -199,6 +203,7 @@ begin
     set id = v_id, visible_at = v_visible_at, sent_at = v_now, is_preferred = v_is_preferred
     where message.ctid = v_tid and message.queue_id + 0 = v_queue.id;
   end if;
+  perform trunkline._record_locations(v_queue, array[v_message.message_id], array[v_id]);
   perform trunkline._save_key(v_key, v_id, greatest(v_visible_at, v_now));
 end
 $$;

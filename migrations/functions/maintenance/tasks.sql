@@ -23,6 +23,7 @@ as $$
     -- The batch size is in pages.
     ('reap deduplication ids', 40,    60000,  null,                               'each minute'),
     ('reap message keys',      1000,  60000,  null,                               'each minute'),
+    ('reap message locations', 2000,  60000,  null,                               'each minute'),
     ('reap spent tokens',      40,    60000,  null,                               'each minute'),
     ('sample statistics',      null,  10000,  null,                               'each minute'),
     ('reap statistics',        2000,  600000, null,                               'each minute'),
@@ -116,6 +117,10 @@ begin
       state := to_jsonb(v_run);
     when 'reap message keys' then
       v_at := trunkline._reap_message_keys(v_size, (p_state ->> 'due_from')::timestamptz);
+      has_more := v_at is not null;
+      state := jsonb_build_object('due_from', v_at);
+    when 'reap message locations' then
+      v_at := trunkline._reap_message_locations(v_size, (p_state ->> 'due_from')::timestamptz);
       has_more := v_at is not null;
       state := jsonb_build_object('due_from', v_at);
     when 'reap spent tokens' then

@@ -43,8 +43,8 @@ return trunkline._message_batch(
   p_sender_ids => p_sender_ids
 );
 
--- Inserts and counts the messages of a batch, and returns their number. This is all that a standard queue needs. A FIFO
--- queue passes its sequence numbers as p_ids.
+-- Inserts and counts the messages of a batch, and returns their number. This is all that a standard queue needs.
+-- p_ids are the row ids in the message IDs. Only earlier releases, whose message IDs are random, leave them out.
 --
 -- p_queue_ids names a queue for each message instead of p_queue. Then all messages need ids, delays and senders, and
 -- only p_queue's noisy groups are known. p_message_key is for a batch of one.

@@ -54,3 +54,43 @@ begin
   return nullif(rtrim(left(v_line, 200), e' \t\r'), '');
 end
 $$;
+
+-- Returns the errors of a message, oldest first. Errors from before 0.8.0 have no attempt, and in the archive no time.
+create or replace function trunkline._error_history(
+  p_earlier_errors jsonb,
+  p_last_error text,
+  p_last_error_at timestamptz,
+  p_last_error_attempt integer
+)
+returns jsonb
+language sql
+stable
+parallel safe
+return case
+  when p_last_error is null and p_last_error_at is null then '[]'
+  else coalesce(p_earlier_errors, '[]') || jsonb_build_object(
+    'attempt', p_last_error_attempt,
+    'at', to_char(p_last_error_at at time zone 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"'),
+    'error', p_last_error
+  )
+end;
+
+-- Returns the earlier_errors of a message that gets p_error as its last error. An error that is recorded twice in one
+-- attempt counts once.
+create or replace function trunkline._errors_before(p_message trunkline.messages, p_error text)
+returns jsonb
+language plpgsql
+stable
+set search_path = pg_catalog, pg_temp
+as $$
+declare
+  v_errors constant jsonb := trunkline._error_history(
+    p_message.earlier_errors, p_message.last_error, p_message.last_error_at, p_message.last_error_attempt
+  );
+begin
+  if p_message.last_error_attempt = p_message.receive_count and p_message.last_error is not distinct from p_error then
+    return p_message.earlier_errors;
+  end if;
+  return case when jsonb_array_length(v_errors) > 4 then v_errors - 0 else nullif(v_errors, '[]') end;
+end
+$$;

@@ -168,7 +168,7 @@ $$;
 
 -- Returns the row id of each of these distinct message ids, in order; null if the queue has no such message.
 --
--- Message ids have no index, so this scans until it has found them all. Hidden messages are tried first, so that
+-- For the message IDs of earlier releases it scans until it has found them all. Hidden messages are tried first, so that
 -- cancelling a delayed message does not read the backlog. `is true` makes the list a hash table instead of a join.
 create or replace function trunkline._locate_messages(p_queue_id bigint, p_message_ids uuid[])
 returns bigint[]
@@ -180,30 +180,59 @@ set enable_seqscan = off set enable_bitmapscan = off set enable_sort = off
 as $$
 declare
   v_now constant timestamptz := clock_timestamp();
-  v_ids jsonb;
+  v_ids bigint[];
+  v_wanted uuid[];
+  v_limit bigint;
+  v_scanned jsonb;
   v_count bigint;
 begin
-  select jsonb_object_agg(hidden.message_id, hidden.id), count(*) into v_ids, v_count
+  select array_agg(id), array_agg(message_id) filter (where scan_limit > 0), max(scan_limit)
+  into v_ids, v_wanted, v_limit
+  from (
+    select
+      given.message_id, stored.id,
+      case when stored.id is null then trunkline._scan_limit(given.message_id) end as scan_limit
+    from unnest(p_message_ids) as given (message_id)
+    left join lateral (
+      select message.id
+      from trunkline._possible_locations(given.message_id) as location
+      cross join lateral (
+        select id, message_id from trunkline.messages where queue_id = p_queue_id and id = location.id limit 1
+      ) as message
+      where message.message_id = given.message_id
+      limit 1
+    ) as stored on true
+    offset 0
+  ) as located;
+  if v_wanted is null then
+    return coalesce(v_ids, '{}');
+  end if;
+
+  select jsonb_object_agg(hidden.message_id, hidden.id), count(*) into v_scanned, v_count
   from (
     select message.message_id, message.id
     from trunkline.messages as message
     where message.queue_id = p_queue_id
       and message.visible_at > '-infinity'
       and message.visible_at > v_now
-      and (message.message_id in (select unnest(p_message_ids))) is true
+      and (message.message_id in (select unnest(v_wanted))) is true
     order by message.visible_at desc
-    limit cardinality(p_message_ids)
+    limit cardinality(v_wanted)
   ) as hidden;
-  if v_count < cardinality(p_message_ids) then
-    select jsonb_object_agg(stored.message_id, stored.id) into v_ids
+  if v_count < cardinality(v_wanted) then
+    select jsonb_object_agg(stored.message_id, stored.id) into v_scanned
     from (
       select message.message_id, message.id
       from trunkline.messages as message
-      where message.queue_id = p_queue_id and (message.message_id in (select unnest(p_message_ids))) is true
+      where message.queue_id = p_queue_id
+        and message.id <= v_limit
+        and (message.message_id in (select unnest(v_wanted))) is true
       order by message.id
-      limit cardinality(p_message_ids)
+      limit cardinality(v_wanted)
     ) as stored;
   end if;
-  return array(select (v_ids ->> message_id::text)::bigint from unnest(p_message_ids) as message_id);
+  return array(
+    select coalesce(id, (v_scanned ->> message_id::text)::bigint) from unnest(p_message_ids, v_ids) as given (message_id, id)
+  );
 end
 $$;

@@ -28,17 +28,7 @@ declare
 begin
   perform trunkline._require_privilege(v_queue.account_id, v_queue.name, 'send_direct');
   v_since := trunkline._require_archive(v_queue);
-  -- Message IDs have no index. Reading from the newest entry finds recent ones quickly.
-  v_ids := array(
-    select entry.id
-    from trunkline.archive_entries as entry
-    where entry.archive_id = v_queue.archive_id
-      and entry.archived_at > v_since
-      -- `is true` makes it a hash lookup instead of a join.
-      and (entry.message_id in (select unnest(v_message_ids))) is true
-    order by entry.id desc
-    limit cardinality(v_message_ids)
-  );
+  v_ids := trunkline._locate_archive_entries(v_queue.archive_id, v_message_ids, v_since);
   return query
   select
     given.message_id, case when sent.new_message_id is null then 'not_found' else 'replayed' end, sent.new_message_id

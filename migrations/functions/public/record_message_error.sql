@@ -21,7 +21,10 @@ begin
     perform trunkline._lock_group_rows(v_queue.id, array[v_handle.id], false);
   end if;
   update trunkline.messages as message
-  set last_error = trunkline._bounded_error(error), last_error_at = clock_timestamp()
+  set last_error = trunkline._bounded_error(error),
+      last_error_at = clock_timestamp(),
+      last_error_attempt = message.receive_count,
+      earlier_errors = trunkline._errors_before(message, trunkline._bounded_error(error))
   where message.queue_id = v_queue.id and message.id = v_handle.id and message.receipt_nonce = v_handle.nonce;
   return found;
 end

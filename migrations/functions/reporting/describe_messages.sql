@@ -44,6 +44,7 @@ begin
       'deadLetterQueueSourceArn', shown.dead_letter_source_arn,
       'lastError', shown.last_error,
       'lastErrorAt', trunkline._iso_time(shown.last_error_at),
+      'errors', shown.errors,
       'reason', trunkline._failure_reason(shown.last_error),
       'archivedAt', trunkline._iso_time(shown.archived_at)
     )
@@ -55,6 +56,9 @@ begin
           message.receive_count_on_arrival,
           trunkline._last_error(message.last_error, message.attributes) as last_error,
           message.last_error_at,
+          trunkline._error_history(
+            message.earlier_errors, message.last_error, message.last_error_at, message.last_error_attempt
+          ) as errors,
           case when trunkline._is_retrying(message, p_now) then message.visible_at end as retry_at
         from trunkline.messages as message
         where message.queue_id = (p_queue).id and message.id = shown.id
@@ -65,7 +69,8 @@ begin
       select
         id, message_id, outcome, body, attributes, sent_at, sent_at, first_received_at, receive_count, sender_id,
         group_id, deduplication_id, case when (p_queue).is_fifo then trunkline._sequence_number(id) end,
-        dead_letter_source_arn, null, trunkline._last_error(last_error, attributes), null, null, archived_at
+        dead_letter_source_arn, null, trunkline._last_error(last_error, attributes), last_error_at,
+        trunkline._error_history(earlier_errors, last_error, last_error_at, last_error_attempt), null, archived_at
       from (
         select *, sum(octet_length(body)) over (rows unbounded preceding) - octet_length(body) as earlier_bytes
         from trunkline._find_archive_entries((p_queue).archive_id, p_ids)

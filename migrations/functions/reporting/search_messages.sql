@@ -84,7 +84,9 @@ declare
   v_now constant timestamptz := coalesce(p_now, clock_timestamp());
   v_source constant text := trunkline._search_source(p_queue, p_filter ->> 'state', v_now);
   v_row_id constant bigint := trunkline._parse_row_id(p_filter ->> 'id');
+  v_message_id constant uuid := trunkline._parse_message_id(p_filter ->> 'id');
   v_range int8range := trunkline._search_range(v_source, p_cursor) * int8range(v_row_id, v_row_id, '[]');
+  v_located_id bigint;
   v_is_fifo_group constant boolean := (p_queue).is_fifo and p_filter ? 'group'
     and not trunkline._is_archive_state(p_filter ->> 'state');
   v_scanned bigint[];
@@ -94,6 +96,14 @@ declare
   v_last_id bigint;
 begin
   perform trunkline._check_message_filter(p_filter);
+  if v_message_id is not null and trunkline._scan_limit(v_message_id) = 0 then
+    v_located_id := (case
+      when trunkline._is_archive_state(p_filter ->> 'state')
+        then trunkline._locate_archive_entries((p_queue).archive_id, array[v_message_id], '-infinity')
+      else trunkline._locate_messages((p_queue).id, array[v_message_id])
+    end)[1];
+    v_range := v_range * case when v_located_id is null then 'empty' else int8range(v_located_id, v_located_id, '[]') end;
+  end if;
   if v_is_fifo_group then
     -- Skips the deleted messages that an old snapshot keeps.
     v_range := v_range * int8range(

@@ -48,12 +48,14 @@ begin
     message.dead_letter_source_arn
   from (
     select
-      found.ctid as tid,
+      found.tid,
       given.ordinality,
       -- Reads no body.
       sum(octet_length(found.body)) over (order by given.ordinality) as bytes
     from unnest(p_ids) with ordinality as given (id, ordinality)
-    join trunkline.messages as found on found.queue_id = (p_queue).id and found.id = given.id
+    cross join lateral (
+      select ctid as tid, body from trunkline.messages where queue_id = (p_queue).id and id = given.id limit 1
+    ) as found
   ) as listed
   join trunkline.messages as message on message.ctid = listed.tid and message.queue_id + 0 = (p_queue).id
   where listed.bytes <= p_max_bytes or listed.ordinality = 1

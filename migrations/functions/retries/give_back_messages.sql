@@ -89,6 +89,7 @@ set enable_seqscan = off set enable_hashjoin = off set enable_mergejoin = off
 as $$
 declare
   v_held constant record := trunkline._lock_held_messages(p_queue, array[p_receipt_handle], p_now);
+  v_error constant text := trunkline._bounded_error(p_error);
   v_tid tid := v_held.tids[1];
   v_retry_at timestamptz := v_held.locked_at + make_interval(secs => p_delay_seconds);
   v_message record;
@@ -109,7 +110,10 @@ begin
   if v_message.is_exhausted or v_is_too_late then
     -- The error is not passed as a reason, which would add an attribute that a move by a receive does not add.
     update trunkline.messages as message
-    set last_error = trunkline._bounded_error(p_error), last_error_at = v_held.locked_at
+    set last_error = v_error,
+        last_error_at = v_held.locked_at,
+        last_error_attempt = message.receive_count,
+        earlier_errors = trunkline._errors_before(message, v_error)
     where message.ctid = v_tid and message.queue_id + 0 = (p_queue).id
     returning message.ctid into v_tid;
     if trunkline._dead_letter_message(p_queue, p_receipt_handle, null, p_now) = 'deleted' then
@@ -123,8 +127,10 @@ begin
   update trunkline.messages as message
   set visible_at = v_retry_at,
       receipt_nonce = null,
-      last_error = trunkline._bounded_error(p_error),
-      last_error_at = v_held.locked_at
+      last_error = v_error,
+      last_error_at = v_held.locked_at,
+      last_error_attempt = message.receive_count,
+      earlier_errors = trunkline._errors_before(message, v_error)
   where message.ctid = v_tid and message.queue_id + 0 = (p_queue).id;
   perform trunkline._announce_visibility(p_queue, v_held.groups, v_held.locked_at, p_failed => 1);
   return 'retrying';

@@ -9,20 +9,23 @@ language plpgsql
 set search_path = pg_catalog, pg_temp
 as $$
 declare
-  v_id_seed constant text := trunkline._message_id_seed();
+  v_random constant uuid := gen_random_uuid();
+  v_ids bigint[];
   -- An assignment is cheaper than `perform`.
   v_ignored bigint;
   v_sent record;
 begin
   p_batch.attributes := trunkline._accept_messages(p_queue, p_batch);
   message_ids := '{}';
-  for v_number in 1..coalesce(cardinality(p_batch.bodies), 0) loop
-    message_ids[v_number] := trunkline._message_id(v_id_seed, v_number);
-  end loop;
-  p_batch.message_ids := message_ids;
   if not p_queue.is_fifo then
-    v_ignored := trunkline._insert_messages(p_queue, p_batch);
-  elsif message_ids <> '{}' then
+    for v_number in 1..coalesce(cardinality(p_batch.bodies), 0) loop
+      v_ids[v_number] := nextval('trunkline.messages_id_seq');
+      message_ids[v_number] := trunkline._message_id(v_random, p_queue.id, v_ids[v_number]);
+    end loop;
+    p_batch.message_ids := message_ids;
+    v_ignored := trunkline._insert_messages(p_queue, p_batch, null, v_ids);
+  elsif cardinality(p_batch.bodies) > 0 then
+    p_batch.message_ids := array_fill(v_random, array[cardinality(p_batch.bodies)]);
     v_sent := trunkline._add_fifo_messages(p_queue, p_batch);
     message_ids := v_sent.message_ids;
     sequence_numbers := v_sent.ids;

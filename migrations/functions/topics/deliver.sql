@@ -19,6 +19,7 @@ declare
   v_has_filters boolean;
   v_needs_envelopes boolean;
   v_target record;
+  v_ids bigint[];
   v_copies trunkline.message_batch;
   v_failures trunkline.delivery_failures[];
   v_ignored bigint;
@@ -48,13 +49,22 @@ begin
   loop
     v_failures := v_failures || v_target.failures;
     continue when v_target.numbers is null;
+    -- A FIFO queue numbers its messages itself, under its locks.
+    v_ids := null;
+    if (v_target.batch_queue).is_fifo is not true then
+      for v_number in 1..cardinality(v_target.numbers) loop
+        v_ids[v_number] := nextval('trunkline.messages_id_seq');
+      end loop;
+    end if;
     v_copies := (
       select trunkline._message_batch(
         array_agg(case
           when is_raw then p_notifications[number].body
           else p_notifications[number].envelope_head || id || p_notifications[number].envelope_tail
         end),
-        p_message_ids => array_agg(gen_random_uuid()),
+        p_message_ids => array_agg(
+          case when row_id is null then random_id else trunkline._message_id(random_id, queue_id, row_id) end
+        ),
         p_delays_seconds => v_target.delays_seconds,
         p_attributes => array_agg(case when is_raw then p_notifications[number].attributes end),
         p_group_ids => array_agg(p_notifications[number].group_id)
@@ -69,6 +79,9 @@ begin
       from (
         select
           unnest(v_target.numbers) as number,
+          unnest(v_target.queue_ids) as queue_id,
+          unnest(v_ids) as row_id,
+          gen_random_uuid() as random_id,
           unnest(v_target.subscription_ids) as id,
           unnest(v_target.are_raw) as is_raw,
           unnest(v_target.are_dead_letters) as is_dead_letter
@@ -77,7 +90,7 @@ begin
     if (v_target.batch_queue).is_fifo then
       perform trunkline._add_fifo_messages(v_target.batch_queue, v_copies);
     else
-      v_ignored := trunkline._insert_messages(v_target.batch_queue, v_copies, p_queue_ids => v_target.queue_ids);
+      v_ignored := trunkline._insert_messages(v_target.batch_queue, v_copies, null, v_ids, v_target.queue_ids);
     end if;
     queue_ids := queue_ids || array(select distinct unnest(v_target.queue_ids));
   end loop;

@@ -7,7 +7,7 @@ import type { MessageToSend } from '../../sqs/message-input.ts';
 export type QueueKind = 'standard' | 'fifo';
 
 interface SentField {
-  /** The array parameter of `_send_standard_messages` and `_send_fifo_messages`. */
+  /** The array parameter of `_send_standard_messages_returning_ids` and `_send_fifo_messages`. */
   parameter: string;
   toArray(messages: readonly MessageToSend[]): unknown;
   only?: QueueKind;

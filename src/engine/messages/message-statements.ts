@@ -62,7 +62,7 @@ type ReceivedRow =
   | (ReceivedMessage & { requesterNumber?: number; deadLetterQueueId: null })
   | { messageId: null; deadLetterQueueId: QueueId | null };
 
-// $1 and $2 are the queue and the message IDs.
+// $1 and $2 are the queue and the random parts of the message IDs.
 const standardSend = sendArguments('standard', 3);
 const fifoSend = sendArguments('fifo', 3);
 
@@ -80,16 +80,17 @@ export class MessageStatements {
   }
 
   async sendStandard(queue: Queue, messages: readonly MessageToSend[]): Promise<SendOutcome[]> {
-    const messageIds = messages.map(() => randomUUID());
-    const [row] = await this.#statements.run<{ exceeded_limits: (number | null)[] | null }>(
-      `select trunkline._send_standard_messages(trunkline._require_queue($1), $2, ${standardSend.sql})
-        as exceeded_limits`,
-      [queue.id, messageIds, ...standardSend.values(messages)],
+    const [row] = await this.#statements.run<{
+      message_ids: string[];
+      exceeded_limits: (number | null)[] | null;
+    }>(
+      `select * from trunkline._send_standard_messages_returning_ids(trunkline._require_queue($1), $2, ${standardSend.sql})`,
+      [queue.id, messages.map(() => randomUUID()), ...standardSend.values(messages)],
     );
-    return messageIds.map((messageId, index) => {
+    return messages.map((_, index) => {
       const exceededLimit = row?.exceeded_limits?.[index] ?? null;
       return exceededLimit === null
-        ? { outcome: 'sent', messageId, sequenceNumber: undefined }
+        ? { outcome: 'sent', messageId: row?.message_ids[index] ?? '', sequenceNumber: undefined }
         : { outcome: 'too_long', maximumMessageSizeBytes: exceededLimit };
     });
   }

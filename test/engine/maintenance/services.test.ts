@@ -24,6 +24,7 @@ it('pauses for the documented intervals in an idle database', async () => {
     'reap deduplication ids': 60_000,
     'reap spent tokens': 60_000,
     'reap message keys': 60_000,
+    'reap message locations': 60_000,
     'reap queue tombstones': 10_000,
     'reap statistics': 600_000,
     'reap transfers': 600_000,

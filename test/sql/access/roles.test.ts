@@ -67,6 +67,7 @@ const messageFunctions = [
   'resume_schedule',
   'send_schedule_now',
   '_body_json',
+  '_error_history',
   '_fail_message_without_error',
   '_failure_reason',
   '_find_commits',
@@ -93,6 +94,7 @@ const messageFunctions = [
   'list_queue_tags',
   'list_queues',
   'message_peek',
+  'message_status',
   'publish',
   'publish_batch',
   'receive_message',
@@ -128,6 +130,7 @@ describe('trunkline_admin', () => {
       'list_dead_letter_source_queues',
       'list_queue_tags',
       'list_queues',
+      'message_status',
       'run_maintenance',
       'run_maintenance_step',
     ];

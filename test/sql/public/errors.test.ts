@@ -270,6 +270,11 @@ const wrongCalls: Record<string, WrongCall[]> = {
     ['TQ013', { ...standard, message_ids: null }],
     ['TQ012', { ...standard, message_ids: ['x'] }],
   ],
+  message_status: [
+    ...wrongQueues({ message_id: 'x' }),
+    ['TQ013', { ...standard, message_id: null }],
+    ['TQ012', { ...standard, message_id: 'x' }],
+  ],
   search_messages: [
     ...wrongQueues(),
     ['TQ012', { ...standard, max_number_of_messages: 0 }],

@@ -1,0 +1,58 @@
+import type { Argv } from 'yargs';
+import type { MessageStatus } from '../client/message-status.ts';
+import { Trunkline } from '../client/trunkline.ts';
+import { withDatabases } from './command-database.ts';
+import { queueName } from './options.ts';
+import { report, table } from './output.ts';
+
+const explanations: Partial<Record<MessageStatus['state'], string>> = {
+  gone: 'The message is not in this queue, its dead-letter queue or an archive. It was deleted, purged, redriven or has expired, or it was never sent here.',
+  other_database: 'The message is not stored in this database, but may be in another.',
+};
+
+export function statusCommand(parser: Argv<{ json: boolean }>) {
+  return parser.command(
+    'status <queue> <message-id>',
+    'Show what has become of a message',
+    (options) =>
+      options.positional('queue', queueName).positional('message-id', {
+        type: 'string',
+        demandOption: true,
+        describe: 'The ID that the send returned',
+      }),
+    ({ queue, messageId, json }) =>
+      withDatabases({ queue, onlyReads: true }, async ({ pool }) => {
+        const status = await new Trunkline(pool).messageStatus({ queueName: queue, messageId });
+        const fields = Object.entries(status).map(([name, value]) => [name, value ?? null]);
+        report(json, Object.fromEntries(fields), describeStatus(status));
+      }),
+  );
+}
+
+function describeStatus(status: MessageStatus): string {
+  const facts = {
+    State: status.retryAt ? 'retrying' : status.state.replace('_', ' '),
+    'Dead-letter queue': status.deadLetterQueueName,
+    Receives: status.receiveCount,
+    Sent: status.sentAt?.toISOString(),
+    'Visible from': status.state === 'delayed' ? status.visibleAt?.toISOString() : undefined,
+    'First received': status.firstReceivedAt?.toISOString(),
+    'Last received': status.receivedAt?.toISOString(),
+    'Next attempt': status.retryAt?.toISOString(),
+    'Dead-lettered': status.deadLetteredAt?.toISOString(),
+    Archived: status.archivedAt?.toISOString(),
+  };
+  const lines = Object.entries(facts)
+    .filter(([, value]) => value !== undefined)
+    .map(([name, value]) => `${name}: ${value}`);
+  const errors = (status.errors ?? []).map(({ attempt, at, error }) => [
+    String(attempt ?? '-'),
+    at?.toISOString() ?? '-',
+    error?.trimStart().split('\n', 1)[0] ?? '-',
+  ]);
+  const details =
+    errors.length > 0
+      ? table(['attempt', 'failed at', 'error'], errors)
+      : explanations[status.state];
+  return details === undefined ? lines.join('\n') : `${lines.join('\n')}\n\n${details}`;
+}

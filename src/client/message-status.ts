@@ -1,0 +1,88 @@
+import type { backlogStates, outcomes } from './message-states.ts';
+
+export interface MessageStatusRequest {
+  /** The queue that the message was sent to. */
+  queueName: string;
+  messageId: string;
+}
+
+/** One failed attempt. */
+export interface MessageError {
+  /** The receive count at the time. Errors from before 0.8.0 have none. */
+  attempt: number | undefined;
+  at: Date | undefined;
+  /** Undefined if the attempt failed without an error. */
+  error: string | undefined;
+}
+
+/** What has become of a message. With `gone` and `other_database`, all other fields are undefined. */
+export interface MessageStatus {
+  state:
+    | (typeof backlogStates | typeof outcomes)[number]
+    | 'dead_lettered'
+    | 'gone'
+    | 'other_database';
+  receiveCount: number | undefined;
+  sentAt: Date | undefined;
+  visibleAt: Date | undefined;
+  firstReceivedAt: Date | undefined;
+  receivedAt: Date | undefined;
+  /** Set while the message is retrying. */
+  retryAt: Date | undefined;
+  /** The queue that has the message now, or has archived it, unless that is the queue that was asked. */
+  deadLetterQueueName: string | undefined;
+  deadLetteredAt: Date | undefined;
+  archivedAt: Date | undefined;
+  /** Undefined without the `peek` privilege. */
+  lastError: string | undefined;
+  /** The last five, oldest first. Undefined without the `peek` privilege. */
+  errors: MessageError[] | undefined;
+}
+
+/** An element of `trunkline._error_history`. */
+export interface DescribedError {
+  attempt: number | null;
+  at: string | null;
+  error: string | null;
+}
+
+/** A row of `trunkline.message_status` in JSON. */
+export interface MessageStatusRow {
+  state: MessageStatus['state'];
+  receive_count: number | null;
+  sent_at: string | null;
+  visible_at: string | null;
+  first_received_at: string | null;
+  received_at: string | null;
+  retry_at: string | null;
+  dead_letter_queue_name: string | null;
+  dead_lettered_at: string | null;
+  archived_at: string | null;
+  last_error: string | null;
+  errors: DescribedError[] | null;
+}
+
+function toDate(time: string | null): Date | undefined {
+  return time === null ? undefined : new Date(time);
+}
+
+export function toMessageError({ attempt, at, error }: DescribedError): MessageError {
+  return { attempt: attempt ?? undefined, at: toDate(at), error: error ?? undefined };
+}
+
+export function toMessageStatus(row: MessageStatusRow): MessageStatus {
+  return {
+    state: row.state,
+    receiveCount: row.receive_count ?? undefined,
+    sentAt: toDate(row.sent_at),
+    visibleAt: toDate(row.visible_at),
+    firstReceivedAt: toDate(row.first_received_at),
+    receivedAt: toDate(row.received_at),
+    retryAt: toDate(row.retry_at),
+    deadLetterQueueName: row.dead_letter_queue_name ?? undefined,
+    deadLetteredAt: toDate(row.dead_lettered_at),
+    archivedAt: toDate(row.archived_at),
+    lastError: row.last_error ?? undefined,
+    errors: row.errors?.map(toMessageError),
+  };
+}

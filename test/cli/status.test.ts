@@ -1,0 +1,33 @@
+import { expect, it } from 'vitest';
+import { runCli } from '../support/command.ts';
+import { useDatabase } from '../support/database.ts';
+import { receiveOne, send } from '../support/sql-api-calls.ts';
+
+const { url, pool } = useDatabase();
+
+const status = (...words: string[]) =>
+  runCli(['status', 'orders', ...words], { DATABASE_URL: url });
+
+it('shows the state and the errors of a message', async () => {
+  await pool.query(`select trunkline.create_queue('orders')`);
+  const { message_id: id } = await send(pool, 'orders', 'a');
+  const { receipt_handle } = await receiveOne(pool, 'orders');
+  await pool.query(`select trunkline.fail_message('orders', $1, e'Refused\\n  at line 1', 600)`, [
+    receipt_handle,
+  ]);
+  expect((await status(id)).output).toMatch(
+    /^State: retrying\nReceives: 1\n.*1 +\S+Z +Refused\n$/s,
+  );
+  expect(JSON.parse((await status(id, '--json')).output)).toMatchObject({
+    state: 'in_flight',
+    archivedAt: null,
+    errors: [{ attempt: 1, error: 'Refused\n  at line 1' }],
+  });
+
+  await pool.query(`select trunkline.purge_queue('orders')`);
+  expect((await status(id)).output).toMatch(/^State: gone\n\nThe message is not in this queue/);
+  expect(await status('17')).toMatchObject({
+    exitCode: 1,
+    errors: expect.stringContaining('must be a UUID'),
+  });
+});
