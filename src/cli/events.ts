@@ -59,13 +59,13 @@ function toSeconds(value: string): number {
 function describe(events: readonly QueueEvent[]): string {
   return table(
     ['time', 'queue', 'action', 'actor', 'source', 'details'],
-    events.map(({ occurredAt, queueName, action, actor, source, loginRole, summary }) => [
-      `${occurredAt.slice(0, 19)}Z`,
-      queueName ?? '-',
-      action,
+    events.map(({ source, actor, loginRole, applicationName, ...event }) => [
+      `${event.occurredAt.slice(0, 19)}Z`,
+      event.queueName ?? '-',
+      event.action,
       source === 'sql' && loginRole !== actor ? `${actor} (login ${loginRole})` : actor,
-      source,
-      summary,
+      source === 'sql' && applicationName ? `sql (${applicationName})` : source,
+      event.summary,
     ]),
   );
 }

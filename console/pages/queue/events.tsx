@@ -60,6 +60,7 @@ export function EventsTab({ queue }: TabProps) {
     <>
       <div class="tools">
         <select
+          class="event-filter"
           aria-label="Kind of event"
           value={action}
           onChange={(event) => setFilters({ action: event.currentTarget.value, page: undefined })}
@@ -102,36 +103,33 @@ export function LastEvents({ queueName }: { queueName: string }) {
 
 function EventTable({ events }: { events: readonly QueueEvent[] }) {
   return (
-    // biome-ignore lint/a11y/noNoninteractiveTabindex: The table has no links, so this is how a keyboard scrolls it.
-    <section class="scroll" aria-label="Events" tabIndex={0}>
-      <table class="events">
-        <thead>
-          <tr>
-            <th scope="col">When</th>
-            <th scope="col">What</th>
-            <th scope="col">Who</th>
+    <table class="events">
+      <thead>
+        <tr>
+          <th scope="col">When</th>
+          <th scope="col">What</th>
+          <th scope="col">Who</th>
+        </tr>
+      </thead>
+      <tbody>
+        {events.map((event) => (
+          <tr key={event.occurredAt}>
+            <td>
+              <time dateTime={event.occurredAt}>{formatTime(event.occurredAt)}</time>
+              <p class="muted">{formatDuration(secondsSince(event.occurredAt))} ago</p>
+            </td>
+            <td>
+              <b title={event.action}>{actions[event.action] ?? event.action}</b>
+              <p class="muted">{event.summary}</p>
+            </td>
+            <td>
+              {event.actor}
+              <p class="muted">{describeSource(event)}</p>
+            </td>
           </tr>
-        </thead>
-        <tbody>
-          {events.map((event) => (
-            <tr key={event.occurredAt}>
-              <td>
-                <time dateTime={event.occurredAt}>{formatTime(event.occurredAt)}</time>
-                <p class="muted">{formatDuration(secondsSince(event.occurredAt))} ago</p>
-              </td>
-              <td>
-                <b title={event.action}>{actions[event.action] ?? event.action}</b>
-                <p class="muted">{event.summary}</p>
-              </td>
-              <td>
-                {event.actor}
-                <p class="muted">{describeSource(event)}</p>
-              </td>
-            </tr>
-          ))}
-        </tbody>
-      </table>
-    </section>
+        ))}
+      </tbody>
+    </table>
   );
 }
 

@@ -110,6 +110,20 @@ it('records one event per repair, with the messages that it changed', async () =
   ]);
 });
 
+it('records a selection that the console of an earlier release deletes', async () => {
+  const queue = await createQueue(pool);
+  await sendMany(queue, 2);
+  await pool.query(
+    `select trunkline._delete_selected_messages(queue, array(select id from trunkline.messages where queue_id = queue.id), false)
+    from trunkline.queues as queue
+    where name = $1`,
+    [queue],
+  );
+  expect(await eventsOf(queue)).toEqual([
+    { action: 'discard_messages', details: { message_count: 2 } },
+  ]);
+});
+
 it('records the start and the cancellation of a move task', async () => {
   const dead = await createQueue(pool);
   const deadLetterTargetArn = `arn:aws:sqs:us-east-1:000000000000:${dead}`;
