@@ -214,6 +214,7 @@ export async function exerciseConsole(call: Call): Promise<void> {
       '/messages.ndjson',
       '/dead-letter-reasons',
       '/retry-reasons',
+      '/events',
     ]) {
       expect((await call(`queues/${QueueName}${path}`)).status).toBe(200);
     }

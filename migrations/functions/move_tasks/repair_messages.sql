@@ -124,9 +124,7 @@ begin
         return query select unnest(v_part.ids), coalesce(v_part.skipped, 'no_source');
         continue;
       end if;
-      v_outcomes := trunkline._move_selected_messages(
-        p_queue, v_destination, v_part.ids, false, p_now, p_is_autocommit, p_is_batch => true
-      );
+      v_outcomes := trunkline._move_selected_batch(p_queue, v_destination, v_part.ids, false, p_now, p_is_autocommit);
       v_count := v_count + cardinality(array_positions(v_outcomes, 'done'));
       p_blocked_groups := p_blocked_groups || array(
         select distinct result.group_id
@@ -156,9 +154,7 @@ declare
   v_count bigint := 0;
 begin
   for v_batch in select * from trunkline._id_batches(p_ids) loop
-    v_outcomes := trunkline._delete_selected_messages(
-      p_queue, v_batch, false, p_now, p_is_autocommit, p_is_batch => true
-    );
+    v_outcomes := trunkline._delete_selected_batch(p_queue, v_batch, false, p_now, p_is_autocommit);
     v_count := v_count + cardinality(array_positions(v_outcomes, 'done'));
     return query select * from unnest(v_batch, v_outcomes);
   end loop;

@@ -10,7 +10,6 @@
 --
 -- Nothing waits, except that without p_is_autocommit a move waits for senders to its FIFO groups, as a send does.
 -- As everywhere, the rows of groups are locked before messages.
--- A caller that works in batches passes p_is_batch, and records one event for all of them.
 
 -- Locks messages, and what is needed to add them to their groups in another FIFO queue. tids and
 -- group_ids have those with the outcome done, in the order of their ids; groups has the rows of their groups.
@@ -112,13 +111,12 @@ begin
 end
 $$;
 
-create or replace function trunkline._delete_selected_messages(
+create or replace function trunkline._delete_selected_batch(
   p_queue trunkline.queues,
   p_ids bigint[],
   p_takes_in_flight boolean default false,
   p_now timestamptz default null,
-  p_is_autocommit boolean default true,
-  p_is_batch boolean default false
+  p_is_autocommit boolean default true
 )
 returns text[]
 language plpgsql
@@ -141,9 +139,6 @@ begin
         p_queue, v_locked.groups, p_is_autocommit, coalesce(p_now, clock_timestamp())
       );
     end if;
-    if not p_is_batch then
-      perform trunkline._record_repair(p_queue, 'discard_messages', cardinality(v_locked.tids));
-    end if;
   end if;
   return v_locked.outcomes;
 end
@@ -153,14 +148,13 @@ $$;
 -- where a message move task can bring them back. In any other queue they start anew, as after such a task.
 --
 -- With p_is_autocommit it moves up to about 16 MiB, and those of a FIFO queue to at most 128 groups.
-create or replace function trunkline._move_selected_messages(
+create or replace function trunkline._move_selected_batch(
   p_queue trunkline.queues,
   p_destination trunkline.queues,
   p_ids bigint[],
   p_takes_in_flight boolean default false,
   p_now timestamptz default null,
-  p_is_autocommit boolean default true,
-  p_is_batch boolean default false
+  p_is_autocommit boolean default true
 )
 returns text[]
 language plpgsql
@@ -230,10 +224,51 @@ begin
       );
       perform trunkline._refresh_message_groups(p_queue, v_locked.groups, p_is_autocommit, v_now);
     end if;
-    if not p_is_batch then
-      perform trunkline._record_repair(p_queue, 'redrive_messages', cardinality(v_locked.tids), (p_destination).name);
-    end if;
   end if;
   return v_locked.outcomes;
+end
+$$;
+
+-- The console calls these two. A repair of several batches records one event for all of them instead.
+create or replace function trunkline._delete_selected_messages(
+  p_queue trunkline.queues,
+  p_ids bigint[],
+  p_takes_in_flight boolean default false,
+  p_now timestamptz default null,
+  p_is_autocommit boolean default true
+)
+returns text[]
+language plpgsql
+set search_path = pg_catalog, pg_temp
+as $$
+declare
+  v_outcomes constant text[] :=
+    trunkline._delete_selected_batch(p_queue, p_ids, p_takes_in_flight, p_now, p_is_autocommit);
+begin
+  perform trunkline._record_repair(p_queue, 'discard_messages', cardinality(array_positions(v_outcomes, 'done')));
+  return v_outcomes;
+end
+$$;
+
+create or replace function trunkline._move_selected_messages(
+  p_queue trunkline.queues,
+  p_destination trunkline.queues,
+  p_ids bigint[],
+  p_takes_in_flight boolean default false,
+  p_now timestamptz default null,
+  p_is_autocommit boolean default true
+)
+returns text[]
+language plpgsql
+set search_path = pg_catalog, pg_temp
+as $$
+declare
+  v_outcomes constant text[] :=
+    trunkline._move_selected_batch(p_queue, p_destination, p_ids, p_takes_in_flight, p_now, p_is_autocommit);
+begin
+  perform trunkline._record_repair(
+    p_queue, 'redrive_messages', cardinality(array_positions(v_outcomes, 'done')), (p_destination).name
+  );
+  return v_outcomes;
 end
 $$;

@@ -108,7 +108,7 @@ end
 $$;
 
 -- Inserts a schedule or replaces the one of its name, and returns the time of its next run.
-create or replace function trunkline._store_schedule(p_new trunkline.schedules, p_action text default 'create_schedule')
+create or replace function trunkline._store_schedule(p_new trunkline.schedules, p_action text)
 returns timestamptz
 language plpgsql
 set search_path = pg_catalog, pg_temp
@@ -168,6 +168,11 @@ begin
   return p_new.due_at;
 end
 $$;
+
+create or replace function trunkline._store_schedule(p_new trunkline.schedules)
+returns timestamptz
+language sql
+return trunkline._store_schedule(p_new, 'create_schedule');
 
 -- Deletes these locked rows, and frees their names.
 create or replace function trunkline._delete_schedules(p_tids tid[])
