@@ -184,6 +184,8 @@ begin
   v_claim[3] := greatest(v_claim[3], trunkline._round_figure(
     trunkline._claim_ticks(p_at - p_last.claim_base), trunkline._claim_ticks(p_at - now()) / v_parts
   ));
+  -- The fourth figure needs new locks for every time, so it has only a few steps.
+  v_recent := trunkline._round_figure(v_recent, 4 * v_claim[2] / v_parts);
   if v_claim[3] = p_last.claim[3] then
     v_recent := greatest(v_recent, coalesce(p_last.claim[4], p_last.claim[2]));
   end if;

@@ -147,6 +147,21 @@ describe('An open transaction', () => {
     expect(rowCount).toBeLessThan(300);
   });
 
+  it('holds few locks when it receives in bursts', async () => {
+    const queue = await LimitedQueue.create(pool, { maxPerSecond: 20 }, 'standard', 300);
+    const { client } = await openTransaction();
+    await client.query(
+      `select count(*) from generate_series(0, 299) as n, trunkline._receive_messages(
+        trunkline._find_queue($1, 'any'), 1, 600, 120000, now() + n / 20 * interval '1.1 seconds'
+      )`,
+      [queue.name],
+    );
+    const { rowCount } = await client.query(
+      `select from pg_locks where pid = pg_backend_pid() and locktype = 'advisory'`,
+    );
+    expect(rowCount).toBeLessThan(300);
+  });
+
   it('closes the queues beyond its first hundred, with few locks for each', async () => {
     const queues = [];
     for (let count = 0; count < 120; count += 1) {
