@@ -58,9 +58,11 @@ export function Header({ session, onSignedOut }: { session: Session; onSignedOut
         <a href={schedules} aria-current={path === schedules ? 'page' : undefined}>
           Schedules
         </a>
-        <a href={health} aria-current={path === health ? 'page' : undefined}>
-          Health
-        </a>
+        {session.mayViewHealth && (
+          <a href={health} aria-current={path === health ? 'page' : undefined}>
+            Health
+          </a>
+        )}
       </nav>
       <button type="button" class="find" onClick={() => setOpen('finder')}>
         Find a queue <kbd>f</kbd>

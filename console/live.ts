@@ -45,13 +45,13 @@ export function useLive<Answer>(path: string | undefined, pauseMs?: number): Liv
 
 /** The same for an action of SQS that only reads. */
 export function useLiveAction<Output>(
-  action: string,
+  action: string | undefined,
   input: Record<string, unknown>,
   pauseMs: number,
 ): Live<Output> {
   const path = `actions/${action}`;
   const load = (signal: AbortSignal) => call<Output>('POST', path, input, signal);
-  return useRepeated(path + JSON.stringify(input), load, pauseMs);
+  return useRepeated(action && path + JSON.stringify(input), load, pauseMs);
 }
 
 /** @param key names what is loaded; another key begins anew */

@@ -1,12 +1,36 @@
 import { createContext } from 'preact';
 import { useContext } from 'preact/hooks';
-import type { Session } from '../src/admin/console/shapes.ts';
+import type { QueueDetails, Session } from '../src/admin/console/shapes.ts';
 
 export const SessionContext = createContext<Session | undefined>(undefined);
 
-/** Whether to offer what changes something. The server decides again. */
-export function useCanChange(): boolean {
-  return useContext(SessionContext)?.isReadOnly === false;
+/** A queue or a topic, with what the user's policies allow on it. */
+export interface Permissions {
+  allowedActions: readonly string[];
+}
+
+export function deadLetterPermissions(queue: QueueDetails): Permissions {
+  return { allowedActions: queue.deadLetterQueueAllowedActions ?? [] };
+}
+
+export function useIsReadOnly(): boolean {
+  return useContext(SessionContext)?.isReadOnly !== false;
+}
+
+/**
+ * Returns a function that says whether to offer a change that needs all of some actions. The server decides again.
+ *
+ * @param resource by default any queue or topic, for a button whose dialog asks for one
+ */
+export function useCan(resource?: Permissions): (...actions: string[]) => boolean {
+  const session = useContext(SessionContext);
+  const allowed = session?.isReadOnly === false ? (resource ?? session).allowedActions : [];
+  return (...actions) => actions.every((action) => allowed.includes(action));
+}
+
+/** Whether the user may see messages, errors and group IDs, which a read-only console also shows. */
+export function mayPeek({ allowedActions }: Permissions): boolean {
+  return allowedActions.includes('ReceiveMessage');
 }
 
 /** Returns the title of an empty list. A key sees only what its policy allows, so the list may not really be empty. */

@@ -5,9 +5,9 @@ import { queueAddress, root, type Tab, tabs } from '../addresses.ts';
 import { formatCount, formatDeadLetters, formatDuration, formatRate } from '../format.ts';
 import { useLive } from '../live.ts';
 import { useKeys, useShortcut } from '../parts/shortcuts.tsx';
-import { Empty, Failure } from '../parts/states.tsx';
+import { Empty, Failure, NoPeeking } from '../parts/states.tsx';
 import { useTitle } from '../parts/title.ts';
-import { useCanChange } from '../session.ts';
+import { mayPeek, useCan } from '../session.ts';
 import { ArchiveTab } from './queue/archive.tsx';
 import { DeadLettersTab } from './queue/dead-letters.tsx';
 import { EventsTab, LastEvents } from './queue/events.tsx';
@@ -32,6 +32,8 @@ const pages: Record<Tab, { label: string; Content(props: TabProps): preact.JSX.E
   events: { label: 'Events', Content: EventsTab },
 };
 
+const peekingTabs: readonly Tab[] = ['messages', 'groups'];
+
 export function QueuePage() {
   const { params } = useRoute();
   const { route } = useLocation();
@@ -42,10 +44,10 @@ export function QueuePage() {
     pauseMs,
   );
   const [isSending, setIsSending] = useState(false);
-  const canChange = useCanChange();
+  const can = useCan(queue ?? { allowedActions: [] });
 
   useTitle(name);
-  useShortcut('send', () => setIsSending(canChange));
+  useShortcut('send', () => setIsSending(can('SendMessage')));
   useKeys((key) => {
     const chosen = tabs[Number(key) - 1];
     if (chosen !== undefined) {
@@ -79,31 +81,37 @@ export function QueuePage() {
           {queue.database !== null && ` in ${queue.database}`}
         </p>
         <h1>{name}</h1>
-        {canChange && (
-          <div class="head-actions">
-            <PauseButton key={name} queue={queue} />
+        <div class="head-actions">
+          {can('SetQueueAttributes') && <PauseButton key={name} queue={queue} />}
+          {can('SendMessage') && (
             <button type="button" onClick={() => setIsSending(true)}>
               Send a message
             </button>
-          </div>
-        )}
+          )}
+        </div>
       </div>
       {error && <Failure error={error} />}
       <PauseNotice queue={queue} />
       <LimitsNotice queue={queue} />
       <Figures queue={queue} />
       <nav class="tabs" aria-label="Parts of the queue">
-        {tabs.map((one) => (
-          <a
-            key={one}
-            href={queueAddress(name, one)}
-            aria-current={one === tab ? 'page' : undefined}
-          >
-            {pages[one].label}
-          </a>
-        ))}
+        {tabs
+          .filter((one) => mayPeek(queue) || !peekingTabs.includes(one))
+          .map((one) => (
+            <a
+              key={one}
+              href={queueAddress(name, one)}
+              aria-current={one === tab ? 'page' : undefined}
+            >
+              {pages[one].label}
+            </a>
+          ))}
       </nav>
-      <Content key={name} queue={queue} />
+      {mayPeek(queue) || !peekingTabs.includes(tab) ? (
+        <Content key={name} queue={queue} />
+      ) : (
+        <NoPeeking />
+      )}
       {isSending && <SendMessage queue={queue} onClose={() => setIsSending(false)} />}
     </>
   );
@@ -111,36 +119,22 @@ export function QueuePage() {
 
 function Figures({ queue }: { queue: QueueDetails }) {
   const { name } = queue;
+  const linkTo = (state: string): string | undefined =>
+    mayPeek(queue) ? queueAddress(name, 'messages', { state }) : undefined;
   return (
     <dl class="figures">
-      <Figure
-        label="Visible"
-        state="visible"
-        href={queueAddress(name, 'messages', { state: 'visible' })}
-      >
+      <Figure label="Visible" state="visible" href={linkTo('visible')}>
         {formatCount(queue.visible)}
       </Figure>
-      <Figure
-        label="In flight"
-        state="in-flight"
-        href={queueAddress(name, 'messages', { state: 'in_flight' })}
-      >
+      <Figure label="In flight" state="in-flight" href={linkTo('in_flight')}>
         {formatCount(queue.inFlight)}
       </Figure>
       {queue.retrying > 0 && (
-        <Figure
-          label="Retrying"
-          state="dead"
-          href={queueAddress(name, 'messages', { state: 'retrying' })}
-        >
+        <Figure label="Retrying" state="dead" href={linkTo('retrying')}>
           {formatCount(queue.retrying)}
         </Figure>
       )}
-      <Figure
-        label="Delayed"
-        state="delayed"
-        href={queueAddress(name, 'messages', { state: 'delayed' })}
-      >
+      <Figure label="Delayed" state="delayed" href={linkTo('delayed')}>
         {formatCount(queue.delayed)}
       </Figure>
       <Figure label="Oldest visible">{formatDuration(queue.oldestVisibleSeconds)}</Figure>
@@ -162,7 +156,7 @@ function Figures({ queue }: { queue: QueueDetails }) {
 interface FigureProps {
   label: string;
   state?: string;
-  href?: string;
+  href?: string | undefined;
   children: string;
 }
 

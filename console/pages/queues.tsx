@@ -10,7 +10,7 @@ import { useRowKeys, useShortcut } from '../parts/shortcuts.tsx';
 import { Empty, Failure } from '../parts/states.tsx';
 import { Switch } from '../parts/switch.tsx';
 import { useTitle } from '../parts/title.ts';
-import { useCanChange, useEmptyTitle } from '../session.ts';
+import { useCan, useEmptyTitle } from '../session.ts';
 import { CreateQueue } from './create-queue.tsx';
 import { QueueTable, useOrder } from './queue-table.tsx';
 
@@ -41,10 +41,10 @@ export function QueuesPage() {
   const shown = useRef<QueueList>(undefined);
   shown.current = data ?? shown.current;
   const [isCreating, setIsCreating] = useState(false);
-  const canChange = useCanChange();
+  const canCreate = useCan()('CreateQueue');
   const searchField = useRef<HTMLInputElement>(null);
   useShortcut('search', () => searchField.current?.focus());
-  useShortcut('create', () => setIsCreating(canChange));
+  useShortcut('create', () => setIsCreating(canCreate));
 
   const list = shown.current;
   // Filtered here too, so that the table follows each letter at once.
@@ -66,7 +66,7 @@ export function QueuesPage() {
       <div class="head">
         <h1>Queues</h1>
         {list && !isEmpty && <Totals {...list.totals} />}
-        {canChange && (
+        {canCreate && (
           <button type="button" class="primary" onClick={() => setIsCreating(true)}>
             Create queue
           </button>
@@ -75,7 +75,7 @@ export function QueuesPage() {
       {error && <Failure error={error} />}
       {isEmpty ? (
         <Empty title={emptyTitle}>
-          <p>Create one here, or let your program do it with CreateQueue.</p>
+          {canCreate && <p>Create one here, or let your program do it with CreateQueue.</p>}
         </Empty>
       ) : (
         <>

@@ -29,3 +29,13 @@ export function Empty({ title, children }: { title: string; children?: Component
     </div>
   );
 }
+
+export function NoPeeking() {
+  return (
+    <Empty title="Your access key may not view the messages">
+      <p>
+        That requires <code>sqs:ReceiveMessage</code> on this queue.
+      </p>
+    </Empty>
+  );
+}

@@ -23,6 +23,8 @@ export interface Access {
   readonly accessKeyId: string | undefined;
   /** Undefined for the root key and for unsigned requests. */
   readonly user?: Caller;
+  /** The policy of the user's access key. */
+  readonly identityPolicy?: Policy | undefined;
   /**
    * @param action such as `SendMessage` on a queue, or `sns:Publish` on a topic
    * @throws {SqsError} unless the caller may do this
@@ -122,6 +124,10 @@ export class KeyAccess implements Access {
 
   get user(): Caller {
     return callerOf(this.#key);
+  }
+
+  get identityPolicy(): Policy | undefined {
+    return this.#key.policy;
   }
 
   require(action: string, resource: Resource, tagChange?: TagChange): void {

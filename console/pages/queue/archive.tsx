@@ -6,8 +6,8 @@ import { useLive } from '../../live.ts';
 import { FormDialog } from '../../parts/dialog.tsx';
 import { Choice } from '../../parts/field.tsx';
 import { say } from '../../parts/notices.tsx';
-import { Empty, Failure } from '../../parts/states.tsx';
-import { useCanChange } from '../../session.ts';
+import { Empty, Failure, NoPeeking } from '../../parts/states.tsx';
+import { mayPeek, useCan } from '../../session.ts';
 import { MessagesTab } from './messages.tsx';
 import type { TabProps } from './tab.ts';
 
@@ -18,7 +18,7 @@ export function ArchiveTab({ queue }: TabProps) {
   const path = `queues/${encodeURIComponent(queue.name)}/archive`;
   const { data: archive, error } = useLive<ArchiveStatus>(path, 5_000);
   const [isEditing, setIsEditing] = useState(false);
-  const edit = useCanChange() && (
+  const edit = useCan(queue)('SetQueueAttributes') && (
     <button type="button" onClick={() => setIsEditing(true)}>
       {archive?.retentionSeconds ? 'Change retention' : 'Turn on the archive'}
     </button>
@@ -53,7 +53,7 @@ export function ArchiveTab({ queue }: TabProps) {
               <code>trunkline.archived_messages</code> in the database {database}.
             </p>
           ))}
-          <MessagesTab queue={queue} archive={archive} />
+          {mayPeek(queue) ? <MessagesTab queue={queue} archive={archive} /> : <NoPeeking />}
         </>
       )}
       {archive && isEditing && (

@@ -6,7 +6,7 @@ import { say } from '../../parts/notices.tsx';
 import { QueueField } from '../../parts/queue-field.tsx';
 import { Failure } from '../../parts/states.tsx';
 import { useTask } from '../../parts/task.ts';
-import { useCanChange } from '../../session.ts';
+import { useCan } from '../../session.ts';
 import { readRedrivePolicy } from './dead-letters.tsx';
 import { RetentionWarning } from './retention-warning.tsx';
 import type { TabProps } from './tab.ts';
@@ -50,7 +50,7 @@ export function AttributesForm({ queue }: TabProps) {
   const [saved, setSaved] = useState(() => toValues(queue.attributes));
   const [values, setValues] = useState(saved);
   const { run, isRunning, error } = useTask();
-  const canChange = useCanChange();
+  const canChange = useCan(queue)('SetQueueAttributes');
 
   const changed = Object.entries(values).filter(([name, value]) => value !== saved[name]);
   const set = (name: string) => (value: string) =>

@@ -3,6 +3,7 @@ import { queueAddress, queueNameOf } from '../../addresses.ts';
 import { formatDeadLetters, plural } from '../../format.ts';
 import { useLive } from '../../live.ts';
 import { Empty, Failure } from '../../parts/states.tsx';
+import { deadLetterPermissions, mayPeek, useCan } from '../../session.ts';
 import { Reasons } from './dead-letter-reasons.tsx';
 import { Redrive, RedriveOwn } from './redrive.tsx';
 import { RetentionWarning } from './retention-warning.tsx';
@@ -25,6 +26,7 @@ export function DeadLettersTab({ queue }: TabProps) {
   const policy = readRedrivePolicy(queue.attributes);
   const isDeadLetterQueue = queue.sourceQueues.length > 0;
   const isShared = queue.deadLetterQueueDetails?.isShared ?? false;
+  const can = useCan(queue);
   if (policy === undefined && !isDeadLetterQueue) {
     return (
       <Empty title="No dead-letter queue">
@@ -32,9 +34,11 @@ export function DeadLettersTab({ queue }: TabProps) {
           With one, a message that was received too often moves there instead of being received
           again, and a FIFO queue goes on with the next.
         </p>
-        <a class="button" href={queueAddress(queue.name, 'settings')}>
-          Choose one in the settings
-        </a>
+        {can('SetQueueAttributes') && (
+          <a class="button" href={queueAddress(queue.name, 'settings')}>
+            Choose one in the settings
+          </a>
+        )}
       </Empty>
     );
   }
@@ -42,11 +46,11 @@ export function DeadLettersTab({ queue }: TabProps) {
     <>
       <RetentionWarning queue={queue} />
       <Route queue={queue} policy={policy} />
-      {isDeadLetterQueue && <Reasons name={queue.name} total={queue.visible + queue.inFlight} />}
-      {isDeadLetterQueue && (
-        <Redrive name={queue.name} arn={queue.arn} type={queue.type} waiting={queue.visible} />
+      {isDeadLetterQueue && mayPeek(queue) && (
+        <Reasons name={queue.name} total={queue.visible + queue.inFlight} />
       )}
-      {policy && (
+      {isDeadLetterQueue && <Redrive queue={queue} />}
+      {policy && mayPeek(deadLetterPermissions(queue)) && (
         <Reasons
           name={queueNameOf(policy.deadLetterTargetArn)}
           total={queue.deadLetterQueueDetails?.messageCount ?? 0}
@@ -67,7 +71,7 @@ function RedriveAll({ name }: { name: string }) {
   if (data === undefined) {
     return error ? <Failure error={error} /> : null;
   }
-  return <Redrive name={name} arn={data.arn} type={data.type} waiting={data.visible} />;
+  return <Redrive queue={data} />;
 }
 
 const shownSources = 12;

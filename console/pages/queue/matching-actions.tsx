@@ -14,6 +14,7 @@ import { FormDialog } from '../../parts/dialog.tsx';
 import { say } from '../../parts/notices.tsx';
 import { QueueField } from '../../parts/queue-field.tsx';
 import { Failure } from '../../parts/states.tsx';
+import { useCan } from '../../session.ts';
 
 interface MatchingActionsProps {
   queue: Pick<QueueDetails, 'name' | 'type'>;
@@ -24,19 +25,27 @@ interface MatchingActionsProps {
 export function MatchingActions({ queue, filter }: MatchingActionsProps & { queue: QueueDetails }) {
   // The dialog keeps the filter that it counted, even if the URL changes behind it.
   const [open, setOpen] = useState<Pick<RepairDialogProps, 'action' | 'filter'>>();
+  const can = useCan(queue);
+  const canSendSomewhere = useCan()('SendMessage');
   return (
     <>
-      {filter['state'] !== 'visible' && queue.retrying + queue.delayed > 0 && (
-        <button type="button" onClick={() => setOpen({ action: 'expedite', filter })}>
-          {filter['state'] === 'retrying' ? 'Retry now' : 'Expedite all matches'}
+      {can('ChangeMessageVisibility') &&
+        filter['state'] !== 'visible' &&
+        queue.retrying + queue.delayed > 0 && (
+          <button type="button" onClick={() => setOpen({ action: 'expedite', filter })}>
+            {filter['state'] === 'retrying' ? 'Retry now' : 'Expedite all matches'}
+          </button>
+        )}
+      {can('DeleteMessage') && canSendSomewhere && (
+        <button type="button" onClick={() => setOpen({ action: 'redrive', filter })}>
+          Redrive all matches
         </button>
       )}
-      <button type="button" onClick={() => setOpen({ action: 'redrive', filter })}>
-        Redrive all matches
-      </button>
-      <button type="button" class="danger" onClick={() => setOpen({ action: 'discard', filter })}>
-        Discard all matches
-      </button>
+      {can('DeleteMessage') && (
+        <button type="button" class="danger" onClick={() => setOpen({ action: 'discard', filter })}>
+          Discard all matches
+        </button>
+      )}
       {open && <RepairDialog queue={queue} {...open} onClose={() => setOpen(undefined)} />}
     </>
   );

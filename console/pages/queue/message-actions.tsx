@@ -6,6 +6,7 @@ import { plural } from '../../format.ts';
 import { FormDialog } from '../../parts/dialog.tsx';
 import { say } from '../../parts/notices.tsx';
 import { QueueField } from '../../parts/queue-field.tsx';
+import { useCan } from '../../session.ts';
 
 interface MessageActionsProps {
   queue: QueueDetails;
@@ -15,6 +16,7 @@ interface MessageActionsProps {
 /** Buttons that move and delete messages. */
 export function MessageActions({ queue, messages }: MessageActionsProps) {
   const [open, setOpen] = useState<'move' | 'delete' | undefined>();
+  const canSendSomewhere = useCan()('SendMessage');
   const close = () => setOpen(undefined);
   const many = plural(messages.length, 'message');
   const path = `queues/${encodeURIComponent(queue.name)}/messages`;
@@ -22,9 +24,11 @@ export function MessageActions({ queue, messages }: MessageActionsProps) {
 
   return (
     <>
-      <button type="button" onClick={() => setOpen('move')}>
-        Move
-      </button>
+      {canSendSomewhere && (
+        <button type="button" onClick={() => setOpen('move')}>
+          Move
+        </button>
+      )}
       <button type="button" class="danger" onClick={() => setOpen('delete')}>
         Delete
       </button>

@@ -12,7 +12,7 @@ import {
 } from '../../format.ts';
 import { CopyButton } from '../../parts/copy-button.tsx';
 import { detectFormat, prettify, type Token, toHexDump } from '../../pretty.ts';
-import { useCanChange } from '../../session.ts';
+import { useCan } from '../../session.ts';
 import { ReplayButton, RetryNowButton } from './matching-actions.tsx';
 import { MessageActions } from './message-actions.tsx';
 import { State, stateNames } from './message-list.tsx';
@@ -27,7 +27,7 @@ interface MessageDetailsProps {
 }
 
 export function MessageDetails({ queue, message, onClose }: MessageDetailsProps) {
-  const canChange = useCanChange();
+  const can = useCan(queue);
   const envelope = useMemo(() => parseEnvelope(message.body), [message.body]);
   const attributes = Object.entries(message.messageAttributes);
   return (
@@ -36,14 +36,14 @@ export function MessageDetails({ queue, message, onClose }: MessageDetailsProps)
         <State message={message} />
         <code>{message.messageId}</code>
         <CopyButton text={message.messageId} label="Copy the message id" />
-        {canChange && message.retryAt && (
+        {can('ChangeMessageVisibility') && message.retryAt && (
           <RetryNowButton
             queue={queue}
             filter={{ id: message.id, state: 'retrying' }}
             label="Retry now"
           />
         )}
-        {canChange &&
+        {can(message.archivedAt === null ? 'DeleteMessage' : 'SendMessage') &&
           (message.archivedAt === null ? (
             <MessageActions queue={queue} messages={[message]} />
           ) : (

@@ -7,7 +7,7 @@ import { SearchProgress } from '../../parts/search.tsx';
 import { useRowKeys, useShortcut } from '../../parts/shortcuts.tsx';
 import { Empty, Failure } from '../../parts/states.tsx';
 import { filterOf, useSteps } from '../../search.ts';
-import { useCanChange } from '../../session.ts';
+import { deadLetterPermissions, mayPeek, useCan } from '../../session.ts';
 import { MatchingActions, ReplayButton } from './matching-actions.tsx';
 import { SelectionBar } from './message-actions.tsx';
 import { MessageDetails } from './message-details.tsx';
@@ -24,7 +24,7 @@ const maxBodiesLength = 16_000_000;
 export function MessagesTab({ queue, archive }: TabProps & { archive?: ArchiveStatus }) {
   useRowKeys();
   const { filters, setFilters } = useFilters();
-  const canChange = useCanChange();
+  const can = useCan(queue);
   const { id, message: openId, limit = String(firstLimit) } = filters;
   const conditions = filterOf(filters);
   const scope = archive && 'archived';
@@ -70,11 +70,11 @@ export function MessagesTab({ queue, archive }: TabProps & { archive?: ArchiveSt
           Refresh
         </button>
         {archive ? (
-          canChange &&
+          can('SendMessage') &&
           isFiltered && <ReplayButton queue={queue} filter={filter} label="Replay all matches" />
         ) : (
           <>
-            {canChange && (
+            {can('ReceiveMessage') && (
               <button type="button" onClick={() => setIsReceiving(true)}>
                 Receive
               </button>
@@ -82,7 +82,7 @@ export function MessagesTab({ queue, archive }: TabProps & { archive?: ArchiveSt
             <a class="button" download href={`${apiPath}${messagesPath}.ndjson`}>
               Download all
             </a>
-            {canChange && isFiltered && <MatchingActions queue={queue} filter={filter} />}
+            {isFiltered && <MatchingActions queue={queue} filter={filter} />}
           </>
         )}
       </MessageFilters>
@@ -104,7 +104,7 @@ export function MessagesTab({ queue, archive }: TabProps & { archive?: ArchiveSt
         >
           {isSearch && !archive && (
             <p>
-              {queue.deadLetterQueue !== null && (
+              {queue.deadLetterQueue !== null && mayPeek(deadLetterPermissions(queue)) && (
                 <>
                   <a
                     href={queueAddress(queue.deadLetterQueue, 'messages', {
@@ -135,7 +135,7 @@ export function MessagesTab({ queue, archive }: TabProps & { archive?: ArchiveSt
               queue={queue}
               openId={open?.id}
               selected={selected}
-              onSelect={canChange && !archive ? setSelected : undefined}
+              onSelect={can('DeleteMessage') && !archive ? setSelected : undefined}
             />
             {messages.length >= Number(limit) && Number(limit) < highestLimit && (
               <button type="button" onClick={() => setFilters({ limit: String(highestLimit) })}>

@@ -5,7 +5,7 @@ import { Choice, Field, TextField } from '../../parts/field.tsx';
 import { say } from '../../parts/notices.tsx';
 import { Failure } from '../../parts/states.tsx';
 import { useTask } from '../../parts/task.ts';
-import { useCanChange } from '../../session.ts';
+import { useCan } from '../../session.ts';
 import type { TabProps } from './tab.ts';
 
 /** A policy to begin with: one user of the account may send. */
@@ -40,7 +40,7 @@ function requireJson(policy: string): void {
 export function PolicyForm({ queue }: TabProps) {
   const [text, setText] = useState(() => indent(queue.attributes['Policy'] ?? ''));
   const { run, isRunning, error } = useTask();
-  const canChange = useCanChange();
+  const canChange = useCan(queue)('SetQueueAttributes');
   const save = () =>
     run(async () => {
       requireJson(text);
@@ -79,7 +79,9 @@ export function PolicyForm({ queue }: TabProps) {
           </div>
         )}
       </form>
-      <Explanation queueName={queue.name} />
+      {queue.allowedActions.includes('SetQueueAttributes') && (
+        <Explanation queueName={queue.name} />
+      )}
     </section>
   );
 }

@@ -8,6 +8,7 @@ import { Field } from '../../parts/field.tsx';
 import { say } from '../../parts/notices.tsx';
 import { Failure } from '../../parts/states.tsx';
 import { useTask } from '../../parts/task.ts';
+import { useCan } from '../../session.ts';
 
 interface Received {
   MessageId: string;
@@ -19,6 +20,7 @@ interface Received {
 export function ReceiveMessages({ queue, onClose }: { queue: QueueDetails; onClose(): void }) {
   const [received, setReceived] = useState<readonly Received[]>();
   const { run, isRunning, error } = useTask();
+  const can = useCan(queue);
   const QueueUrl = queue.url;
 
   const receive = (form: FormData) =>
@@ -96,15 +98,21 @@ export function ReceiveMessages({ queue, onClose }: { queue: QueueDetails; onClo
         {received?.map((message) => (
           <li key={message.ReceiptHandle}>
             <pre>{innerMessage(message.Body).slice(0, 2000)}</pre>
-            <button type="button" onClick={() => hide(message, 0)}>
-              Make visible
-            </button>
-            <button type="button" onClick={() => hide(message, 600)}>
-              Hide for 10 minutes
-            </button>
-            <button type="button" class="danger" onClick={() => remove(message)}>
-              Delete
-            </button>
+            {can('ChangeMessageVisibility') && (
+              <>
+                <button type="button" onClick={() => hide(message, 0)}>
+                  Make visible
+                </button>
+                <button type="button" onClick={() => hide(message, 600)}>
+                  Hide for 10 minutes
+                </button>
+              </>
+            )}
+            {can('DeleteMessage') && (
+              <button type="button" class="danger" onClick={() => remove(message)}>
+                Delete
+              </button>
+            )}
           </li>
         ))}
       </ul>

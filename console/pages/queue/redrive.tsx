@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks';
-import type { QueueDetails, QueueSummary } from '../../../src/admin/console/shapes.ts';
+import type { QueueDetails } from '../../../src/admin/console/shapes.ts';
 import { queueAddress, queueNameOf } from '../../addresses.ts';
 import { act } from '../../api.ts';
 import { formatCount, formatTime, plural } from '../../format.ts';
@@ -10,7 +10,7 @@ import { say } from '../../parts/notices.tsx';
 import { QueueField } from '../../parts/queue-field.tsx';
 import { Failure } from '../../parts/states.tsx';
 import { useTask } from '../../parts/task.ts';
-import { useCanChange } from '../../session.ts';
+import { deadLetterPermissions, mayPeek, useCan } from '../../session.ts';
 import { RepairDialog } from './matching-actions.tsx';
 
 const pauseMs = 1000;
@@ -43,24 +43,30 @@ const nextSteps: Record<string, string> = {
 
 interface RedriveProps {
   /** The dead-letter queue. */
-  name: string;
-  arn: string;
-  type: QueueSummary['type'];
-  waiting: number;
+  queue: QueueDetails;
 }
 
 /** Moves the messages of a dead-letter queue back, and shows how far it is. */
-export function Redrive({ name, arn, type, waiting }: RedriveProps) {
+export function Redrive({ queue }: RedriveProps) {
+  const { name, arn, visible: waiting } = queue;
   const [isOpen, setIsOpen] = useState(false);
-  const canChange = useCanChange();
+  const can = useCan(queue);
+  const canSendSomewhere = useCan()('SendMessage');
   const { data, error } = useLiveAction<{ Results?: MoveTask[] }>(
-    'ListMessageMoveTasks',
+    queue.allowedActions.includes('ListMessageMoveTasks') ? 'ListMessageMoveTasks' : undefined,
     { SourceArn: arn, MaxResults: 5 },
     pauseMs,
   );
   const tasks = data?.Results ?? [];
   // A queue has one task at a time.
-  const canStart = canChange && waiting > 0 && !tasks.some(({ Status }) => Status === 'RUNNING');
+  const canStart =
+    can('StartMessageMoveTask', 'ReceiveMessage', 'DeleteMessage') &&
+    canSendSomewhere &&
+    waiting > 0 &&
+    !tasks.some(({ Status }) => Status === 'RUNNING');
+  if (!canStart && !queue.allowedActions.includes('ListMessageMoveTasks')) {
+    return null;
+  }
   return (
     <section class="redrive">
       <div class="tools">
@@ -82,18 +88,10 @@ export function Redrive({ name, arn, type, waiting }: RedriveProps) {
       )}
       <ul class="tasks">
         {tasks.map((task) => (
-          <TaskRow key={task.StartedTimestamp} task={task} canChange={canChange} />
+          <TaskRow key={task.StartedTimestamp} task={task} canStop={can('CancelMessageMoveTask')} />
         ))}
       </ul>
-      {isOpen && (
-        <StartRedrive
-          name={name}
-          arn={arn}
-          type={type}
-          waiting={waiting}
-          onClose={() => setIsOpen(false)}
-        />
-      )}
+      {isOpen && <StartRedrive queue={queue} onClose={() => setIsOpen(false)} />}
     </section>
   );
 }
@@ -101,7 +99,9 @@ export function Redrive({ name, arn, type, waiting }: RedriveProps) {
 /** Redrives one queue's messages from a shared dead-letter queue. A move task would take those of every source. */
 export function RedriveOwn({ queue, from }: { queue: QueueDetails; from: string }) {
   const [isOpen, setIsOpen] = useState(false);
-  const canChange = useCanChange();
+  const permissions = deadLetterPermissions(queue);
+  const canTake = useCan(permissions)('ReceiveMessage', 'DeleteMessage');
+  const canSend = useCan(queue)('SendMessage');
   const waiting = queue.deadLettersWaiting ?? 0;
   const mayHaveAny = waiting > 0 || queue.hasUncountedDeadLetters;
   const filter = { source: queue.name };
@@ -110,12 +110,12 @@ export function RedriveOwn({ queue, from }: { queue: QueueDetails; from: string 
       <div class="tools">
         <h2>Redrive from {from}</h2>
         <span class="grow" />
-        {mayHaveAny && (
+        {mayHaveAny && mayPeek(permissions) && (
           <a class="button" href={queueAddress(from, 'messages', filter)}>
             Show them
           </a>
         )}
-        {canChange && mayHaveAny && (
+        {canTake && canSend && mayHaveAny && (
           <button type="button" class="primary" onClick={() => setIsOpen(true)}>
             Redrive {queue.hasUncountedDeadLetters ? 'messages' : plural(waiting, 'message')}
           </button>
@@ -139,7 +139,7 @@ export function RedriveOwn({ queue, from }: { queue: QueueDetails; from: string 
   );
 }
 
-function TaskRow({ task, canChange }: { task: MoveTask; canChange: boolean }) {
+function TaskRow({ task, canStop }: { task: MoveTask; canStop: boolean }) {
   const { run, isRunning, error } = useTask();
   const { TaskHandle, ApproximateNumberOfMessagesMoved: moved } = task;
   const all = task.ApproximateNumberOfMessagesToMove;
@@ -160,7 +160,7 @@ function TaskRow({ task, canChange }: { task: MoveTask; canChange: boolean }) {
         {task.MaxNumberOfMessagesPerSecond && `, ${task.MaxNumberOfMessagesPerSecond} a second`}
       </span>
       <time class="muted">{formatTime(new Date(task.StartedTimestamp).toISOString())}</time>
-      {task.Status === 'RUNNING' && canChange && (
+      {task.Status === 'RUNNING' && canStop && (
         <button type="button" disabled={isRunning} onClick={stop}>
           Stop
         </button>
@@ -175,7 +175,8 @@ function TaskRow({ task, canChange }: { task: MoveTask; canChange: boolean }) {
   );
 }
 
-function StartRedrive({ name, arn, type, waiting, onClose }: RedriveProps & { onClose(): void }) {
+function StartRedrive({ queue, onClose }: RedriveProps & { onClose(): void }) {
+  const { name, arn, type, visible: waiting } = queue;
   const [to, setTo] = useState('sources');
   return (
     <FormDialog

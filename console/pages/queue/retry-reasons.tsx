@@ -5,7 +5,7 @@ import { formatCount, formatDuration, plural, secondsUntil } from '../../format.
 import { useLive } from '../../live.ts';
 import { useIsNarrow } from '../../parts/media.ts';
 import { Failure } from '../../parts/states.tsx';
-import { useCanChange } from '../../session.ts';
+import { mayPeek, useCan } from '../../session.ts';
 import { RepairDialog } from './matching-actions.tsx';
 
 type Filter = Record<'state' | 'reason', string>;
@@ -19,7 +19,7 @@ export function Retries({ queue }: { queue: QueueDetails }) {
   const [filter, setFilter] = useState<Filter>();
   return (
     <>
-      {queue.retrying > 0 && <ReasonTable name={queue.name} onRetry={setFilter} />}
+      {queue.retrying > 0 && mayPeek(queue) && <ReasonTable queue={queue} onRetry={setFilter} />}
       {filter && (
         <RepairDialog
           queue={queue}
@@ -32,16 +32,16 @@ export function Retries({ queue }: { queue: QueueDetails }) {
   );
 }
 
-function ReasonTable({ name, onRetry }: { name: string; onRetry(filter: Filter): void }) {
+function ReasonTable({ queue, onRetry }: { queue: QueueDetails; onRetry(filter: Filter): void }) {
+  const { name } = queue;
   const isNarrow = useIsNarrow();
-  const canChange = useCanChange();
+  const canChange = useCan(queue)('ChangeMessageVisibility');
   const { data, error } = useLive<RetryReasons>(
     `queues/${encodeURIComponent(name)}/retry-reasons`,
     pauseMs,
   );
   if (!data?.reasons.length) {
-    // Reasons need permission to receive, which the rest of the overview does not.
-    return error && error.status !== 403 ? <Failure error={error} /> : null;
+    return error ? <Failure error={error} /> : null;
   }
   const groups = data.reasons.toSorted((a, b) => b.count - a.count);
   return (

@@ -6,14 +6,14 @@ import { formatTime, plural } from '../../format.ts';
 import { CopyButton } from '../../parts/copy-button.tsx';
 import { FormDialog } from '../../parts/dialog.tsx';
 import { say } from '../../parts/notices.tsx';
-import { useCanChange } from '../../session.ts';
+import { useCan } from '../../session.ts';
 import { AttributesForm } from './attributes-form.tsx';
 import { PolicyForm } from './policy-form.tsx';
 import type { TabProps } from './tab.ts';
 import { TagsForm } from './tags-form.tsx';
 
 export function SettingsTab({ queue }: TabProps) {
-  const canChange = useCanChange();
+  const can = useCan(queue);
   const { CreatedTimestamp, LastModifiedTimestamp } = queue.attributes;
   const facts = [
     ['URL', queue.url],
@@ -45,7 +45,7 @@ export function SettingsTab({ queue }: TabProps) {
       <AttributesForm queue={queue} />
       <TagsForm queue={queue} />
       <PolicyForm queue={queue} />
-      {canChange && <Removal queue={queue} />}
+      {(can('PurgeQueue') || can('DeleteQueue')) && <Removal queue={queue} />}
     </div>
   );
 }
@@ -58,6 +58,7 @@ function fromSeconds(seconds: string | undefined): string {
 function Removal({ queue }: TabProps) {
   const [open, setOpen] = useState<'purge' | 'delete' | undefined>();
   const { route } = useLocation();
+  const can = useCan(queue);
   const close = () => setOpen(undefined);
   const { name, url: QueueUrl } = queue;
   const all = plural(queue.visible + queue.inFlight + queue.delayed, 'message');
@@ -66,12 +67,16 @@ function Removal({ queue }: TabProps) {
       <h2>Purge and delete</h2>
       <p class="muted">Neither can be undone.</p>
       <div class="buttons">
-        <button type="button" class="danger" onClick={() => setOpen('purge')}>
-          Purge
-        </button>
-        <button type="button" class="danger" onClick={() => setOpen('delete')}>
-          Delete the queue
-        </button>
+        {can('PurgeQueue') && (
+          <button type="button" class="danger" onClick={() => setOpen('purge')}>
+            Purge
+          </button>
+        )}
+        {can('DeleteQueue') && (
+          <button type="button" class="danger" onClick={() => setOpen('delete')}>
+            Delete the queue
+          </button>
+        )}
       </div>
       {open === 'purge' && (
         <FormDialog

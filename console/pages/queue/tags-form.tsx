@@ -2,12 +2,12 @@ import { act } from '../../api.ts';
 import { Field } from '../../parts/field.tsx';
 import { Failure } from '../../parts/states.tsx';
 import { useTask } from '../../parts/task.ts';
-import { useCanChange } from '../../session.ts';
+import { useCan } from '../../session.ts';
 import type { TabProps } from './tab.ts';
 
 export function TagsForm({ queue }: TabProps) {
   const { run, isRunning, error } = useTask();
-  const canChange = useCanChange();
+  const can = useCan(queue);
   const QueueUrl = queue.url;
   const tags = Object.entries(queue.tags);
 
@@ -28,13 +28,17 @@ export function TagsForm({ queue }: TabProps) {
     <section>
       <h2>Tags</h2>
       {tags.length === 0 && (
-        <p class="muted">No tags. They have no effect; the tools of their owner read them.</p>
+        <p class="muted">
+          {queue.allowedActions.includes('ListQueueTags')
+            ? 'No tags.'
+            : 'Your access key may not view the tags.'}
+        </p>
       )}
       <ul class="tags">
         {tags.map(([key, value]) => (
           <li key={key} class="tag">
             {key}: {value}
-            {canChange && (
+            {can('UntagQueue') && (
               <button
                 type="button"
                 class="plain"
@@ -47,7 +51,7 @@ export function TagsForm({ queue }: TabProps) {
           </li>
         ))}
       </ul>
-      {canChange && (
+      {can('TagQueue') && (
         <form
           class="row"
           onSubmit={(event) => {

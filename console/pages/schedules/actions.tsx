@@ -44,16 +44,18 @@ export function ActionButtons({ schedule, onChoose }: ActionButtonsProps) {
   const actions = [schedule.status === 'paused' ? 'resume' : 'pause', 'send', 'delete'] as const;
   return (
     <div>
-      {actions.map((action, index) => (
-        <button
-          key={index}
-          type="button"
-          aria-label={`${wording[action].label}: ${schedule.name}`}
-          onClick={() => onChoose({ schedule, action })}
-        >
-          {wording[action].label}
-        </button>
-      ))}
+      {actions
+        .filter((action) => schedule.allowedTasks.includes(action))
+        .map((action, index) => (
+          <button
+            key={index}
+            type="button"
+            aria-label={`${wording[action].label}: ${schedule.name}`}
+            onClick={() => onChoose({ schedule, action })}
+          >
+            {wording[action].label}
+          </button>
+        ))}
     </div>
   );
 }

@@ -16,7 +16,7 @@ import { useRowKeys, useShortcut } from '../../parts/shortcuts.tsx';
 import { Empty, Failure } from '../../parts/states.tsx';
 import { Switch } from '../../parts/switch.tsx';
 import { useTitle } from '../../parts/title.ts';
-import { useCanChange, useEmptyTitle } from '../../session.ts';
+import { useEmptyTitle, useIsReadOnly } from '../../session.ts';
 import { ActionButtons, ActionDialog, type ChosenAction } from './actions.tsx';
 
 const pauseMs = 5000;
@@ -39,7 +39,9 @@ export function SchedulesPage() {
     pauseMs,
   );
   const [chosen, setChosen] = useState<ChosenAction>();
-  const canChange = useCanChange();
+  const isReadOnly = useIsReadOnly();
+  const canChange =
+    !isReadOnly && data?.schedules.some(({ allowedTasks }) => allowedTasks.length > 0);
   const searchField = useRef<HTMLInputElement>(null);
   useShortcut('search', () => searchField.current?.focus());
   return (

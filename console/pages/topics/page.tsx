@@ -8,7 +8,7 @@ import { Pager, useOffset } from '../../parts/pager.tsx';
 import { useRowKeys, useShortcut } from '../../parts/shortcuts.tsx';
 import { Empty, Failure } from '../../parts/states.tsx';
 import { useTitle } from '../../parts/title.ts';
-import { useCanChange, useEmptyTitle } from '../../session.ts';
+import { useCan, useEmptyTitle } from '../../session.ts';
 import { CreateTopic } from './create-topic.tsx';
 import { FilterTester } from './filter-tester.tsx';
 import { limit, pauseMs, Topic } from './topic.tsx';
@@ -26,7 +26,7 @@ export function TopicsPage() {
   );
   const [tested, setTested] = useState<Partial<SubscriptionSummary>>();
   const [isCreating, setIsCreating] = useState(false);
-  const canChange = useCanChange();
+  const canCreate = useCan()('sns:CreateTopic');
   const searchField = useRef<HTMLInputElement>(null);
   useShortcut('search', () => searchField.current?.focus());
   const selected = topic ?? data?.topics[0]?.topicName;
@@ -38,7 +38,7 @@ export function TopicsPage() {
           <button type="button" onClick={() => setTested({})}>
             Test a filter
           </button>
-          {canChange && (
+          {canCreate && (
             <button type="button" class="primary" onClick={() => setIsCreating(true)}>
               Create a topic
             </button>

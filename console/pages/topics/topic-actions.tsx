@@ -4,12 +4,14 @@ import { useFilters } from '../../addresses.ts';
 import { act } from '../../api.ts';
 import { FormDialog } from '../../parts/dialog.tsx';
 import { say } from '../../parts/notices.tsx';
+import { useCan } from '../../session.ts';
 import { Publish } from './publish.tsx';
 import { Subscribe } from './subscribe.tsx';
 
 export function TopicActions(props: { name: string; topic: TopicPage }) {
   const [open, setOpen] = useState<'subscribe' | 'publish'>();
   const { setFilters } = useFilters();
+  const can = useCan(props.topic);
   const close = () => setOpen(undefined);
   const show = (dialog: typeof open) => {
     // Otherwise the page follows the first topic of the list, and a change of order would close the dialog.
@@ -18,12 +20,16 @@ export function TopicActions(props: { name: string; topic: TopicPage }) {
   };
   return (
     <div class="head-actions">
-      <button type="button" onClick={() => show('subscribe')}>
-        Subscribe a queue
-      </button>
-      <button type="button" onClick={() => show('publish')}>
-        Publish a message
-      </button>
+      {can('sns:Subscribe') && (
+        <button type="button" onClick={() => show('subscribe')}>
+          Subscribe a queue
+        </button>
+      )}
+      {can('sns:Publish') && (
+        <button type="button" onClick={() => show('publish')}>
+          Publish a message
+        </button>
+      )}
       {open === 'subscribe' && <Subscribe {...props} onClose={close} />}
       {open === 'publish' && <Publish {...props} onClose={close} />}
     </div>

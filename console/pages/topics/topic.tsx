@@ -13,7 +13,7 @@ import { formatCount, formatDuration, formatTime, none } from '../../format.ts';
 import { useLive } from '../../live.ts';
 import { CopyButton } from '../../parts/copy-button.tsx';
 import { Failure } from '../../parts/states.tsx';
-import { SessionContext, useCanChange } from '../../session.ts';
+import { SessionContext, useCan } from '../../session.ts';
 import { TopicActions, UnsubscribeButton } from './topic-actions.tsx';
 
 export const pauseMs = 5000;
@@ -25,12 +25,12 @@ interface Testable {
 
 export function Topic({ name, onTest }: Testable & { name: string }) {
   const { data, error } = useLive<TopicPage>(withQuery('topics/details', { name, limit }), pauseMs);
-  const canChange = useCanChange();
+  const canUnsubscribe = useCan(data ?? { allowedActions: [] })('sns:Unsubscribe');
   return (
     <div>
       <div class="head">
         <h2>{name}</h2>
-        {data && canChange && <TopicActions name={name} topic={data} />}
+        {data && <TopicActions name={name} topic={data} />}
       </div>
       {error && <Failure error={error} />}
       {data && (
@@ -51,11 +51,16 @@ export function Topic({ name, onTest }: Testable & { name: string }) {
               'Format',
               'Dead-letter queue',
               'Filter',
-              ...(canChange ? ['Actions'] : []),
+              ...(canUnsubscribe ? ['Actions'] : []),
             ]}
             whenEmpty="None. Messages published to this topic are discarded."
             rows={data.subscriptions.map((one) => (
-              <SubscriptionRow key={one.subscriptionArn} subscription={one} onTest={onTest} />
+              <SubscriptionRow
+                key={one.subscriptionArn}
+                subscription={one}
+                canUnsubscribe={canUnsubscribe}
+                onTest={onTest}
+              />
             ))}
           />
           {data.subscriptions.length === limit && (
@@ -110,8 +115,11 @@ function Listing({ title, columns, rows, whenEmpty }: ListingProps) {
   );
 }
 
-function SubscriptionRow({ subscription, onTest }: Testable & { subscription: Subscriber }) {
-  const canChange = useCanChange();
+function SubscriptionRow({
+  subscription,
+  canUnsubscribe,
+  onTest,
+}: Testable & { subscription: Subscriber; canUnsubscribe: boolean }) {
   const { queueAccountId, queueName, deadLetterQueueName, status, filterPolicy } = subscription;
   return (
     <tr>
@@ -145,7 +153,7 @@ function SubscriptionRow({ subscription, onTest }: Testable & { subscription: Su
           </div>
         )}
       </td>
-      {canChange && (
+      {canUnsubscribe && (
         <td>
           <UnsubscribeButton subscription={subscription} />
         </td>

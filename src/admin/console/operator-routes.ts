@@ -1,3 +1,4 @@
+import type { Resource } from '../../access/access.ts';
 import { explainAccess } from '../../access/explain-access.ts';
 import { PolicyError } from '../../access/policy/document.ts';
 import { originOf } from '../../api/http/request-parts.ts';
@@ -6,6 +7,11 @@ import { examineOne, joinFindings } from '../doctor/several-databases.ts';
 import { type ConsoleApp, type ConsoleRouteOptions, withQueue } from './console-app.ts';
 import { type Health, health, type PolicyAnswer, policyAnswer, policyQuestion } from './shapes.ts';
 import { readViewer } from './visibility.ts';
+
+/** Health concerns the whole server, so it is for those who may list the queues of the server's account. */
+export function healthResource({ accountId }: { accountId: string }): Resource {
+  return { accountId, name: '' };
+}
 
 /** Adds the calls for those who look after the server: about the database, and about policies. */
 export function addOperatorRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): void {
@@ -17,8 +23,7 @@ export function addOperatorRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): 
     async (request): Promise<Health> => {
       const { config, engine } = await database();
       const access = accessOf(request);
-      // It is about the server as a whole, so it is for those who may list the queues of the server's account.
-      access.require('ListQueues', { accountId: config.accountId, name: '' });
+      access.require('ListQueues', healthResource(config));
       const viewer = access.user && (await readViewer(engine.databases, access));
       const examinations = await engine.databases.queryAll(({ name, pools }) =>
         examineOne(config.databases && name, { config, pool: pools.requests, viewer }),

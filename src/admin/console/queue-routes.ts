@@ -1,6 +1,7 @@
 import Type from 'typebox';
 import type { Access } from '../../access/access.ts';
 import { queueArn, queueUrl } from '../../sqs/queue-address.ts';
+import { allowedOnQueue } from './allowed-actions.ts';
 import { type ConsoleApp, type ConsoleRouteOptions, isAllowed, withQueue } from './console-app.ts';
 import type { ConsoleDatabase } from './console-database.ts';
 import type { DeadLetterShare } from './dead-letter-shares.ts';
@@ -131,7 +132,11 @@ export function addQueueRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): voi
           sourceQueues: isAllowed(access, 'ListDeadLetterSourceQueues', queue)
             ? await databases.listDeadLetterSourceNames(queue, page)
             : [],
+          allowedActions: allowedOnQueue(access, queue),
           deadLetterQueueDetails: share?.queue ?? null,
+          deadLetterQueueAllowedActions: found.deadLetterQueue
+            ? allowedOnQueue(access, found.deadLetterQueue)
+            : null,
         };
       });
     },

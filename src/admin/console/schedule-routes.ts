@@ -1,38 +1,23 @@
 import Type from 'typebox';
-import type { Resource } from '../../access/access.ts';
 import { loggedOrigin } from '../../api/http/request-parts.ts';
-import type { Engine } from '../../engine/engine.ts';
-import { Topics } from '../../engine/topics/topics.ts';
 import { SqsError } from '../../sqs/errors.ts';
-import {
-  type ConsoleApp,
-  type ConsoleRouteOptions,
-  consoleActor,
-  requireChanges,
-} from './console-app.ts';
+import { type ConsoleApp, type ConsoleRouteOptions, consoleActor, requireChanges } from './console-app.ts';
+import { authorizeTask } from './schedule-permissions.ts';
 import {
   type ScheduleAction,
   type ScheduleList,
-  type ScheduleTarget,
   scheduleAddress,
   scheduleList,
   scheduleQuery,
 } from './schedule-shapes.ts';
 import { changeSchedule, findTarget, listSchedules } from './schedules.ts';
 
-const actions: { action: ScheduleAction; summary: string; sends: boolean }[] = [
-  { action: 'pause', summary: 'Pause a schedule', sends: false },
-  { action: 'resume', summary: 'Resume a schedule, or retry a failing one', sends: true },
-  { action: 'send', summary: "Send a schedule's message now", sends: true },
-  { action: 'delete', summary: 'Delete a schedule', sends: false },
+const actions: { action: ScheduleAction; summary: string }[] = [
+  { action: 'pause', summary: 'Pause a schedule' },
+  { action: 'resume', summary: 'Resume a schedule, or retry a failing one' },
+  { action: 'send', summary: "Send a schedule's message now" },
+  { action: 'delete', summary: 'Delete a schedule' },
 ];
-
-/** Policies have no actions for schedules, so those of the target apply. */
-function permissionsFor({ queueName }: ScheduleTarget): Record<'change' | 'send', string> {
-  return queueName === null
-    ? { change: 'sns:SetTopicAttributes', send: 'sns:Publish' }
-    : { change: 'SetQueueAttributes', send: 'SendMessage' };
-}
 
 export function addScheduleRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): void {
   const { config, database, accessOf } = calls;
@@ -51,7 +36,7 @@ export function addScheduleRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): 
     },
   );
 
-  for (const { action, summary, sends } of actions) {
+  for (const { action, summary } of actions) {
     app.post(
       `/schedules/${action}`,
       { schema: { summary, body: scheduleAddress, response: { 200: Type.Object({}) } } },
@@ -67,11 +52,7 @@ export function addScheduleRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): 
         const { accountId, accessKeyId } = access;
         const key = { accountId, name: request.body.name };
         const target = await findTarget(home, key);
-        const resource = await findResource(engine, accountId, target);
-        access.require(permissionsFor(target).change, resource);
-        if (sends) {
-          access.require(permissionsFor(target).send, resource);
-        }
+        await authorizeTask(engine.databases, access, action, target);
         await changeSchedule(home, { ...key, ...target }, action, consoleActor(request, calls));
         request.log.info(
           { ...loggedOrigin(request), accountId, accessKeyId, action, schedule: key.name },
@@ -81,17 +62,4 @@ export function addScheduleRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): 
       },
     );
   }
-}
-
-/** A schedule outlives its target, which then has neither a policy nor tags. */
-async function findResource(
-  { databases }: Engine,
-  accountId: string,
-  { queueName, topicName }: ScheduleTarget,
-): Promise<Resource> {
-  const address = { accountId, name: queueName ?? topicName ?? '' };
-  const found = await (queueName === null
-    ? new Topics(databases).find(address)
-    : databases.findQueue(address));
-  return found ?? address;
 }

@@ -13,6 +13,8 @@ export const scheduleQuery = Type.Object({
   limit: Type.Integer({ minimum: 1, maximum: 1_000, default: 200 }),
 });
 
+export const scheduleTasks = ['edit', 'pause', 'resume', 'send', 'delete'] as const;
+
 const schedule = Type.Object({
   name: Type.String(),
   /** Null if the server has only one. */
@@ -32,6 +34,8 @@ const schedule = Type.Object({
   /** Runs that were omitted because `missed_runs` is `skip`. */
   skippedRuns: Type.Integer(),
   lastSkippedAt: nullableTime,
+  /** What the caller's policies allow. A read-only console refuses all of it. */
+  allowedTasks: Type.Array(Type.Enum([...scheduleTasks])),
 });
 
 export const scheduleList = Type.Object({
@@ -49,4 +53,5 @@ export type ScheduleQuery = Static<typeof scheduleQuery>;
 export type Schedule = Static<typeof schedule>;
 export type ScheduleList = Static<typeof scheduleList>;
 export type ScheduleTarget = Pick<Schedule, 'queueName' | 'topicName'>;
-export type ScheduleAction = 'pause' | 'resume' | 'send' | 'delete';
+export type ScheduleTask = (typeof scheduleTasks)[number];
+export type ScheduleAction = Exclude<ScheduleTask, 'edit'>;

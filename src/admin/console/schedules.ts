@@ -7,6 +7,7 @@ import { isLocked } from '../../postgres/contention/contention.ts';
 import { type Actor, actingFor } from '../../postgres/stores/actor.ts';
 import { SqsError } from '../../sqs/errors.ts';
 import type { Target } from '../viewer.ts';
+import { allowedTasks } from './schedule-permissions.ts';
 import type {
   Schedule,
   ScheduleAction,
@@ -14,9 +15,18 @@ import type {
   ScheduleQuery,
   ScheduleTarget,
 } from './schedule-shapes.ts';
-import { keepAllowed, keyOfTarget, readViewer } from './visibility.ts';
+import { scheduleTasks } from './schedule-shapes.ts';
+import {
+  forEachInSlices,
+  type KeyViewer,
+  keepAllowed,
+  keyOfTarget,
+  readViewer,
+} from './visibility.ts';
 
-interface ScheduleKey {
+type ListedSchedule = Omit<Schedule, 'allowedTasks'>;
+
+export interface ScheduleKey {
   accountId: string;
   name: string;
 }
@@ -75,10 +85,13 @@ export async function listSchedules(
 ): Promise<ScheduleList> {
   const range = [access.accountId, prefix, prefix + '\u{10ffff}'.repeat(256)];
   const end = offset + limit;
-  const read = (targets?: Target[]): Promise<Schedule[]> =>
+  const read = (targets?: Target[]): Promise<ListedSchedule[]> =>
     readSchedules(databases, { kind, range, limit: end + 1, targets });
-  const keepViewable = async <Item extends Target>(items: Item[]): Promise<Item[]> =>
-    keepAllowed(items, (await readViewer(databases, access, items)).mayView);
+  let viewer: KeyViewer | undefined;
+  const keepViewable = async <Item extends Target>(items: Item[]): Promise<Item[]> => {
+    viewer = await readViewer(databases, access, items);
+    return await keepAllowed(items, viewer.mayView);
+  };
 
   let found = await read();
   if (access.user !== undefined) {
@@ -89,7 +102,14 @@ export async function listSchedules(
       ? await read(await keepViewable(await readTargets(databases, kind, range)))
       : viewable;
   }
-  return { schedules: found.slice(offset, end), hasMore: found.length > end };
+  const schedules: Schedule[] = [];
+  await forEachInSlices(found.slice(offset, end), (schedule) => {
+    const tasks = viewer
+      ? allowedTasks(access, schedule, viewer.resourceOf(schedule))
+      : [...scheduleTasks];
+    schedules.push({ ...schedule, allowedTasks: tasks });
+  });
+  return { schedules, hasMore: found.length > end };
 }
 
 async function readTargets(
@@ -121,17 +141,17 @@ interface Listing {
 async function readSchedules(
   databases: Databases,
   { kind, range, limit, targets }: Listing,
-): Promise<Schedule[]> {
+): Promise<ListedSchedule[]> {
   if (targets?.length === 0) {
     return [];
   }
   const statement = listStatement(kind, targets !== undefined);
   const values = [...range, limit, ...(targets ? [targets.map(keyOfTarget)] : [])];
   const lists = await databases.queryAll(async ({ name, statements }) => {
-    const rows = await statements.run<Omit<Schedule, 'database'>>(statement, values);
+    const rows = await statements.run<Omit<ListedSchedule, 'database'>>(statement, values);
     return rows.map((row) => ({ ...row, database: databases.all.length > 1 ? name : null }));
   });
-  const rank = ({ status, cron }: Schedule) => {
+  const rank = ({ status, cron }: ListedSchedule) => {
     if (kind !== 'all' || status === 'failing') {
       return 0;
     }

@@ -1,7 +1,9 @@
 import Type from 'typebox';
 import type { Access } from '../../access/access.ts';
 import { version } from '../../config/package.ts';
-import type { ConsoleApp, ConsoleRouteOptions } from './console-app.ts';
+import { allowedSomewhere } from './allowed-actions.ts';
+import { type ConsoleApp, type ConsoleRouteOptions, isAllowed } from './console-app.ts';
+import { healthResource } from './operator-routes.ts';
 import { type Session, session, signIn } from './shapes.ts';
 import type { SignIn } from './sign-in.ts';
 
@@ -13,13 +15,16 @@ export function addSessionRoutes(
 ): void {
   const response = { 200: session };
   const describe = async (access: Access | undefined): Promise<Session> => {
-    const { config } = await database();
+    const { config, engine } = await database();
     return {
       needsSignIn: access === undefined,
       userName: userNameOf(access, config.access.rootKey?.accessKeyId),
       accountId: access?.accountId ?? config.accountId,
       region: config.region,
       isReadOnly: config.console === 'read-only',
+      mayViewHealth:
+        access !== undefined && isAllowed(access, 'ListQueues', healthResource(config)),
+      allowedActions: access === undefined ? [] : await allowedSomewhere(engine.databases, access),
       version,
     };
   };

@@ -20,6 +20,9 @@ export const session = Type.Object({
   region: Type.String(),
   /** Whether the console may change nothing. */
   isReadOnly: Type.Boolean(),
+  mayViewHealth: Type.Boolean(),
+  /** The actions for creating, sending and scheduling that policies may allow on at least one queue or topic. */
+  allowedActions: Type.Array(Type.String()),
   version: Type.String(),
 });
 
@@ -86,6 +89,8 @@ export const queueDetails = Type.Object({
   tags: Type.Record(Type.String(), Type.String()),
   /** Names of the queues whose dead-letter queue this is. */
   sourceQueues: Type.Array(Type.String()),
+  /** Which of the actions that the console uses the caller's policies allow. A read-only console refuses more. */
+  allowedActions: Type.Array(Type.String()),
   /** Null whenever `deadLettersWaiting` is. */
   deadLetterQueueDetails: nullable(
     Type.Object({
@@ -96,6 +101,8 @@ export const queueDetails = Type.Object({
       isShared: Type.Boolean(),
     }),
   ),
+  /** Null without a dead-letter queue. */
+  deadLetterQueueAllowedActions: nullable(Type.Array(Type.String())),
 });
 
 /** The figures of one queue over time, the earliest first. */

@@ -6,22 +6,31 @@ import { isAllowed } from './console-app.ts';
 
 const maxBusyMs = 5;
 
-/** Filters in slices, because the console runs inside a server, which thousands of policies must not stall. */
-export async function keepAllowed<Item>(
+/** Works in slices, because the console runs inside a server, which thousands of policies must not stall. */
+export async function forEachInSlices<Item>(
   items: readonly Item[],
-  isItemAllowed: (item: Item) => boolean,
-): Promise<Item[]> {
-  const kept: Item[] = [];
+  work: (item: Item) => void,
+): Promise<void> {
   let startedAtMs = performance.now();
   for (const item of items) {
-    if (isItemAllowed(item)) {
-      kept.push(item);
-    }
+    work(item);
     if (performance.now() - startedAtMs > maxBusyMs) {
       await setImmediate();
       startedAtMs = performance.now();
     }
   }
+}
+
+export async function keepAllowed<Item>(
+  items: readonly Item[],
+  isItemAllowed: (item: Item) => boolean,
+): Promise<Item[]> {
+  const kept: Item[] = [];
+  await forEachInSlices(items, (item) => {
+    if (isItemAllowed(item)) {
+      kept.push(item);
+    }
+  });
   return kept;
 }
 
@@ -41,6 +50,11 @@ export function keyOfTarget({ queueName, topicName }: Target): string {
   return queueName ?? `/${topicName}`;
 }
 
+export interface KeyViewer extends Viewer {
+  /** Returns the queue or topic with its policy and tags. One that does not exist has neither. */
+  resourceOf(target: Target): Resource;
+}
+
 /**
  * Finds out which queues and topics an access key may view, with one statement per database.
  *
@@ -50,7 +64,7 @@ export async function readViewer(
   databases: Databases,
   access: Access,
   targets?: readonly Target[],
-): Promise<Viewer> {
+): Promise<KeyViewer> {
   const { accountId, accessKeyId } = access;
   const lists = await databases.queryAll(({ statements }) =>
     targets === undefined
@@ -64,13 +78,18 @@ export async function readViewer(
           ],
         ),
   );
-  const mayView = ({ queueName, topicName, policy, tags }: Target & Partial<Row>): boolean =>
-    isAllowed(access, queueName === null ? 'sns:GetTopicAttributes' : 'GetQueueAttributes', {
-      accountId,
-      name: queueName ?? topicName ?? '',
-      policy: policy ?? undefined,
-      tags,
-    });
+  const toResource = ({ queueName, topicName, policy, tags }: Target & Partial<Row>): Resource => ({
+    accountId,
+    name: queueName ?? topicName ?? '',
+    policy: policy ?? undefined,
+    tags,
+  });
+  const mayView = (target: Target): boolean =>
+    isAllowed(
+      access,
+      target.queueName === null ? 'sns:GetTopicAttributes' : 'GetQueueAttributes',
+      toResource(target),
+    );
   // If databases share a name, servers use the first one's.
   const found = new Map(
     lists.reverse().flatMap((rows) => rows.map((row) => [keyOfTarget(row), row])),
@@ -81,6 +100,7 @@ export async function readViewer(
   return {
     accountId,
     accessKeyId,
+    resourceOf: (target) => toResource(found.get(keyOfTarget(target)) ?? target),
     mayView: (target) =>
       found.has(keyOfTarget(target))
         ? allowed.has(keyOfTarget(target))

@@ -2,6 +2,7 @@ import Type from 'typebox';
 import { topicArn } from '../../api/sns/arns.ts';
 import { fromDatabaseError, SnsError } from '../../api/sns/errors.ts';
 import { Topics } from '../../engine/topics/topics.ts';
+import { allowedOnTopic } from '../console/allowed-actions.ts';
 import { type ConsoleApp, type ConsoleRouteOptions, isAllowed } from '../console/console-app.ts';
 import { withBacklogs } from './backlogs.ts';
 import { listTopics, readTopicDetails } from './reports.ts';
@@ -75,6 +76,7 @@ export function addTopicRoutes(app: ConsoleApp, { database, accessOf }: ConsoleR
         isFifo: topic.isFifo,
         subscriptions: await withBacklogs(engine.databases, access, subscriptions),
         failedDeliveries,
+        allowedActions: allowedOnTopic(access, topic),
       };
     },
   );

@@ -57,6 +57,8 @@ export const topicPage = Type.Object({
   isFifo: Type.Boolean(),
   subscriptions: Type.Array(subscriber),
   failedDeliveries: Type.Array(failedDelivery),
+  /** Which of the actions that the console uses the caller's policies allow. */
+  allowedActions: Type.Array(Type.String()),
 });
 
 export const filterTest = Type.Object({
