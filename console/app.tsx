@@ -12,7 +12,7 @@ import { SchedulesPage } from './pages/schedules/page.tsx';
 import { SignInPage } from './pages/sign-in.tsx';
 import { TopicsPage } from './pages/topics/page.tsx';
 import { Notices } from './parts/notices.tsx';
-import { Empty, Failure } from './parts/states.tsx';
+import { Empty, Failure, Loading } from './parts/states.tsx';
 import { SessionContext } from './session.ts';
 
 const pauseMs = 10_000;
@@ -25,7 +25,7 @@ export function App() {
   }, [refresh]);
 
   if (session === undefined) {
-    return <main>{error && <Failure error={error} />}</main>;
+    return <main>{error ? <Failure error={error} /> : <Loading />}</main>;
   }
   if (session.needsSignIn) {
     return <SignInPage onSignedIn={refresh} />;

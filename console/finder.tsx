@@ -6,12 +6,13 @@ import { withQuery } from './api.ts';
 import { formatShort } from './format.ts';
 import { useLive } from './live.ts';
 import { Dialog } from './parts/dialog.tsx';
+import { Failure, Loading } from './parts/states.tsx';
 
 /** Finds a queue by a part of its name, with the keyboard alone. */
 export function Finder({ onClose }: { onClose(): void }) {
   const [search, setSearch] = useState('');
   const [chosen, setChosen] = useState(0);
-  const { data } = useLive<QueueList>(withQuery('queues', { search, limit: 12 }));
+  const { data, error } = useLive<QueueList>(withQuery('queues', { search, limit: 12 }));
   const { route } = useLocation();
   const listId = useId();
   const queues = data?.queues ?? [];
@@ -65,6 +66,8 @@ export function Finder({ onClose }: { onClose(): void }) {
           </div>
         ))}
       </div>
+      {error && <Failure error={error} />}
+      <Loading data={data} error={error} />{' '}
       {data?.queues.length === 0 && <p class="muted">No queue has this in its name.</p>}
     </Dialog>
   );

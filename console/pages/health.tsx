@@ -1,6 +1,6 @@
 import type { Health } from '../../src/admin/console/shapes.ts';
 import { useLive } from '../live.ts';
-import { Failure } from '../parts/states.tsx';
+import { Failure, Loading } from '../parts/states.tsx';
 import { useTitle } from '../parts/title.ts';
 
 const pauseMs = 10_000;
@@ -24,6 +24,7 @@ export function HealthPage() {
         </p>
       </div>
       {error && <Failure error={error} />}
+      <Loading data={data} error={error} />
       {data &&
         levels.map(({ level, title, mark }) => {
           const findings = data.findings.filter((finding) => finding.level === level);

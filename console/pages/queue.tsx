@@ -5,7 +5,7 @@ import { queueAddress, root, type Tab, tabs } from '../addresses.ts';
 import { formatCount, formatDeadLetters, formatDuration, formatRate } from '../format.ts';
 import { useLive } from '../live.ts';
 import { useKeys, useShortcut } from '../parts/shortcuts.tsx';
-import { Empty, Failure, NoPeeking } from '../parts/states.tsx';
+import { Empty, Failure, Loading, NoPeeking } from '../parts/states.tsx';
 import { useTitle } from '../parts/title.ts';
 import { mayPeek, useCan } from '../session.ts';
 import { ArchiveTab } from './queue/archive.tsx';
@@ -67,9 +67,13 @@ export function QueuePage() {
         {error.code === 'QueueDoesNotExist' && <LastEvents queueName={name} />}
       </>
     ) : (
-      <div class="head">
-        <h1>{name}</h1>
-      </div>
+      <>
+        {' '}
+        <div class="head">
+          <h1>{name}</h1>
+        </div>
+        <Loading />
+      </>
     );
   }
   const { Content } = pages[tab];

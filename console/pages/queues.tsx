@@ -7,7 +7,7 @@ import { formatCount, formatRate, formatShort } from '../format.ts';
 import { useLive } from '../live.ts';
 import { Pager, useOffset } from '../parts/pager.tsx';
 import { useRowKeys, useShortcut } from '../parts/shortcuts.tsx';
-import { Empty, Failure } from '../parts/states.tsx';
+import { Empty, Failure, Loading } from '../parts/states.tsx';
 import { Switch } from '../parts/switch.tsx';
 import { useTitle } from '../parts/title.ts';
 import { useCan, useEmptyTitle } from '../session.ts';
@@ -99,6 +99,7 @@ export function QueuesPage() {
               }
             />
             {pager}
+            <Loading data={data} error={error} />
           </div>
           {hasNoMatch ? (
             <Empty title="No queue matches">

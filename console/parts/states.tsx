@@ -39,3 +39,12 @@ export function NoPeeking() {
     </Empty>
   );
 }
+
+/** Stands in for a list until its first response or error. */
+export function Loading({ data, error }: { data?: unknown; error?: ApiError | undefined }) {
+  return data === undefined && error === undefined ? (
+    <p class="loading" role="status">
+      Loading…
+    </p>
+  ) : null;
+}

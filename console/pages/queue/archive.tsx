@@ -6,7 +6,7 @@ import { useLive } from '../../live.ts';
 import { FormDialog } from '../../parts/dialog.tsx';
 import { Choice } from '../../parts/field.tsx';
 import { say } from '../../parts/notices.tsx';
-import { Empty, Failure, NoPeeking } from '../../parts/states.tsx';
+import { Empty, Failure, Loading, NoPeeking } from '../../parts/states.tsx';
 import { mayPeek, useCan } from '../../session.ts';
 import { MessagesTab } from './messages.tsx';
 import type { TabProps } from './tab.ts';
@@ -26,6 +26,7 @@ export function ArchiveTab({ queue }: TabProps) {
   return (
     <>
       {error && <Failure error={error} />}
+      <Loading data={archive} error={error} />
       {archive?.retentionSeconds === 0 && (
         <Empty title="The archive is off">
           <p>

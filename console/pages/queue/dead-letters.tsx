@@ -2,7 +2,7 @@ import type { QueueDetails } from '../../../src/admin/console/shapes.ts';
 import { queueAddress, queueNameOf } from '../../addresses.ts';
 import { formatDeadLetters, plural } from '../../format.ts';
 import { useLive } from '../../live.ts';
-import { Empty, Failure } from '../../parts/states.tsx';
+import { Empty, Failure, Loading } from '../../parts/states.tsx';
 import { deadLetterPermissions, mayPeek, useCan } from '../../session.ts';
 import { Reasons } from './dead-letter-reasons.tsx';
 import { Redrive, RedriveOwn } from './redrive.tsx';
@@ -69,7 +69,7 @@ export function DeadLettersTab({ queue }: TabProps) {
 function RedriveAll({ name }: { name: string }) {
   const { data, error } = useLive<QueueDetails>(`queues/${encodeURIComponent(name)}`, pauseMs);
   if (data === undefined) {
-    return error ? <Failure error={error} /> : null;
+    return error ? <Failure error={error} /> : <Loading />;
   }
   return <Redrive queue={data} />;
 }

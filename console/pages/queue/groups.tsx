@@ -12,7 +12,7 @@ import {
 } from '../../format.ts';
 import { useLive } from '../../live.ts';
 import { useRowKeys, useShortcut } from '../../parts/shortcuts.tsx';
-import { Empty, Failure } from '../../parts/states.tsx';
+import { Empty, Failure, Loading } from '../../parts/states.tsx';
 import { Switch } from '../../parts/switch.tsx';
 import type { TabProps } from './tab.ts';
 
@@ -54,6 +54,7 @@ export function GroupsTab({ queue }: TabProps) {
         </div>
       )}
       {error && <Failure error={error} />}
+      <Loading data={data} error={error} />
       {data && groups.length === 0 && (
         <Empty title={isFifo ? 'No message group' : 'No noisy group'}>
           <p>

@@ -5,7 +5,7 @@ import { apiPath, withQuery } from '../../api.ts';
 import { useLive } from '../../live.ts';
 import { SearchProgress } from '../../parts/search.tsx';
 import { useRowKeys, useShortcut } from '../../parts/shortcuts.tsx';
-import { Empty, Failure } from '../../parts/states.tsx';
+import { Empty, Failure, Loading } from '../../parts/states.tsx';
 import { filterOf, useSteps } from '../../search.ts';
 import { deadLetterPermissions, mayPeek, useCan } from '../../session.ts';
 import { MatchingActions, ReplayButton } from './matching-actions.tsx';
@@ -87,6 +87,7 @@ export function MessagesTab({ queue, archive }: TabProps & { archive?: ArchiveSt
         )}
       </MessageFilters>
       {error && <Failure error={error} />}
+      {status === 'running' && !isSearch && <Loading data={steps[0]} />}
       {isSearch && (
         <SearchProgress
           search={search}

@@ -5,7 +5,7 @@ import { withQuery } from '../../api.ts';
 import { formatDuration } from '../../format.ts';
 import { useLive } from '../../live.ts';
 import { Chart } from '../../parts/chart.tsx';
-import { Failure } from '../../parts/states.tsx';
+import { Failure, Loading } from '../../parts/states.tsx';
 import { Switch } from '../../parts/switch.tsx';
 import { Findings } from './findings.tsx';
 import { RetentionWarning } from './retention-warning.tsx';
@@ -47,6 +47,7 @@ export function OverviewTab({ queue }: TabProps) {
         />
       </div>
       {error && <Failure error={error} />}
+      <Loading data={data} error={error} />
       {data && <Charts points={data.points} />}
     </>
   );

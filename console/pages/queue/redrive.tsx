@@ -8,7 +8,7 @@ import { FormDialog } from '../../parts/dialog.tsx';
 import { Choice, Field } from '../../parts/field.tsx';
 import { say } from '../../parts/notices.tsx';
 import { QueueField } from '../../parts/queue-field.tsx';
-import { Failure } from '../../parts/states.tsx';
+import { Failure, Loading } from '../../parts/states.tsx';
 import { useTask } from '../../parts/task.ts';
 import { deadLetterPermissions, mayPeek, useCan } from '../../session.ts';
 import { RepairDialog } from './matching-actions.tsx';
@@ -52,8 +52,9 @@ export function Redrive({ queue }: RedriveProps) {
   const [isOpen, setIsOpen] = useState(false);
   const can = useCan(queue);
   const canSendSomewhere = useCan()('SendMessage');
+  const mayListTasks = queue.allowedActions.includes('ListMessageMoveTasks');
   const { data, error } = useLiveAction<{ Results?: MoveTask[] }>(
-    queue.allowedActions.includes('ListMessageMoveTasks') ? 'ListMessageMoveTasks' : undefined,
+    mayListTasks ? 'ListMessageMoveTasks' : undefined,
     { SourceArn: arn, MaxResults: 5 },
     pauseMs,
   );
@@ -64,7 +65,7 @@ export function Redrive({ queue }: RedriveProps) {
     canSendSomewhere &&
     waiting > 0 &&
     !tasks.some(({ Status }) => Status === 'RUNNING');
-  if (!canStart && !queue.allowedActions.includes('ListMessageMoveTasks')) {
+  if (!canStart && !mayListTasks) {
     return null;
   }
   return (
@@ -79,6 +80,7 @@ export function Redrive({ queue }: RedriveProps) {
         )}
       </div>
       {error && <Failure error={error} />}
+      {mayListTasks && <Loading data={data} error={error} />}
       {data && tasks.length === 0 && (
         <p class="muted">
           {waiting === 0

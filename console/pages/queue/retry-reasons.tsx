@@ -4,7 +4,7 @@ import { queueAddress } from '../../addresses.ts';
 import { formatCount, formatDuration, plural, secondsUntil } from '../../format.ts';
 import { useLive } from '../../live.ts';
 import { useIsNarrow } from '../../parts/media.ts';
-import { Failure } from '../../parts/states.tsx';
+import { Failure, Loading } from '../../parts/states.tsx';
 import { mayPeek, useCan } from '../../session.ts';
 import { RepairDialog } from './matching-actions.tsx';
 
@@ -41,7 +41,7 @@ function ReasonTable({ queue, onRetry }: { queue: QueueDetails; onRetry(filter: 
     pauseMs,
   );
   if (!data?.reasons.length) {
-    return error ? <Failure error={error} /> : null;
+    return error ? <Failure error={error} /> : <Loading data={data} />;
   }
   const groups = data.reasons.toSorted((a, b) => b.count - a.count);
   return (

@@ -13,7 +13,7 @@ import {
 import { useLive } from '../../live.ts';
 import { Pager, useOffset } from '../../parts/pager.tsx';
 import { useRowKeys, useShortcut } from '../../parts/shortcuts.tsx';
-import { Empty, Failure } from '../../parts/states.tsx';
+import { Empty, Failure, Loading } from '../../parts/states.tsx';
 import { Switch } from '../../parts/switch.tsx';
 import { useTitle } from '../../parts/title.ts';
 import { useEmptyTitle, useIsReadOnly } from '../../session.ts';
@@ -75,6 +75,7 @@ export function SchedulesPage() {
         )}
       </div>
       {error && <Failure error={error} />}
+      <Loading data={data} error={error} />
       {data && data.schedules.length > 0 && (
         <div class="scroll">
           <table class="groups schedules">

@@ -6,7 +6,7 @@ import { formatCount, plural } from '../../format.ts';
 import { useLive } from '../../live.ts';
 import { Pager, useOffset } from '../../parts/pager.tsx';
 import { useRowKeys, useShortcut } from '../../parts/shortcuts.tsx';
-import { Empty, Failure } from '../../parts/states.tsx';
+import { Empty, Failure, Loading } from '../../parts/states.tsx';
 import { useTitle } from '../../parts/title.ts';
 import { useCan, useEmptyTitle } from '../../session.ts';
 import { CreateTopic } from './create-topic.tsx';
@@ -57,6 +57,7 @@ export function TopicsPage() {
             onInput={(event) => setFilters({ prefix: event.currentTarget.value, page: undefined })}
           />
           {data && <Pager pageSize={limit} count={data.topics.length} hasMore={data.hasMore} />}
+          <Loading data={data} error={error} />
           {data?.topics.map(({ topicName, subscriptions, failedDeliveries }) => (
             <a
               key={topicName}

@@ -12,7 +12,7 @@ import { withQuery } from '../../api.ts';
 import { formatCount, formatDuration, formatTime, none } from '../../format.ts';
 import { useLive } from '../../live.ts';
 import { CopyButton } from '../../parts/copy-button.tsx';
-import { Failure } from '../../parts/states.tsx';
+import { Failure, Loading } from '../../parts/states.tsx';
 import { SessionContext, useCan } from '../../session.ts';
 import { TopicActions, UnsubscribeButton } from './topic-actions.tsx';
 
@@ -33,6 +33,7 @@ export function Topic({ name, onTest }: Testable & { name: string }) {
         {data && <TopicActions name={name} topic={data} />}
       </div>
       {error && <Failure error={error} />}
+      <Loading data={data} error={error} />
       {data && (
         <>
           <p class="arn">
