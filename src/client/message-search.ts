@@ -86,6 +86,7 @@ export interface DescribedMessage {
   lastErrorAt: string | null;
   errors: DescribedError[];
   reason: string | null;
+  messageKey: string | null;
 }
 
 export function toStoredMessage(message: DescribedMessage): StoredMessage {

@@ -244,6 +244,7 @@ function describeEvents(message: Message): TimelineEvent[] {
 
 function describeMore(message: Message): [string, string][] {
   const pairs: [string, string | null][] = [
+    ['Key', message.messageKey],
     ['Message group', message.messageGroupId],
     ['Deduplication id', message.messageDeduplicationId],
     ['Sequence number', message.sequenceNumber],

@@ -184,6 +184,8 @@ export const message = Type.Object({
   messageGroupId: nullable(Type.String()),
   messageDeduplicationId: nullable(Type.String()),
   sequenceNumber: nullable(Type.String()),
+  /** The archive does not keep it. */
+  messageKey: nullable(Type.String()),
   deadLetterQueueSourceArn: nullable(Type.String()),
   /** The part of receiveCount from before it was dead-lettered. */
   receiveCountOnArrival: count,
