@@ -1,14 +1,26 @@
+import { useState } from 'preact/hooks';
+import { change } from '../../api.ts';
 import { plural } from '../../format.ts';
+import { Choice, Field } from '../../parts/field.tsx';
+import { say } from '../../parts/notices.tsx';
+import { Failure } from '../../parts/states.tsx';
+import { useTask } from '../../parts/task.ts';
+import { useCan } from '../../session.ts';
 import type { TabProps } from './tab.ts';
 
+const unitSeconds = { second: 1, minute: 60, hour: 3600 };
+type Unit = keyof typeof unitSeconds;
+
+/** Returns a rate in the unit in which it reads best. */
+function toUnit(perSecond: number): { count: number; unit: Unit } {
+  const slowUnit = perSecond * 60 >= 1 ? 'minute' : 'hour';
+  const unit = perSecond >= 1 || Number.isInteger(perSecond * 10) ? 'second' : slowUnit;
+  return { count: Number((perSecond * unitSeconds[unit]).toPrecision(7)), unit };
+}
+
 function describeRate(perSecond: number): string {
-  const [count, unit] =
-    perSecond >= 1 || Number.isInteger(perSecond * 10)
-      ? [perSecond, 'second']
-      : perSecond * 60 >= 1
-        ? [perSecond * 60, 'minute']
-        : [perSecond * 3600, 'hour'];
-  return `${Number(count.toPrecision(7)).toLocaleString('en')} per ${unit}`;
+  const { count, unit } = toUnit(perSecond);
+  return `${count.toLocaleString('en')} per ${unit}`;
 }
 
 export function LimitsNotice({
@@ -23,7 +35,91 @@ export function LimitsNotice({
     <p class="notice">
       <b>Limited</b> to {all.join(' and ')}.{' '}
       {limitedBy &&
+        limits[limitedBy] &&
         `The limit of ${limits[limitedBy]} is holding back ${plural(visible, 'message')}.`}
     </p>
+  );
+}
+
+function toValues({ maxInFlight, maxPerSecond }: TabProps['queue']) {
+  const { count, unit } = toUnit(maxPerSecond ?? 0);
+  return {
+    inFlight: String(maxInFlight ?? ''),
+    rate: maxPerSecond === null ? '' : String(count),
+    unit,
+  };
+}
+
+export function LimitsForm({ queue }: TabProps) {
+  // A refresh must not change what somebody is typing.
+  const [saved, setSaved] = useState(() => toValues(queue));
+  const [values, setValues] = useState(saved);
+  const { run, isRunning, error } = useTask();
+  const canChange = useCan(queue)('SetQueueAttributes');
+  const { inFlight, rate, unit } = values;
+
+  // An untouched limit is left out, so that it is neither rounded nor reset after another user's change.
+  const changes = {
+    ...(inFlight !== saved.inFlight && { maxInFlight: inFlight === '' ? null : Number(inFlight) }),
+    ...((rate !== saved.rate || (rate !== '' && unit !== saved.unit)) && {
+      maxPerSecond: rate === '' ? null : Number(rate) / unitSeconds[unit],
+    }),
+  };
+  const save = () =>
+    run(async () => {
+      await change(`queues/${encodeURIComponent(queue.name)}/limits`, changes);
+      setSaved(values);
+      say('Saved the limits.');
+    });
+  return (
+    <section>
+      <h2>Limits</h2>
+      <form
+        onSubmit={(event) => {
+          event.preventDefault();
+          void save();
+        }}
+      >
+        <fieldset class="fields columns" disabled={!canChange}>
+          <Field
+            label="Messages in flight, at most"
+            type="number"
+            min={1}
+            value={inFlight}
+            onInput={(event) => setValues({ ...values, inFlight: event.currentTarget.value })}
+            hint="Across all consumers. Empty: no limit."
+          />
+          <div class="rate">
+            <Field
+              label="Messages received, at most"
+              type="number"
+              min={0}
+              step="any"
+              value={rate}
+              onInput={(event) => setValues({ ...values, rate: event.currentTarget.value })}
+              hint="Empty: no limit."
+            />
+            <Choice
+              label="Per"
+              options={{ second: 'second', minute: 'minute', hour: 'hour' }}
+              value={unit}
+              onChange={(event) =>
+                setValues({ ...values, unit: event.currentTarget.value as Unit })
+              }
+            />
+          </div>
+        </fieldset>
+        {error && <Failure error={error} />}
+        {canChange && (
+          <button
+            type="submit"
+            class="primary"
+            disabled={isRunning || Object.keys(changes).length === 0}
+          >
+            Save limits
+          </button>
+        )}
+      </form>
+    </section>
   );
 }

@@ -8,6 +8,7 @@ import { FormDialog } from '../../parts/dialog.tsx';
 import { say } from '../../parts/notices.tsx';
 import { useCan } from '../../session.ts';
 import { AttributesForm } from './attributes-form.tsx';
+import { LimitsForm } from './limits.tsx';
 import { PolicyForm } from './policy-form.tsx';
 import type { TabProps } from './tab.ts';
 import { TagsForm } from './tags-form.tsx';
@@ -43,6 +44,7 @@ export function SettingsTab({ queue }: TabProps) {
         </dl>
       </section>
       <AttributesForm queue={queue} />
+      <LimitsForm queue={queue} />
       <TagsForm queue={queue} />
       <PolicyForm queue={queue} />
       {(can('PurgeQueue') || can('DeleteQueue')) && <Removal queue={queue} />}

@@ -14,6 +14,7 @@ import type { ConsoleApp, ConsoleRouteOptions } from './console-app.ts';
 import { ConsoleDatabase } from './console-database.ts';
 import { requireOwnHost, requireSameSite } from './cross-site.ts';
 import { addEventRoutes } from './event-routes.ts';
+import { addLimitRoutes } from './limit-routes.ts';
 import { addMessageRoutes } from './message-routes.ts';
 import { openApiOptions, writeDescription } from './openapi.ts';
 import { addOperatorRoutes } from './operator-routes.ts';
@@ -135,6 +136,7 @@ export class Console {
     addSessionRoutes(typed, calls, this.#signIn);
     addQueueRoutes(typed, calls);
     addPauseRoutes(typed, calls);
+    addLimitRoutes(typed, calls);
     addMessageRoutes(typed, calls);
     addRepairRoutes(typed, calls);
     addSearchRoutes(typed, calls);

@@ -113,7 +113,11 @@ export function addQueueRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): voi
         const share = (await findShares(opened, access, [found])).get(found.name);
         return {
           ...summarize(
-            { ...found, ...(await store.readPause(queue.id)) },
+            {
+              ...found,
+              ...(await store.readPause(queue.id)),
+              ...(await store.readLimits(queue.id)),
+            },
             share,
             access,
             baseUrl(request),
