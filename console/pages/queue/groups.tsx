@@ -14,16 +14,20 @@ import { useLive } from '../../live.ts';
 import { useRowKeys, useShortcut } from '../../parts/shortcuts.tsx';
 import { Empty, Failure, Loading } from '../../parts/states.tsx';
 import { Switch } from '../../parts/switch.tsx';
+import { LargestGroups } from './largest-groups.tsx';
 import type { TabProps } from './tab.ts';
 
 const pauseMs = 3000;
 const limit = 100;
 
 export function GroupsTab({ queue }: TabProps) {
+  return queue.type === 'fifo' ? <FifoGroups queue={queue} /> : <LargestGroups queue={queue} />;
+}
+
+function FifoGroups({ queue }: TabProps) {
   useRowKeys();
   const { filters, setFilters } = useFilters();
   const { search, blocked } = filters;
-  const isFifo = queue.type === 'fifo';
   const path = withQuery(`queues/${encodeURIComponent(queue.name)}/groups`, {
     search,
     blocked: blocked && true,
@@ -35,33 +39,27 @@ export function GroupsTab({ queue }: TabProps) {
   const groups = data?.groups ?? [];
   return (
     <>
-      {isFifo && (
-        <div class="tools">
-          <input
-            ref={searchField}
-            type="search"
-            aria-label="Search by message group"
-            placeholder="Search by message group"
-            value={search ?? ''}
-            onInput={(event) => setFilters({ search: event.currentTarget.value })}
-          />
-          <Switch
-            label="Show"
-            options={{ '': 'All', yes: 'Blocked' }}
-            value={blocked ?? ''}
-            onChange={(value) => setFilters({ blocked: value })}
-          />
-        </div>
-      )}
+      <div class="tools">
+        <input
+          ref={searchField}
+          type="search"
+          aria-label="Search by message group"
+          placeholder="Search by message group"
+          value={search ?? ''}
+          onInput={(event) => setFilters({ search: event.currentTarget.value })}
+        />
+        <Switch
+          label="Show"
+          options={{ '': 'All', yes: 'Blocked' }}
+          value={blocked ?? ''}
+          onChange={(value) => setFilters({ blocked: value })}
+        />
+      </div>
       {error && <Failure error={error} />}
       <Loading data={data} error={error} />
       {data && groups.length === 0 && (
-        <Empty title={isFifo ? 'No message group' : 'No noisy group'}>
-          <p>
-            {isFifo
-              ? 'Groups are here as long as they have messages.'
-              : 'No tenant has so many messages that those of others have to go first.'}
-          </p>
+        <Empty title="No message group">
+          <p>Groups are here as long as they have messages.</p>
         </Empty>
       )}
       {groups.length > 0 && (
@@ -69,28 +67,19 @@ export function GroupsTab({ queue }: TabProps) {
           <table class="groups">
             <thead>
               <tr>
-                <th scope="col">{isFifo ? 'Message group' : 'Noisy message group'}</th>
-                {isFifo && (
-                  <>
-                    <th scope="col" class="number">
-                      Messages
-                    </th>
-                    <th scope="col" class="number">
-                      Oldest
-                    </th>
-                    <th scope="col">State</th>
-                  </>
-                )}
+                <th scope="col">Message group</th>
+                <th scope="col" class="number">
+                  Messages
+                </th>
+                <th scope="col" class="number">
+                  Oldest
+                </th>
+                <th scope="col">State</th>
               </tr>
             </thead>
             <tbody>
               {groups.map((group) => (
-                <GroupRow
-                  key={group.messageGroupId}
-                  group={group}
-                  queueName={queue.name}
-                  isFifo={isFifo}
-                />
+                <GroupRow key={group.messageGroupId} group={group} queueName={queue.name} />
               ))}
             </tbody>
           </table>
@@ -108,10 +97,9 @@ export function GroupsTab({ queue }: TabProps) {
 interface GroupRowProps {
   group: MessageGroup;
   queueName: string;
-  isFifo: boolean;
 }
 
-function GroupRow({ group, queueName, isFifo }: GroupRowProps) {
+function GroupRow({ group, queueName }: GroupRowProps) {
   const { messageGroupId, depth, oldestSentAt } = group;
   return (
     <tr>
@@ -120,17 +108,13 @@ function GroupRow({ group, queueName, isFifo }: GroupRowProps) {
           {messageGroupId}
         </a>
       </th>
-      {isFifo && (
-        <>
-          <td class="number">{depth === 1000 ? '1,000 or more' : formatCount(depth)}</td>
-          <td class="number">
-            {oldestSentAt === null ? none : formatDuration(secondsSince(oldestSentAt))}
-          </td>
-          <td>
-            <Blockage group={group} queueName={queueName} />
-          </td>
-        </>
-      )}
+      <td class="number">{depth === 1000 ? '1,000 or more' : formatCount(depth)}</td>
+      <td class="number">
+        {oldestSentAt === null ? none : formatDuration(secondsSince(oldestSentAt))}
+      </td>
+      <td>
+        <Blockage group={group} queueName={queueName} />
+      </td>
     </tr>
   );
 }

@@ -1,6 +1,6 @@
 import type { StatementRunner } from '../../postgres/statements/statement.ts';
 import type { Queue } from '../../postgres/stores/queue-store.ts';
-import type { MessageGroup } from './shapes.ts';
+import type { GroupBacklog, MessageGroup } from './shapes.ts';
 
 /** What a standard queue does not know of its groups. */
 const unknown = {
@@ -58,6 +58,26 @@ export async function listMessageGroups(
     firstReceiveCount: group.first_receive_count,
     oldestSentAt: toText(group.oldest_sent_at),
   }));
+}
+
+export async function listLargestGroups(
+  statements: StatementRunner,
+  { accountId, name }: Queue,
+  limit: number,
+): Promise<GroupBacklog['groups']> {
+  // The argument refers to the setting, which therefore comes first.
+  return await statements.run<GroupBacklog['groups'][number]>(
+    `with account as materialized (select set_config('trunkline.account_id', $1, true), $2::text as queue_name)
+    select
+      message_group_id as "messageGroupId",
+      visible::double precision,
+      in_flight::double precision as "inFlight",
+      delayed::double precision,
+      date_part('epoch', oldest_visible_age) as "oldestVisibleSeconds",
+      is_estimate as "isEstimate"
+    from account, trunkline.group_backlog(account.queue_name, $3)`,
+    [accountId, name, limit],
+  );
 }
 
 function toText(time: Date | null): string | null {

@@ -5,7 +5,7 @@ import { allowedOnQueue } from './allowed-actions.ts';
 import { type ConsoleApp, type ConsoleRouteOptions, isAllowed, withQueue } from './console-app.ts';
 import type { ConsoleDatabase } from './console-database.ts';
 import type { DeadLetterShare } from './dead-letter-shares.ts';
-import { listMessageGroups } from './message-groups.ts';
+import { listLargestGroups, listMessageGroups } from './message-groups.ts';
 import {
   type Selection,
   type SortKey,
@@ -16,6 +16,7 @@ import {
 } from './queue-selection.ts';
 import type { QueueStats } from './queue-stats.ts';
 import {
+  groupBacklog,
   history,
   messageGroups,
   type QueueDetails,
@@ -189,6 +190,26 @@ export function addQueueRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): voi
       const use = { name, actions: ['ReceiveMessage'] };
       return await withQueue(calls, request, use, async (queue) => ({
         groups: await listMessageGroups(queue.home.statements, queue, request.query),
+      }));
+    },
+  );
+
+  app.get(
+    '/queues/:name/group-backlog',
+    {
+      schema: {
+        summary: 'The largest message groups of a queue',
+        params: queuePath,
+        querystring: Type.Object({
+          limit: Type.Integer({ default: 100, minimum: 1, maximum: 1_000 }),
+        }),
+        response: { 200: groupBacklog },
+      },
+    },
+    async (request) => {
+      const use = { name: request.params.name, actions: ['ReceiveMessage'] };
+      return await withQueue(calls, request, use, async (queue) => ({
+        groups: await listLargestGroups(queue.home.statements, queue, request.query.limit),
       }));
     },
   );

@@ -139,6 +139,21 @@ export const messageGroup = Type.Object({
 
 export const messageGroups = Type.Object({ groups: Type.Array(messageGroup) });
 
+/** The largest message groups of a queue, as `group_backlog` returns them. */
+export const groupBacklog = Type.Object({
+  groups: Type.Array(
+    Type.Object({
+      messageGroupId: Type.String(),
+      visible: count,
+      inFlight: count,
+      delayed: count,
+      oldestVisibleSeconds: nullable(seconds),
+      /** Whether the counts come from a sample. */
+      isEstimate: Type.Boolean(),
+    }),
+  ),
+});
+
 const percentiles = nullable(
   Type.Object({ p50: Type.Number(), p95: Type.Number(), p99: Type.Number() }),
 );
@@ -331,6 +346,7 @@ export type QueueDetails = Static<typeof queueDetails>;
 export type History = Static<typeof history>;
 export type MessageGroup = Static<typeof messageGroup>;
 export type MessageGroups = Static<typeof messageGroups>;
+export type GroupBacklog = Static<typeof groupBacklog>;
 export type ArchiveStatus = Static<typeof archiveStatus>;
 export type Message = Static<typeof message>;
 export type Messages = Static<typeof messages>;

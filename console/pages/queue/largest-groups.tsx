@@ -1,0 +1,93 @@
+import type { GroupBacklog, MessageGroups } from '../../../src/admin/console/shapes.ts';
+import { queueAddress } from '../../addresses.ts';
+import { withQuery } from '../../api.ts';
+import { formatCount, formatDuration } from '../../format.ts';
+import { useLive } from '../../live.ts';
+import { useRowKeys } from '../../parts/shortcuts.tsx';
+import { Empty, Failure, Loading } from '../../parts/states.tsx';
+import type { TabProps } from './tab.ts';
+
+type Group = GroupBacklog['groups'][number];
+
+const pauseMs = 5000;
+const limit = 100;
+const columns = ['Visible', 'In flight', 'Delayed', 'Oldest'];
+
+/** The tenants of a standard queue. */
+export function LargestGroups({ queue }: TabProps) {
+  useRowKeys();
+  const path = `queues/${encodeURIComponent(queue.name)}`;
+  const { data, error } = useLive<GroupBacklog>(
+    withQuery(`${path}/group-backlog`, { limit }),
+    pauseMs,
+  );
+  const noisy = useLive<MessageGroups>(
+    queue.noisyGroups > 0 ? `${path}/groups` : undefined,
+    pauseMs,
+  );
+  const noisyIds = new Set(noisy.data?.groups.map(({ messageGroupId }) => messageGroupId));
+  const groups = new Map(data?.groups.map((group) => [group.messageGroupId, group]));
+  // A noisy group need not be among the largest.
+  const ids = data ? [...new Set([...groups.keys(), ...noisyIds])] : [];
+  return (
+    <>
+      {error && <Failure error={error} />}
+      <Loading data={data} error={error} />
+      {data && ids.length === 0 && (
+        <Empty title="No message groups">
+          <p>Send messages with a message group ID to see the backlog of each tenant.</p>
+        </Empty>
+      )}
+      {ids.length > 0 && (
+        <div class="scroll">
+          <table class="groups">
+            <thead>
+              <tr>
+                <th scope="col">Largest groups</th>
+                {columns.map((column) => (
+                  <th key={column} scope="col" class="number">
+                    {column}
+                  </th>
+                ))}
+              </tr>
+            </thead>
+            <tbody>
+              {ids.map((id) => (
+                <tr key={id}>
+                  <th scope="row">
+                    <a href={queueAddress(queue.name, 'messages', { group: id })} data-row>
+                      {id}
+                    </a>
+                    {noisyIds.has(id) && <span class="tag">noisy</span>}
+                  </th>
+                  <Counts group={groups.get(id)} />
+                </tr>
+              ))}
+            </tbody>
+          </table>
+        </div>
+      )}
+      {data?.groups.some(({ isEstimate }) => isEstimate) && (
+        <p class="muted footnote">
+          Counts marked ≈ are estimated from a sample of this large queue. Small groups may be
+          missing.
+        </p>
+      )}
+      {groups.size === limit && <p class="muted footnote">These are the {limit} largest groups.</p>}
+    </>
+  );
+}
+
+function Counts({ group }: { group: Group | undefined }) {
+  return (
+    <>
+      {(['visible', 'inFlight', 'delayed'] as const).map((state) => (
+        <td key={state} class="number">
+          {group?.isEstimate && group[state] > 0 && '≈'}
+          {formatCount(group?.[state] ?? null)}
+        </td>
+      ))}
+      <td class="number">{formatDuration(group?.oldestVisibleSeconds ?? null)}</td>
+    </>
+  );
+}
