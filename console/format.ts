@@ -66,6 +66,8 @@ export function formatLatency(seconds: number): string {
 
 const clock = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeStyle: 'medium' });
 
+export const localZone = clock.resolvedOptions().timeZone;
+
 export function formatTime(time: string | null): string {
   return time === null ? none : clock.format(new Date(time));
 }

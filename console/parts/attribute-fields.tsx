@@ -1,23 +1,39 @@
 import { useState } from 'preact/hooks';
-import { Choice, Field } from './field.tsx';
+import { Choice, Field, TextField } from './field.tsx';
 
 const dataTypes = { String: 'String', Number: 'Number', Binary: 'Binary, in base64' };
 
 interface AttributeFieldsProps {
   moreTypes?: Record<string, string>;
+  initial?:
+    | Record<string, { DataType: string; StringValue?: string; BinaryValue?: string }>
+    | undefined;
   onRemove?(): void;
 }
 
-export function AttributeFields({ moreTypes, onRemove }: AttributeFieldsProps) {
-  const [attributeKeys, setAttributeKeys] = useState<number[]>([]);
+export function AttributeFields({ moreTypes, initial = {}, onRemove }: AttributeFieldsProps) {
+  const entries = Object.entries(initial);
+  const [attributeKeys, setAttributeKeys] = useState([...entries.keys()]);
+  const usedTypes = Object.fromEntries(entries.map(([, { DataType }]) => [DataType, DataType]));
   return (
     <>
       {attributeKeys.map((key) => (
         <fieldset key={key} class="attribute">
           <legend>Attribute</legend>
-          <Field label="Name" name="name" required />
-          <Choice label="Type" name="type" options={{ ...dataTypes, ...moreTypes }} />
-          <Field label="Value" name="value" required />
+          <Field label="Name" name="name" required defaultValue={entries[key]?.[0]} />
+          <Choice
+            label="Type"
+            name="type"
+            options={{ ...usedTypes, ...dataTypes, ...moreTypes }}
+            initial={entries[key]?.[1].DataType}
+          />
+          <TextField
+            label="Value"
+            name="value"
+            required
+            rows={1}
+            defaultValue={entries[key]?.[1].StringValue ?? entries[key]?.[1].BinaryValue}
+          />
           <button
             type="button"
             class="plain"
@@ -32,7 +48,9 @@ export function AttributeFields({ moreTypes, onRemove }: AttributeFieldsProps) {
       ))}
       <button
         type="button"
-        onClick={() => setAttributeKeys([...attributeKeys, (attributeKeys.at(-1) ?? 0) + 1])}
+        onClick={() =>
+          setAttributeKeys([...attributeKeys, Math.max(entries.length, ...attributeKeys) + 1])
+        }
       >
         Add an attribute
       </button>
@@ -49,7 +67,9 @@ export function readAttributeFields(form: FormData): Record<string, unknown> {
     const value = values[index];
     return [
       name,
-      DataType === 'Binary' ? { DataType, BinaryValue: value } : { DataType, StringValue: value },
+      DataType?.startsWith('Binary')
+        ? { DataType, BinaryValue: value }
+        : { DataType, StringValue: value },
     ];
   });
   return Object.fromEntries(attributes);

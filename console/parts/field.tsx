@@ -4,7 +4,7 @@ import type {
   SelectHTMLAttributes,
   TextareaHTMLAttributes,
 } from 'preact';
-import { useId } from 'preact/hooks';
+import { useId, useState } from 'preact/hooks';
 
 interface FieldProps {
   label: string;
@@ -62,13 +62,26 @@ export function TextField({
 export function Choice({
   label,
   options,
+  initial,
   ...select
-}: { label: string; options: Record<string, string> } & SelectHTMLAttributes<HTMLSelectElement>) {
+}: {
+  label: string;
+  options: Record<string, string>;
+  initial?: string | undefined;
+} & SelectHTMLAttributes<HTMLSelectElement>) {
   const id = useId();
+  const [chosen, choose] = useState(initial);
   return (
     <div class="field">
       <label for={id}>{label}</label>
-      <select id={id} {...select}>
+      <select
+        id={id}
+        {...(initial !== undefined && {
+          value: chosen,
+          onChange: (event) => choose(event.currentTarget.value),
+        })}
+        {...select}
+      >
         {Object.entries(options).map(([value, text]) => (
           <option key={value} value={value}>
             {text}

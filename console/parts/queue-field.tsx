@@ -10,7 +10,7 @@ interface QueueFieldProps {
   /** For forms that are read when they are submitted. */
   name?: string;
   /** Only queues of this type are suggested. */
-  type: QueueSummary['type'];
+  type?: QueueSummary['type'];
   defaultValue?: string;
   isOptional?: boolean;
   autofocus?: boolean;

@@ -38,12 +38,18 @@ const wording: Record<ScheduleAction, Record<'label' | 'done' | 'recurring' | 'o
 interface ActionButtonsProps {
   schedule: Schedule;
   onChoose(chosen: ChosenAction): void;
+  onEdit(): void;
 }
 
-export function ActionButtons({ schedule, onChoose }: ActionButtonsProps) {
+export function ActionButtons({ schedule, onChoose, onEdit }: ActionButtonsProps) {
   const actions = [schedule.status === 'paused' ? 'resume' : 'pause', 'send', 'delete'] as const;
   return (
     <div>
+      {schedule.allowedTasks.includes('edit') && (
+        <button type="button" aria-label={`Edit: ${schedule.name}`} onClick={onEdit}>
+          Edit
+        </button>
+      )}
       {actions
         .filter((action) => schedule.allowedTasks.includes(action))
         .map((action, index) => (

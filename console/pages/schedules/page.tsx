@@ -5,6 +5,7 @@ import { withQuery } from '../../api.ts';
 import {
   formatDuration,
   formatTime,
+  localZone,
   none,
   plural,
   secondsSince,
@@ -18,13 +19,13 @@ import { Switch } from '../../parts/switch.tsx';
 import { useTitle } from '../../parts/title.ts';
 import { useEmptyTitle, useIsReadOnly } from '../../session.ts';
 import { ActionButtons, ActionDialog, type ChosenAction } from './actions.tsx';
+import { ScheduleEditor, useTargetKinds } from './editor.tsx';
 
 const pauseMs = 5000;
 const limit = 200;
 /** The API accepts no greater offset. */
 const maxOffset = 10_000;
 const kinds = { all: 'All', recurring: 'Recurring', failing: 'Failing' };
-const localZone = new Intl.DateTimeFormat().resolvedOptions().timeZone;
 const columns = ['Name', 'Sends to', 'Repeats', 'Last run', 'Next run'];
 
 export function SchedulesPage() {
@@ -39,6 +40,9 @@ export function SchedulesPage() {
     pauseMs,
   );
   const [chosen, setChosen] = useState<ChosenAction>();
+  const [edited, setEdited] = useState<{ schedule: Schedule | undefined }>();
+  const [warnings, setWarnings] = useState<string[]>([]);
+  const canCreate = Object.keys(useTargetKinds()).length > 0;
   const isReadOnly = useIsReadOnly();
   const canChange =
     !isReadOnly && data?.schedules.some(({ allowedTasks }) => allowedTasks.length > 0);
@@ -49,7 +53,29 @@ export function SchedulesPage() {
       <div class="head">
         <h1>Schedules</h1>
         <p class="muted">Runs are shown in your time zone, {localZone}.</p>
+        {canCreate && (
+          <button type="button" class="primary" onClick={() => setEdited({ schedule: undefined })}>
+            Create a schedule
+          </button>
+        )}
       </div>
+      {warnings.length > 0 && (
+        <div class="notice warning" role="alert">
+          <div>
+            {warnings.map((warning) => (
+              <p key={warning}>{warning}</p>
+            ))}
+          </div>
+          <button
+            type="button"
+            class="plain"
+            aria-label="Dismiss the warning"
+            onClick={() => setWarnings([])}
+          >
+            ✕
+          </button>
+        </div>
+      )}
       <div class="tools">
         <input
           ref={searchField}
@@ -94,7 +120,11 @@ export function SchedulesPage() {
                   <ScheduleCells schedule={schedule} />
                   {canChange && (
                     <td class="actions">
-                      <ActionButtons schedule={schedule} onChoose={setChosen} />
+                      <ActionButtons
+                        schedule={schedule}
+                        onChoose={setChosen}
+                        onEdit={() => setEdited({ schedule })}
+                      />
                     </td>
                   )}
                 </tr>
@@ -111,11 +141,11 @@ export function SchedulesPage() {
       )}
       {data?.schedules.length === 0 && offset === 0 && (
         <Empty title={prefix || kind !== 'all' ? 'No matching schedules' : emptyTitle}>
-          <p>
-            Create one with <code>trunkline.create_schedule</code>, the library, the command line or
-            the queues file.
-          </p>
+          <p>A schedule sends a message to a queue or topic at a set time, once or repeatedly.</p>
         </Empty>
+      )}
+      {edited && (
+        <ScheduleEditor {...edited} onWarnings={setWarnings} onClose={() => setEdited(undefined)} />
       )}
       {chosen && <ActionDialog {...chosen} onClose={() => setChosen(undefined)} />}
     </>

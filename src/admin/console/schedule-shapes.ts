@@ -49,6 +49,46 @@ export const scheduleAddress = Type.Object({
   database: Type.Optional(Type.String()),
 });
 
+const input = Type.Optional(Type.String({ pattern: storable }));
+
+const messageAttributes = Type.Record(
+  Type.String(),
+  Type.Object({
+    DataType: Type.String({ pattern: storable }),
+    StringValue: input,
+    BinaryValue: input,
+  }),
+  { propertyNames: Type.String({ pattern: storable }) },
+);
+
+/** What defines a schedule, as `create_schedule` takes it. The database validates the values. */
+export const scheduleFields = Type.Object({
+  queueName: input,
+  topicName: input,
+  cron: input,
+  timeZone: input,
+  missedRuns: input,
+  sendAt: Type.Optional(time),
+  messageBody: input,
+  messageGroupId: input,
+  subject: input,
+  messageAttributes: Type.Optional(messageAttributes),
+});
+
+export const scheduleRequest = Type.Object({
+  ...scheduleAddress.properties,
+  ...scheduleFields.properties,
+});
+
+export const storedSchedule = Type.Object({ nextRunAt: time, warnings: Type.Array(Type.String()) });
+
+export const cronQuery = Type.Object({ cron: Type.String({ pattern: storable }), timeZone: input });
+
+export const cronTimes = Type.Object({ times: Type.Array(time), warning: nullableString });
+
+export type ScheduleFields = Static<typeof scheduleFields>;
+export type StoredSchedule = Static<typeof storedSchedule>;
+export type CronTimes = Static<typeof cronTimes>;
 export type ScheduleQuery = Static<typeof scheduleQuery>;
 export type Schedule = Static<typeof schedule>;
 export type ScheduleList = Static<typeof scheduleList>;

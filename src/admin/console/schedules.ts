@@ -210,16 +210,20 @@ export async function changeSchedule(
   }
 }
 
-function scheduleDoesNotExist(name: string): SqsError {
+export function scheduleDoesNotExist(name: string): SqsError {
   return new SqsError('ResourceNotFoundException', `The schedule ${name} does not exist.`);
 }
 
-function explain(error: unknown): unknown {
+export function explain(error: unknown): unknown {
   if (isLocked(error)) {
     return new SqsError(
       'ServiceUnavailable',
       'Another transaction has locked the schedule or its message group. Try again.',
     );
+  }
+  // ISO 8601 allows years and offsets that PostgreSQL does not.
+  if (error instanceof DatabaseError && /^2200[789]$/.test(error.code ?? '')) {
+    return new SqsError('InvalidParameterValue', `The time is not valid: ${error.message}.`);
   }
   // The schedule's creator may no longer send.
   return error instanceof DatabaseError && error.code === '42501'

@@ -34,7 +34,7 @@ export async function homeForSchedule(
   databases: Databases,
   accountId: string,
   topicName: string | undefined,
-  present: LocatedSchedule | undefined,
+  present: Pick<LocatedSchedule, 'home'> | undefined,
 ): Promise<QueueDatabase> {
   if (topicName === undefined) {
     return present?.home ?? databases.main;

@@ -18,13 +18,34 @@ export function watchWarnings(pool: Pool): () => SqlWarning[] {
       return;
     }
     watched.add(client);
-    client.on('notice', ({ code = '', message, hint }) => {
-      // The severity is translated, but the class 00 of mere notices is not.
-      if (!code.startsWith('00')) {
-        const text = [message, hint].filter(Boolean).join(' ');
-        warnings.push({ text, isAboutMaintenance: code === '55000' });
-      }
-    });
+    client.on('notice', collectInto(warnings));
   });
   return () => warnings.splice(0);
+}
+
+/** Runs work on a connection that others also use, and returns its result with its own warnings. */
+export async function withWarnings<Result>(
+  client: PoolClient,
+  work: () => Promise<Result>,
+): Promise<{ result: Result; warnings: SqlWarning[] }> {
+  const warnings: SqlWarning[] = [];
+  const collect = collectInto(warnings);
+  client.on('notice', collect);
+  try {
+    return { result: await work(), warnings };
+  } finally {
+    client.off('notice', collect);
+  }
+}
+
+type Notice = Record<'code' | 'message' | 'hint', string | undefined>;
+
+function collectInto(warnings: SqlWarning[]): (notice: Notice) => void {
+  return ({ code = '', message, hint }) => {
+    // The severity is translated, but the class 00 of mere notices is not.
+    if (!code.startsWith('00')) {
+      const text = [message, hint].filter(Boolean).join(' ');
+      warnings.push({ text, isAboutMaintenance: code === '55000' });
+    }
+  };
 }
