@@ -1,14 +1,15 @@
-import { it } from 'vitest';
+import { expect, it } from 'vitest';
 import { hasBrowser, useBrowser } from '../../support/browser.ts';
 import { useDatabase } from '../../support/database.ts';
 import { receiveOne, send } from '../../support/sql-api-calls.ts';
+import { openConsole } from './console-port.ts';
 import { consoleUrl, createQueue } from './pages.ts';
 
 const database = useDatabase();
 const { pool } = database;
 const browser = useBrowser();
 
-it.skipIf(!hasBrowser)('shows the limits of a queue, and which one holds its backlog', async () => {
+it.skipIf(!hasBrowser)('shows which limit holds a backlog, and edits the limits', async () => {
   await createQueue(pool, 'mail');
   await pool.query(`select trunkline.set_queue_limits('mail', 10, 2 / 3600.0)`);
   for (const body of ['one', 'two', 'three']) {
@@ -23,4 +24,23 @@ it.skipIf(!hasBrowser)('shows the limits of a queue, and which one holds its bac
       'Limited to 10 in flight and 2 per hour. The limit of 2 per hour is holding back 2 messages.',
     )
     .waitFor();
+
+  await page.getByRole('link', { name: 'Settings' }).click();
+  await page.getByLabel('Messages in flight, at most').fill('');
+  await page.getByLabel('Per', { exact: true }).selectOption('minute');
+  await page.getByRole('button', { name: 'Save limits' }).click();
+  await page.getByText('Limited to 2 per minute.').waitFor();
+});
+
+it('keeps an omitted limit, and removes one only for null', async () => {
+  await createQueue(pool, 'sms');
+  const call = await openConsole(database);
+  const set = (body: object) => call('queues/sms/limits', { body });
+  await set({ maxInFlight: 5, maxPerSecond: 0.5 });
+  for (const maxInFlight of [undefined, '', false, 0, 1.5, 1e30, -2147483648]) {
+    expect((await set({ maxInFlight })).status).toBe(400);
+  }
+  const readOnly = await openConsole(database, { console: 'read-only' });
+  expect((await readOnly('queues/sms/limits', { body: { maxInFlight: 1 } })).status).toBe(403);
+  expect((await set({ maxPerSecond: null })).body).toEqual({ maxInFlight: 5, maxPerSecond: null });
 });

@@ -38,6 +38,59 @@ it.runIf(hasBrowser)('shows schedules, and pauses, resumes, sends and deletes th
   await page.getByText('No matching schedules').waitFor();
 });
 
+it.runIf(hasBrowser)('creates a schedule, and edits only the changed fields', async () => {
+  await createSchedules(database.pool);
+  const page = await browser.open(`${await consoleUrl(database)}schedules`);
+  const dialog = page.getByRole('dialog');
+  const fill = (label: string, value: string) =>
+    dialog.getByLabel(label, { exact: true }).fill(value);
+  const stored = async () =>
+    (await database.pool.query(`select * from trunkline.schedules where name = 'digest'`)).rows[0];
+  await page.getByRole('button', { name: 'Create a schedule' }).click();
+  await fill('Schedule name', 'digest');
+  await fill('Queue', 'mail');
+  await fill('Body', 'run');
+  await fill('Cron expression', '0 25 * * *');
+  await dialog.getByText(/is invalid/).waitFor();
+  await fill('Cron expression', '0 6 * * *');
+  await dialog.getByText(/Next runs/).waitFor();
+  await expectNoBarriers(page);
+  await dialog.getByRole('button', { name: 'Create schedule' }).click();
+  await page.getByRole('alert').getByText('digest: Maintenance is overdue').waitFor();
+
+  const attributes = { a: { DataType: 'String.x', StringValue: 'one\r\ntwo' } };
+  await database.pool.query(
+    `select trunkline.update_schedule('digest', message_body => $1::text, message_attributes => $2::jsonb, missed_runs => 'skip', message_group_id => 'g')`,
+    ['a\r\nb', attributes],
+  );
+  await page.getByRole('button', { name: 'Edit: digest' }).click();
+  await fill('Time zone', 'Asia/Tokyo');
+  await fill('Message group', '');
+  await dialog.getByRole('button', { name: 'Save' }).click();
+  await page.getByText('Saved digest. Next run').waitFor();
+  expect(await stored()).toMatchObject({
+    time_zone: 'Asia/Tokyo',
+    group_id: null,
+    cron: '0 6 * * *',
+    missed_runs: 'skip',
+    body: 'a\r\nb',
+    attributes,
+  });
+
+  await page.getByRole('button', { name: 'Edit: digest' }).click();
+  await dialog.getByLabel('Sends to').selectOption('topic');
+  await fill('Topic', 'events');
+  await dialog.getByLabel('Runs', { exact: true }).selectOption('once');
+  await fill('Send at', '2099-01-02T03:04');
+  await dialog.getByRole('button', { name: 'Save' }).click();
+  await page.getByText(/Saved digest.*2099/).waitFor();
+  expect(await stored()).toMatchObject({
+    topic_name: 'events',
+    cron: null,
+    due_at: new Date('2099-01-02T03:04'),
+  });
+});
+
 it.runIf(hasBrowser)('marks overdue schedules and skipped runs', async () => {
   await createSchedules(database.pool);
   await database.pool.query(`

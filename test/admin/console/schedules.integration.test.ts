@@ -59,6 +59,37 @@ it('pauses, resumes, sends and deletes', async () => {
   expect(namesIn(await call('schedules'))).toEqual(['orphan', 'monthly']);
 });
 
+it('creates a schedule, but never replaces one', async () => {
+  const call = await openConsole(database);
+  const body = { name: 'new', queueName: 'mail', cron: '*/7 * * * *', messageBody: 'first' };
+  const create = (changes: object) => call('schedules/create', { body: { ...body, ...changes } });
+  const results = await Promise.all([create({}), create({})]);
+  expect(results.map(({ status }) => status).sort()).toEqual([200, 400]);
+  expect(results.find(({ status }) => status === 200)?.body.warnings).toContainEqual(
+    expect.stringContaining('Maintenance is overdue'),
+  );
+  expect((await create({ messageBody: 'second' })).body.message).toContain('already exists');
+  expect((await call('schedules/fields?name=new')).body.messageBody).toBe('first');
+
+  for (const changes of [
+    { cron: '61 * * * *' },
+    { timeZone: 'Mars/Olympus' },
+    { topicName: 'events' },
+    { queueName: undefined },
+    { queueName: 'missing' },
+    { queueName: undefined, topicName: 'missing' },
+    { messageBody: undefined },
+    { messageBody: '\0' },
+    { messageAttributes: { a: { DataType: 'Binary', BinaryValue: '%' } } },
+    { cron: undefined, sendAt: '0000-01-01T00:00:00Z' },
+    { cron: undefined, sendAt: '2030-01-01T00:00:00+23:00' },
+  ]) {
+    const { status } = await create({ name: 'bad', ...changes });
+    expect([400, 404], JSON.stringify(changes)).toContain(status);
+  }
+  expect(namesIn(await call('schedules?prefix=bad'))).toEqual([]);
+});
+
 it('says why an action failed', async () => {
   const call = await openConsole(database);
   const send = async (body: object) => (await call('schedules/send', { body })).body;
@@ -89,7 +120,7 @@ it('refuses changes in a read-only console, and from other sites', async () => {
   const body = { name: 'nightly' };
   const headers = { origin: 'https://example.com', 'sec-fetch-site': 'cross-site' };
   expect((await readOnly('schedules')).status).toBe(200);
-  for (const action of actions) {
+  for (const action of [...actions, 'create', 'update']) {
     expect((await readOnly(`schedules/${action}`, { body })).body.message).toContain('read-only');
     expect((await call(`schedules/${action}`, { body, headers })).status).toBe(403);
   }
@@ -129,6 +160,20 @@ it("applies the key's account, and its permissions on the target", async () => {
   expect(namesIn(await call('schedules', { headers: stranger }))).toEqual([]);
   expect(namesIn(await call('schedules', { headers: operator }))).toEqual(['nightly']);
   expect(namesIn(await call('schedules', { headers: publisher }))).toEqual(['monthly']);
+  const editor = await signIn({ Action: 'sqs:*', Resource: 'arn:aws:sqs:*:*:reports' });
+  const post = async (action: string, body: object, headers: Record<string, string>) =>
+    (await call(`schedules/${action}`, { body: { name: 'nightly', ...body }, headers })).status;
+  const tasks = async (headers: Record<string, string>) =>
+    (await call('schedules', { headers })).body.schedules[0].allowedTasks;
+  expect(await tasks(operator)).toEqual(['pause', 'delete']);
+  expect(await tasks(editor)).toEqual(['edit', ...actions]);
+  expect((await call('schedules/fields?name=nightly', { headers: operator })).status).toBe(403);
+  expect(await post('update', { cron: '@daily' }, operator)).toBe(403);
+  expect(await post('update', { queueName: 'mail' }, editor)).toBe(403);
+  expect(await post('update', { name: reminder, queueName: 'reports' }, editor)).toBe(403);
+  expect(await post('update', { cron: '@daily' }, editor)).toBe(200);
+  const fields = { name: 'other', cron: '@daily', messageBody: 'a' };
+  expect(await post('create', { ...fields, queueName: 'mail' }, editor)).toBe(403);
   expect(await statuses('monthly', operator)).toEqual([403, 403, 403, 403]);
   expect(await statuses('nightly', operator)).toEqual([200, 403, 403, 200]);
   expect(await statuses('monthly', publisher)).toEqual([200, 200, 200, 200]);

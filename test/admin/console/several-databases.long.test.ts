@@ -41,3 +41,17 @@ it("shows the backlog of a subscriber in another database than the topic's", asy
     { status: 'active', backlog: { visible: 1 } },
   ]);
 });
+
+it('creates a schedule for a queue in another database', async () => {
+  await second.pool.query(`select trunkline.create_queue('remote')`);
+  const call = await open();
+  const body = { name: 'remote', queueName: 'remote', cron: '@daily', messageBody: 'run' };
+  expect((await call('schedules/create', { body })).status).toBe(200);
+  expect((await call('schedules?prefix=remote')).body.schedules).toMatchObject([
+    { database: 'main' },
+  ]);
+  await second.pool.query(
+    `select trunkline.create_schedule('taken', queue_name => 'remote', message_body => 'run', cron => '@daily')`,
+  );
+  expect((await call('schedules/create', { body: { ...body, name: 'taken' } })).status).toBe(400);
+});

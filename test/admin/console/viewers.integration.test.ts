@@ -1,0 +1,118 @@
+import type { Page } from 'playwright-core';
+import { beforeAll, expect, it } from 'vitest';
+import { encryptionKey, policyOf, rootKey, TestKeys } from '../../access/access-keys.ts';
+import { hasBrowser, useBrowser } from '../../support/browser.ts';
+import { useDatabase } from '../../support/database.ts';
+import { openConsole } from './console-port.ts';
+import { consoleUrl, createQueue } from './pages.ts';
+
+const database = useDatabase();
+const { pool } = database;
+const browser = useBrowser();
+const keys = new TestKeys(database);
+const access = { rootKey, encryptionKeys: [encryptionKey] as const, isOpenWithoutKeys: false };
+
+beforeAll(async () => {
+  await createQueue(pool, 'failed');
+  await createQueue(pool, 'mail', {
+    RedrivePolicy: {
+      deadLetterTargetArn: 'arn:aws:sqs:us-east-1:000000000000:failed',
+      maxReceiveCount: 5,
+    },
+  });
+  await pool.query(`
+    select trunkline.set_archive_retention('mail', 86400);
+    select trunkline.send_message('mail', 'dead');
+    select trunkline.dead_letter_message('mail', receipt_handle, 'Bounced') from trunkline.receive_message('mail');
+    select trunkline.send_keyed_message('mail', message_body => 'welcome', message_group_id => 'acme', message_key => 'user-7');
+    select trunkline.fail_message('mail', receipt_handle, 'Timeout', 3600) from trunkline.receive_message('mail');
+    select trunkline.create_topic('events');
+    select trunkline.subscribe('events', 'mail');
+    select trunkline.create_schedule('nightly', queue_name => 'mail', message_body => 'run', cron => '@daily')`);
+});
+
+/** Pages, each with a text that appears once it has loaded. */
+const pages = {
+  '': 'failed',
+  'queues/mail': 'Timeout',
+  'queues/mail/messages?id=2': 'user-7',
+  'queues/mail/groups': 'acme',
+  'queues/mail/dead-letters': 'Bounced',
+  'queues/mail/archive': 'The archive has no messages',
+  'queues/mail/settings': 'Limits',
+  topics: 'envelope',
+  schedules: 'nightly',
+};
+
+const changes =
+  /^(Add|Ask|Change|Create|Delete|Discard|Edit|Expedite|Move|Pause|Publish|Purge|Receive|Redrive|Replay|Retry now|Save|Send|Subscribe|Unsubscribe)\b/;
+
+async function findButtons(page: Page, url: string): Promise<string[]> {
+  const found = new Set<string>();
+  for (const [path, text] of Object.entries(pages)) {
+    await page.goto(url + path);
+    await page.getByRole('main').getByText(text).first().waitFor();
+    await page.getByText('Loading…').first().waitFor({ state: 'detached' });
+    for (const label of await page.getByRole('button', { name: changes }).allInnerTexts()) {
+      found.add(label);
+    }
+  }
+  return [...found].sort();
+}
+
+it.runIf(hasBrowser)('offers a key only the changes that it may make', async () => {
+  const url = await consoleUrl(database, { access });
+  const key = await keys.issue(
+    policyOf({
+      Action: [
+        'sqs:Get*',
+        'sqs:List*',
+        'sqs:ReceiveMessage',
+        'sqs:PurgeQueue',
+        'sns:Get*',
+        'sns:List*',
+      ],
+      Resource: '*',
+    }),
+  );
+  const page = await browser.open(url);
+  await page.request.post(`${url}api/session`, { data: key });
+  expect(await findButtons(page, url)).toEqual(['Purge', 'Receive']);
+});
+
+it('finds what a key may do on some queue, by its own policy or that of a queue', async () => {
+  const call = await openConsole(database, { access });
+  const allowed = async (...statements: Record<string, unknown>[]) =>
+    (await call('session', { body: await keys.issue(policyOf(...statements)) })).body
+      .allowedActions;
+  const viewing = { Action: 'sqs:Get*', Resource: '*' };
+  expect(await allowed(viewing)).toEqual([]);
+  expect(
+    await allowed(
+      { Action: 'sqs:*', Resource: 'arn:aws:sqs:*:*:team-*' },
+      { Effect: 'Deny', Action: 'sqs:SetQueueAttributes', Resource: '*' },
+      { Effect: 'Deny', Action: 'sqs:CreateQueue', Resource: 'arn:aws:sqs:*:*:team-x' },
+    ),
+  ).toEqual(['CreateQueue', 'SendMessage']);
+  await createQueue(pool, 'inbox', {
+    Policy: policyOf({
+      Principal: { AWS: 'arn:aws:iam::000000000000:user/ann' },
+      Action: 'sqs:SendMessage',
+      Resource: '*',
+    }),
+  });
+  expect(await allowed(viewing)).toEqual(['SendMessage']);
+});
+
+it.runIf(hasBrowser)('shows that a list is loading', async () => {
+  const url = await consoleUrl(database, { access });
+  const page = await browser.open(url);
+  await page.request.post(`${url}api/session`, { data: rootKey });
+  await page.route(/api\/(queues\?|topics|schedules|health|queues\/mail\/)/, () => {});
+  await page.goto(`${url}queues/mail`);
+  for (const name of ['Messages', 'Groups', 'Archive', 'Queues', 'Topics', 'Schedules', 'Health']) {
+    await page.getByRole('navigation').getByRole('link', { name }).click();
+    await page.locator('[aria-current=page]', { hasText: name }).waitFor();
+    await page.getByRole('status').getByText('Loading…').first().waitFor();
+  }
+});
