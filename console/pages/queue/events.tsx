@@ -5,7 +5,7 @@ import { withQuery } from '../../api.ts';
 import { formatDuration, formatTime, secondsSince } from '../../format.ts';
 import { useLive } from '../../live.ts';
 import { Pager, useOffset } from '../../parts/pager.tsx';
-import { Empty, Failure } from '../../parts/states.tsx';
+import { Empty, Failure, Loading } from '../../parts/states.tsx';
 import type { TabProps } from './tab.ts';
 
 const pauseMs = 5000;
@@ -74,11 +74,7 @@ export function EventsTab({ queue }: TabProps) {
         </select>
       </div>
       {error && <Failure error={error} />}
-      {!data && !error && (
-        <p class="muted" role="status">
-          Loading events…
-        </p>
-      )}
+      <Loading data={data} error={error} />
       {data?.events.length === 0 && offset === 0 && (
         <Empty title="No events">
           <p>Changes to settings, pauses, purges and repairs appear here.</p>

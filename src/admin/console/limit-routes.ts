@@ -3,6 +3,7 @@ import { invalidParameter } from '../../sqs/errors.ts';
 import {
   type ConsoleApp,
   type ConsoleRouteOptions,
+  consoleActor,
   logChange,
   requireChanges,
   withQueue,
@@ -37,7 +38,7 @@ export function addLimitRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): voi
       };
       const use = { name: request.params.name, actions: ['SetQueueAttributes'] };
       return await withQueue(calls, request, use, async (queue) => {
-        await queue.home.store.setLimits(queue.id, limits);
+        await queue.home.store.setLimits(queue.id, limits, consoleActor(request, calls));
         logChange(request, calls, queue, limits, 'The limits of a queue were set.');
         return await queue.home.store.readLimits(queue.id);
       });

@@ -1,6 +1,7 @@
 import type { PoolClient } from 'pg';
 import { Trunkline } from '../../client/index.ts';
 import type { QueueDatabase } from '../../engine/queue-database.ts';
+import { type Actor, actingFor } from '../../postgres/stores/actor.ts';
 import { SqsError } from '../../sqs/errors.ts';
 import { withWarnings } from '../schedules/sql-warnings.ts';
 import type { ScheduleFields, ScheduleTarget, StoredSchedule } from './schedule-shapes.ts';
@@ -43,8 +44,9 @@ export function createSchedule(
   home: QueueDatabase,
   key: ScheduleKey,
   fields: ScheduleFields,
+  actor: Actor,
 ): Promise<StoredSchedule> {
-  return store(home, 'create_schedule', key, fields, async (client) => {
+  return store(home, 'create_schedule', key, fields, actor, async (client) => {
     const values = [key.accountId, key.name];
     // Claiming the name waits for a concurrent creation, and makes later ones wait.
     await client.query(
@@ -69,9 +71,10 @@ export function updateSchedule(
   home: QueueDatabase,
   present: ScheduleKey & ScheduleTarget,
   fields: ScheduleFields,
+  actor: Actor,
 ): Promise<StoredSchedule> {
   const { accountId, name, queueName, topicName } = present;
-  return store(home, 'update_schedule', present, fields, async (client) => {
+  return store(home, 'update_schedule', present, fields, actor, async (client) => {
     const { rowCount } = await client.query(
       `select from trunkline.schedules where ${hasKeyAndTarget} for update`,
       [accountId, name, queueName, topicName],
@@ -87,13 +90,17 @@ async function store(
   functionName: 'create_schedule' | 'update_schedule',
   { accountId, name }: ScheduleKey,
   fields: ScheduleFields,
+  actor: Actor,
   lock: (client: PoolClient) => Promise<void>,
 ): Promise<StoredSchedule> {
   const work = async (client: PoolClient): Promise<StoredSchedule> => {
     await client.query('set transaction isolation level read committed');
     await client.query(
-      `select set_config('trunkline.account_id', $1, true), trunkline._limit_lock_waits(500)`,
-      [accountId],
+      ...actingFor(
+        actor,
+        `select set_config('trunkline.account_id', $1, true), trunkline._limit_lock_waits(500)`,
+        [accountId],
+      ),
     );
     await lock(client);
     const { result, warnings } = await withWarnings(client, () =>

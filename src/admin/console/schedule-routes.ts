@@ -6,7 +6,12 @@ import type { QueueDatabase } from '../../engine/queue-database.ts';
 import type { Databases } from '../../engine/routing/databases.ts';
 import { SqsError } from '../../sqs/errors.ts';
 import { homeForSchedule, otherDatabaseProblem } from '../schedules/schedule-homes.ts';
-import { type ConsoleApp, type ConsoleRouteOptions, consoleActor, requireChanges } from './console-app.ts';
+import {
+  type ConsoleApp,
+  type ConsoleRouteOptions,
+  consoleActor,
+  requireChanges,
+} from './console-app.ts';
 import { createSchedule, nameIsTaken, readFields, updateSchedule } from './schedule-edits.ts';
 import { authorizeTask } from './schedule-permissions.ts';
 import {
@@ -152,7 +157,7 @@ export function addScheduleRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): 
         }
       }
       await makeReachable(databases, home, key.accountId, target);
-      const stored = await createSchedule(home, key, request.body);
+      const stored = await createSchedule(home, key, request.body, consoleActor(request, calls));
       log(request, 'create', key.name);
       return stored;
     },
@@ -174,7 +179,12 @@ export function addScheduleRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): 
         }
         await makeReachable(databases, home, accountId, target);
       }
-      const stored = await updateSchedule(home, schedule, request.body);
+      const stored = await updateSchedule(
+        home,
+        schedule,
+        request.body,
+        consoleActor(request, calls),
+      );
       log(request, 'update', schedule.name);
       return stored;
     },

@@ -172,6 +172,10 @@ it("applies the key's account, and its permissions on the target", async () => {
   expect(await post('update', { queueName: 'mail' }, editor)).toBe(403);
   expect(await post('update', { name: reminder, queueName: 'reports' }, editor)).toBe(403);
   expect(await post('update', { cron: '@daily' }, editor)).toBe(200);
+  const events = await call('queues/reports/events?action=update_schedule', { headers: editor });
+  expect(events.body.events).toMatchObject([
+    { actor: expect.stringContaining('ann'), source: 'console' },
+  ]);
   const fields = { name: 'other', cron: '@daily', messageBody: 'a' };
   expect(await post('create', { ...fields, queueName: 'mail' }, editor)).toBe(403);
   expect(await statuses('monthly', operator)).toEqual([403, 403, 403, 403]);
