@@ -148,6 +148,11 @@ function Row({ queue, isNarrow, rowIndex }: RowProps) {
         {(queue.maxInFlight ?? queue.maxPerSecond) !== null && (
           <span class="tag">{queue.limitedBy === null ? 'has a limit' : 'at its limit'}</span>
         )}
+        {queue.unattendedSeconds !== null && (
+          <span class="stuck tag" title="Messages are ready, but nobody receives them">
+            unattended
+          </span>
+        )}
         {queue.stuckGroupId !== null && (
           <a
             class="stuck tag"

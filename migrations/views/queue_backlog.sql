@@ -12,7 +12,11 @@ select
   trunkline._report_dead_letters_waiting(queue.dead_letter_target_arn) as dead_letters_waiting,
   (backlog.rates).in_per_minute,
   (backlog.rates).out_per_minute,
-  (backlog.rates).estimated_drain_time,
+  case
+    when (backlog.rates).estimated_drain_time is null then null
+    when (backlog.rates).estimated_drain_time = interval '0' then interval '0'
+    when trunkline._report_is_draining(queue.id, statement_timestamp()) then (backlog.rates).estimated_drain_time
+  end as estimated_drain_time,
   (select count(*) from trunkline.noisy_groups as noisy where noisy.queue_id = queue.id) as noisy_groups,
   (
     select greatest(task.to_move - progress.moved, 0)
@@ -44,7 +48,8 @@ select
       then trunkline._report_reached_limit(queue.id, statement_timestamp())
   end as limited_by,
   trunkline._report_dead_letters(queue.dead_letter_target_arn, queue.name) as dead_letters,
-  trunkline._report_last_received_at(queue.id, statement_timestamp()) as last_received_at
+  trunkline._report_last_received_at(queue.id, statement_timestamp()) as last_received_at,
+  trunkline._report_unattended_for(queue.id, statement_timestamp()) as unattended_for
 from trunkline.queues as queue
 -- The planner drops a subquery's unused columns, but never a function in FROM. OFFSET keeps it from repeating the call
 -- for each field.
@@ -76,7 +81,7 @@ comment on column trunkline.queue_backlog.in_per_minute is
   'Arrival rate over the last four to five minutes. Null for the first 30 seconds, after a purge, and after a gap in maintenance.';
 comment on column trunkline.queue_backlog.out_per_minute is 'Rate of deletion, expiry and moves over the same period.';
 comment on column trunkline.queue_backlog.estimated_drain_time is
-  'Time until empty at these rates. Zero if empty; null if not shrinking or the rates are unknown.';
+  'Time until empty at these rates. Zero if empty; null if not shrinking, receives have stopped or the rates are unknown.';
 comment on column trunkline.queue_backlog.noisy_groups is 'Groups that a fair queue currently deprioritizes.';
 comment on column trunkline.queue_backlog.left_to_move is
   'Approximate messages remaining in the running move task. Null if there is none.';
@@ -96,3 +101,5 @@ comment on column trunkline.queue_backlog.dead_letters is
   'Messages in the dead-letter queue that came from this queue. Null without a dead-letter queue.';
 comment on column trunkline.queue_backlog.last_received_at is
   'When a message was last received, to within a few seconds. Null if no receive is known.';
+comment on column trunkline.queue_backlog.unattended_for is
+  'How long messages have been ready without any receive. Null below a minute, and for a paused, limited or dead-letter queue.';

@@ -4,6 +4,13 @@ import { type Expression, type NotNull, sql } from 'kysely';
 import type { Pool } from 'pg';
 import type { Argv } from 'yargs';
 import { duration } from '../admin/duration.ts';
+import {
+  describeOutcomes,
+  describeUnattended,
+  isMostlyFailing,
+  lastHourOutcomes,
+  type Outcomes,
+} from '../admin/queue-health.ts';
 import { typedDatabase } from '../postgres/statements/typed-database.ts';
 import { requireSchema, withEachDatabase } from './command-database.ts';
 import { explain } from './command-error.ts';
@@ -33,6 +40,10 @@ interface QueueBacklog {
   maxPerSecond: number | null;
   limitedBy: string | null;
   stuckGroupId: string | null;
+  deadLetters: number | null;
+  lastReceivedAt: Date | null;
+  unattendedSeconds: number | null;
+  lastHour: Outcomes;
 }
 
 async function readBacklogs(prefix: string): Promise<QueueBacklog[]> {
@@ -76,6 +87,10 @@ async function readBacklogsOf(pool: Pool, prefix: string): Promise<QueueBacklog[
       'max_per_second as maxPerSecond',
       'limited_by as limitedBy',
       'stuck_group_id as stuckGroupId',
+      cast<number | null>('dead_letters', 'float8').as('deadLetters'),
+      'last_received_at as lastReceivedAt',
+      seconds(ref('unattended_for')).as('unattendedSeconds'),
+      lastHourOutcomes.as('lastHour'),
     ])
     .where(({ fn, val }) => fn('starts_with', ['queue_name', val(prefix)]))
     .where((eb) => eb('forwards_to', 'is', null).or(sql`visible + in_flight + delayed`, '>', 0))
@@ -107,11 +122,22 @@ function tableOfBacklogs(backlogs: readonly QueueBacklog[]): string {
   const limited = backlogs.flatMap(({ queueName, limitedBy }) =>
     limitedBy ? [`${queueName}: the limit ${limitedBy} holds back its messages.`] : [],
   );
+  const unattended = backlogs.flatMap(({ queueName, unattendedSeconds, inFlight, retrying }) =>
+    unattendedSeconds === null
+      ? []
+      : [`${queueName}: ${describeUnattended(unattendedSeconds, inFlight - retrying)}.`],
+  );
+  const failing = backlogs.flatMap(({ queueName, lastHour }) =>
+    isMostlyFailing(lastHour) || lastHour.expired > 0
+      ? [`${queueName}: ${describeOutcomes(lastHour)}.`]
+      : [],
+  );
   const figures = table(
     [
       ...(hasDatabases ? ['database'] : []),
       ...(hasAccounts ? ['account'] : []),
       ...['queue', 'visible', 'in flight', 'delayed', 'oldest', 'in/min', 'out/min', 'empty in'],
+      ...['deleted/h', 'failed/h', 'dead letters'],
     ],
     backlogs.map((queue) => [
       ...(hasDatabases ? [queue.database ?? ''] : []),
@@ -124,9 +150,14 @@ function tableOfBacklogs(backlogs: readonly QueueBacklog[]): string {
       rate(queue.inPerMinute),
       rate(queue.outPerMinute),
       queue.pausedAt ? 'paused' : duration(queue.drainSeconds),
+      String(queue.lastHour.deleted),
+      String(queue.lastHour.failed),
+      String(queue.deadLetters ?? '-'),
     ]),
   );
-  return [figures, ...pauses, ...limited, ...retries, ...stuck].join('\n');
+  return [figures, ...unattended, ...failing, ...pauses, ...limited, ...retries, ...stuck].join(
+    '\n',
+  );
 }
 
 function firstLines(text: string, count: number): string {

@@ -471,6 +471,7 @@ export interface TrunklineQueueBacklog {
   queue_type: string | null;
   retrying: Int8 | null;
   stuck_group_id: string | null;
+  unattended_for: unknown | null;
   visible: Int8 | null;
 }
 

@@ -13,16 +13,20 @@ export function Findings({ queue }: { queue: QueueDetails }) {
       : withQuery(`queues/${encodeURIComponent(name)}/messages`, { group: stuckGroupId, limit: 1 }),
   );
   const stuck = data?.messages[0];
-  // Dead letters wait for somebody to redrive them.
-  const isUnread =
-    queue.pausedAt === null &&
-    queue.limitedBy === null &&
-    queue.sourceQueues.length === 0 &&
-    queue.visible > 0 &&
-    queue.inFlight === 0 &&
-    queue.outPerMinute === 0;
+  const isUnread = queue.unattendedSeconds !== null;
+  const held = queue.inFlight - queue.retrying;
   return (
     <ul class="findings">
+      {isUnread && (
+        <li>
+          <p>
+            Nobody receives from this queue. Messages have been ready for{' '}
+            {formatDuration(queue.unattendedSeconds)} without a receive.
+            {held > 0 &&
+              ` Its consumers are busy with ${plural(held, 'message')}, or have stopped.`}
+          </p>
+        </li>
+      )}
       {stuck && (
         <li>
           <p>
@@ -66,14 +70,6 @@ export function Findings({ queue }: { queue: QueueDetails }) {
             so many messages that those of others are received first.
           </p>
           <a href={queueAddress(name, 'groups')}>Show noisy groups</a>
-        </li>
-      )}
-      {isUnread && (
-        <li>
-          <p>
-            Nobody receives from this queue. Its oldest message has waited for{' '}
-            {formatDuration(queue.oldestVisibleSeconds)}.
-          </p>
         </li>
       )}
     </ul>

@@ -253,6 +253,7 @@ function summarize(
     deadLettersWaiting: share?.waiting ?? null,
     hasUncountedDeadLetters: share?.isPartial ?? false,
     noisyGroups: queue.noisyGroups,
+    unattendedSeconds: queue.unattendedSeconds,
     stuckGroupId:
       queue.stuckGroupId !== null && isAllowed(access, 'ReceiveMessage', queue)
         ? queue.stuckGroupId

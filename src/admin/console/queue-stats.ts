@@ -20,6 +20,7 @@ export interface QueueStats extends Resource {
   deadLetterQueue: Resource | undefined;
   noisyGroups: number;
   stuckGroupId: string | null;
+  unattendedSeconds: number | null;
   leftToMove: number | null;
   pausedAt: Date | null;
   pausedBy: string | null;
@@ -205,6 +206,9 @@ export class QueueStatsReader {
         case
           when is_fifo and visible + in_flight > 0 then trunkline._report_stuck_group(own.id, statement_timestamp())
         end as "stuckGroupId",
+        case
+          when visible > 0 then date_part('epoch', trunkline._report_unattended_for(own.id, statement_timestamp()))
+        end as "unattendedSeconds",
         left_to_move::double precision as "leftToMove"
       from trunkline._list_queue_figures($1, $2, $3, null)
       cross join lateral (

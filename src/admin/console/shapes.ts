@@ -45,6 +45,8 @@ export const queueSummary = Type.Object({
   /** Messages per minute; null while they are not known yet. */
   inPerMinute: nullable(Type.Number()),
   outPerMinute: nullable(Type.Number()),
+  /** How long messages have been ready without any receive. Null if that is brief or intended. */
+  unattendedSeconds: nullable(Type.Number()),
   /** The name of the dead-letter queue. */
   deadLetterQueue: nullable(Type.String()),
   /** Messages in the dead-letter queue. If that is shared, only those from this queue. */

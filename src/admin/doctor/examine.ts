@@ -12,6 +12,7 @@ import {
   checkDurability,
   checkServer,
 } from './postgres.ts';
+import { checkConsumers } from './queues.ts';
 import { checkReplicas, checkReplicationSlots } from './replication.ts';
 import { checkAccessKeys, checkRoles, checkSchema } from './schema.ts';
 import { checkStoredSettings } from './settings.ts';
@@ -53,6 +54,7 @@ const schemaChecks: readonly Check[] = [
   checkAccessKeys,
   checkPolicies,
   checkDeadLetterRetention,
+  checkConsumers,
   checkSubscriptions,
   checkSchedules,
 ];

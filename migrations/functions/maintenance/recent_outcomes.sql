@@ -1,0 +1,26 @@
+-- Returns a queue's outcomes in the samples after p_since, and those that no sample has yet.
+create or replace function trunkline._recent_outcomes(p_queue trunkline.queues, p_since timestamptz)
+returns trunkline.outcomes
+language plpgsql
+stable
+set search_path = pg_catalog, pg_temp
+set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
+set enable_seqscan = off set enable_bitmapscan = off
+as $$
+declare
+  v_latest trunkline.queue_statistics;
+  v_sampled trunkline.outcomes;
+begin
+  select * into v_latest
+  from trunkline.queue_statistics
+  where account_id = p_queue.account_id and queue_name = p_queue.name
+  order by sampled_at desc
+  limit 1;
+  if v_latest.sampled_at > p_since then
+    select sum(sent), sum(deleted), sum(failed), sum(dead_lettered), sum(expired), sum(discarded) into v_sampled
+    from trunkline.queue_history
+    where account_id = p_queue.account_id and queue_name = p_queue.name and sampled_at > p_since;
+  end if;
+  return trunkline._add_outcomes(v_sampled, (trunkline._unsampled_outcomes(p_queue, v_latest)).outcomes);
+end
+$$;

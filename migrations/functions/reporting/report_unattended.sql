@@ -1,0 +1,101 @@
+-- A queue that nobody has received from for this long has no working consumer, or only busy ones.
+create or replace function trunkline._max_receive_gap()
+returns interval
+language sql
+immutable
+parallel safe
+return interval '1 minute';
+
+-- Returns whether a queue's messages are meant to leave without a receive, or to stay.
+create or replace function trunkline._needs_no_consumer(p_queue trunkline.queues)
+returns boolean
+language plpgsql
+stable
+set search_path = pg_catalog, pg_temp
+as $$
+begin
+  return p_queue.forwards_to is not null
+    or starts_with(p_queue.account_id, '/')
+    or exists (
+      select
+      from trunkline.queues as source
+      where source.dead_letter_target_arn is not null
+        and source.account_id = p_queue.account_id
+        and split_part(source.dead_letter_target_arn, ':', 6) = p_queue.name
+    )
+    or exists (
+      select
+      from trunkline.subscriptions
+      where queue_account_id = p_queue.account_id and dead_letter_queue_name = p_queue.name
+    )
+    -- The source may be in another database, or deleted.
+    or exists (select from trunkline.dead_letter_counts where queue_id = p_queue.id and messages > 0);
+end
+$$;
+
+-- Returns how long messages have been ready for a receive without any taking place. Null if that is brief or intended.
+create or replace function trunkline._report_unattended_for(p_queue_id bigint, p_now timestamptz)
+returns interval
+language plpgsql
+stable
+security definer
+set search_path = pg_catalog, pg_temp
+set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
+set enable_seqscan = off set enable_bitmapscan = off set enable_sort = off
+as $$
+declare
+  v_queue constant trunkline.queues := trunkline._require_queue(p_queue_id);
+  v_until constant timestamptz := p_now - trunkline._max_receive_gap();
+  v_ready_at timestamptz := trunkline._oldest_message(p_queue_id, trunkline._message_low_water_mark(v_queue), v_until);
+  v_received_at timestamptz;
+begin
+  if v_ready_at is null or v_queue.paused_at is not null then
+    return null;
+  end if;
+  v_received_at := trunkline._last_received_at(p_queue_id, p_now);
+  if v_received_at > v_until or trunkline._needs_no_consumer(v_queue) then
+    return null;
+  end if;
+  if num_nonnulls(v_queue.max_in_flight, v_queue.max_per_second) > 0
+    and trunkline._report_reached_limit(p_queue_id, p_now) is not null
+  then
+    return null;
+  end if;
+  if v_queue.is_fifo then
+    -- The visible messages may all be in blocked groups.
+    select greatest(visible_at, v_ready_at) into v_ready_at
+    from trunkline.message_groups
+    where queue_id = p_queue_id and emptied_at is null and visible_at <= v_until
+    order by visible_at
+    limit 1;
+  end if;
+  return case when v_ready_at is not null then p_now - greatest(v_ready_at, v_received_at) end;
+end
+$$;
+
+-- Returns whether whatever has been shrinking a queue is still at work. Rates are averages over five minutes, so they
+-- outlast a consumer that has stopped.
+create or replace function trunkline._report_is_draining(p_queue_id bigint, p_now timestamptz)
+returns boolean
+language plpgsql
+stable
+security definer
+set search_path = pg_catalog, pg_temp
+as $$
+declare
+  v_queue constant trunkline.queues := trunkline._require_queue(p_queue_id);
+begin
+  return v_queue.forwards_to is not null
+    or exists (
+      select
+      from trunkline.message_move_tasks
+      where account_id = v_queue.account_id and source_name = v_queue.name and status = 'RUNNING'
+    )
+    or v_queue.paused_at is null and coalesce(
+      -- A low rate limit leaves longer gaps between receives.
+      trunkline._last_received_at(p_queue_id, p_now)
+        > p_now - trunkline._max_receive_gap() - make_interval(secs => coalesce(1 / v_queue.max_per_second, 0)),
+      false
+    );
+end
+$$;
