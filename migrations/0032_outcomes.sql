@@ -70,7 +70,7 @@ create index former_queues_needs_sample_idx on trunkline.former_queues (queue_id
 -- The folded sums of count_deltas.dead_letters. The key ends with a version, as that of queue_progress does.
 create table trunkline.dead_letter_counts (
   queue_id bigint not null,
-  source_name text collate "C" not null,
+  source_name text not null,
   version bigint not null,
   messages bigint not null,
   primary key (queue_id, source_name, version)

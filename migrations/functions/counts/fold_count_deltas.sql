@@ -47,8 +47,8 @@ begin
     cross join lateral trunkline._advanced_marks(
       taken.queue, present.progress, p_horizon_at, (v_max_expired / taken.queue_count)::integer + 100
     ) as marks
-    cross join lateral trunkline._current_sample(
-      taken.queue_id, present.progress, greatest(present.last_received_at, taken.received_at), p_now
+    cross join lateral trunkline._current_hidden_sample(
+      taken.queue_id, present.progress, taken.received_at, p_now
     ) as sample
     where (taken.queue).id is not null
   ),

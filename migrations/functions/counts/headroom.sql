@@ -114,12 +114,21 @@ begin
 end
 $$;
 
--- Returns how many messages of a queue are in flight, hidden and retrying, and the later of their last receive and
--- p_received_at. Reads all of them.
+-- Returns how many messages of a queue are in flight, hidden and retrying. Reads all of them.
+--
+-- last_received_at is the latest receive among them and p_received_at. Unless that is recent, up to p_max_visible of the
+-- messages that became visible last are read too, because a visibility timeout can begin and end between two samples.
+-- The previous one was at p_sampled_at, and the margin allows for a receive that had not committed by then.
 --
 -- It has its own planner settings. Wherever sorts are allowed, some statistics lead to the primary key instead, and so
 -- through the whole backlog and every dead row.
-create or replace function trunkline._count_hidden_messages(p_queue_id bigint, p_now timestamptz, p_received_at timestamptz)
+create or replace function trunkline._count_hidden_messages(
+  p_queue_id bigint,
+  p_now timestamptz,
+  p_received_at timestamptz,
+  p_sampled_at timestamptz,
+  p_max_visible integer
+)
 returns table (in_flight bigint, hidden bigint, retrying bigint, last_received_at timestamptz)
 language plpgsql
 stable
@@ -129,12 +138,12 @@ set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_
 set enable_seqscan = off set enable_bitmapscan = off set enable_sort = off
 as $$
 begin
-  return query
   select
     count(*) filter (where message.receive_count > 0 or message.received_at is not null),
     count(*),
     count(*) filter (where message.receipt_nonce is null and message.received_at is not null),
     greatest(max(message.received_at), p_received_at)
+  into in_flight, hidden, retrying, last_received_at
   from (
     select receive_count, received_at, receipt_nonce
     from trunkline.messages
@@ -142,6 +151,20 @@ begin
     -- Only the index on visible_at has this order.
     order by visible_at
   ) as message;
+  if p_max_visible > 0 and (last_received_at > p_now - interval '2 seconds') is not true then
+    select greatest(max(newest.received_at), last_received_at) into last_received_at
+    from (
+      select received_at
+      from trunkline.messages
+      where queue_id = p_queue_id
+        and visible_at > '-infinity'
+        and visible_at > greatest(last_received_at, p_sampled_at - interval '5 seconds', '-infinity')
+        and visible_at <= p_now
+      order by visible_at desc
+      limit p_max_visible
+    ) as newest;
+  end if;
+  return next;
 end
 $$;
 
@@ -151,35 +174,8 @@ returns table (in_flight bigint, hidden bigint, retrying bigint)
 language sql
 stable
 begin atomic
-  select in_flight, hidden, retrying from trunkline._count_hidden_messages(p_queue_id, p_now, null);
+  select in_flight, hidden, retrying from trunkline._count_hidden_messages(p_queue_id, p_now, null, null, 0);
 end;
-
--- Returns a new in-flight sample. A queue with a recent receive is spared the search for a later one.
-create or replace function trunkline._take_sample(
-  p_queue_id bigint,
-  p_progress trunkline.queue_progress,
-  p_received_at timestamptz,
-  p_now timestamptz,
-  out in_flight bigint,
-  out hidden bigint,
-  out retrying bigint,
-  out last_received_at timestamptz
-)
-language plpgsql
-stable
-set search_path = pg_catalog, pg_temp
-as $$
-begin
-  select * into in_flight, hidden, retrying, last_received_at
-  from trunkline._count_hidden_messages(p_queue_id, p_now, p_received_at);
-  if (last_received_at > p_now - interval '2 seconds') is not true then
-    last_received_at := greatest(
-      last_received_at,
-      trunkline._last_lapsed_receive(p_queue_id, last_received_at, p_progress.sampled_at, 1000, p_now)
-    );
-  end if;
-end
-$$;
 
 -- Takes in-flight samples of queues with traffic, so that receives need not count: at most once a second for each
 -- queue, and less often where many messages are hidden, since it reads all of them.
@@ -204,7 +200,9 @@ begin
   from (
     select watched.queue_id, watched.ctid as tid, sample.*
     from trunkline.queue_progress as watched
-    cross join lateral trunkline._take_sample(watched.queue_id, watched, watched.last_received_at, p_now) as sample
+    cross join lateral trunkline._count_hidden_messages(
+      watched.queue_id, p_now, watched.last_received_at, watched.sampled_at, 1000
+    ) as sample
     where watched.watched_until > p_now
       and watched.sampled_at <= p_now - trunkline._sample_lifetime(watched.hidden_sample)
       and (
@@ -217,34 +215,40 @@ begin
 end
 $$;
 
--- Returns the in-flight sample of p_progress, or a new one if that is due. p_received_at is the latest known receive.
-create or replace function trunkline._current_sample(
+-- Returns the in-flight sample of p_progress, or a new one if that is due. p_received_at is the latest receive in the
+-- deltas that are being folded. Inlined.
+create or replace function trunkline._current_hidden_sample(
   p_queue_id bigint,
   p_progress trunkline.queue_progress,
   p_received_at timestamptz,
-  p_now timestamptz,
-  out in_flight_sample bigint,
-  out hidden_sample bigint,
-  out retrying_sample bigint,
-  out last_received_at timestamptz,
-  out sampled_at timestamptz
+  p_now timestamptz
 )
-language plpgsql
+returns table (
+  in_flight_sample bigint,
+  hidden_sample bigint,
+  retrying_sample bigint,
+  last_received_at timestamptz,
+  sampled_at timestamptz
+)
+language sql
 stable
-set search_path = pg_catalog, pg_temp
-as $$
-begin
-  if p_progress.sampled_at > p_now - trunkline._sample_lifetime(p_progress.hidden_sample)
-    and p_progress.sampled_at <= p_now
-  then
-    in_flight_sample := p_progress.in_flight_sample;
-    hidden_sample := p_progress.hidden_sample;
-    retrying_sample := p_progress.retrying_sample;
-    last_received_at := p_received_at;
-    sampled_at := p_progress.sampled_at;
-  else
-    select sample.*, p_now into in_flight_sample, hidden_sample, retrying_sample, last_received_at, sampled_at
-    from trunkline._take_sample(p_queue_id, p_progress, p_received_at, p_now) as sample;
-  end if;
-end
-$$;
+begin atomic
+  select
+    case when due.is_due then counted.in_flight else (p_progress).in_flight_sample end,
+    case when due.is_due then counted.hidden else (p_progress).hidden_sample end,
+    case when due.is_due then counted.retrying else (p_progress).retrying_sample end,
+    counted.last_received_at,
+    case when due.is_due then p_now else (p_progress).sampled_at end
+  from (
+    select (p_progress).sampled_at is null
+      or (p_progress).sampled_at <= p_now - trunkline._sample_lifetime((p_progress).hidden_sample)
+      or (p_progress).sampled_at > p_now as is_due
+  ) as due
+  cross join lateral trunkline._count_hidden_messages(
+    case when due.is_due then p_queue_id end,
+    p_now,
+    greatest((p_progress).last_received_at, p_received_at),
+    (p_progress).sampled_at,
+    case when due.is_due then 1000 end
+  ) as counted;
+end;
