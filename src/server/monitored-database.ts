@@ -81,11 +81,7 @@ export class MonitoredDatabase {
     // The connection for polling is never taken for long, whatever requests and maintenance do.
     this.#queueMetrics =
       options.admin &&
-      new QueueMetrics(
-        new StatementRunner(pools.polling),
-        options.admin.metricsQueueLimit,
-        new StatementRunner(pools.requests),
-      );
+      new QueueMetrics(new StatementRunner(pools.polling), options.admin.metricsQueueLimit);
     this.#scheduleMetrics = options.admin && scheduleMetrics(new StatementRunner(pools.polling));
     this.#topicMetrics =
       options.admin &&

@@ -48,35 +48,3 @@ begin
   from scanned;
 end
 $$;
-
--- Counts the p_limit messages that arrived last in a queue by the queue that dead-lettered them, or '' for none. No
--- index has the source, since every send would pay for it.
-create or replace function trunkline._count_by_source(p_queue trunkline.queues, p_limit integer)
-returns json
-language plpgsql
-stable
-set search_path = pg_catalog, pg_temp
-set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
-set enable_seqscan = off set enable_bitmapscan = off set enable_sort = off
-as $$
-declare
-  v_from constant timestamptz := trunkline._message_low_water_mark(p_queue);
-  v_sent_after constant timestamptz := clock_timestamp() - make_interval(secs => (p_queue).message_retention_seconds);
-begin
-  return (
-    select coalesce(json_object_agg(source, messages), '{}')
-    from (
-      select coalesce(split_part(dead_letter_source_arn, ':', 6), '') as source, count(*) as messages
-      from (
-        select dead_letter_source_arn, sent_at
-        from trunkline.messages
-        where queue_id = (p_queue).id and visible_at > '-infinity' and visible_at >= v_from
-        order by visible_at desc
-        limit p_limit
-      ) as scanned
-      where sent_at > v_sent_after
-      group by 1
-    ) as grouped
-  );
-end
-$$;

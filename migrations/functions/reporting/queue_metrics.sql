@@ -2,7 +2,7 @@
 -- of those that were used last. Queues that were never used are left out.
 --
 -- _queue_figures says how exact they are. Costs the same for any backlog.
-create or replace function trunkline._queue_metrics(p_max_queues integer, p_now timestamptz default null)
+create or replace function trunkline._queue_counters(p_max_queues integer, p_now timestamptz default null)
 returns table (
   account_id text,
   queue_name text,
@@ -14,7 +14,10 @@ returns table (
   expired bigint,
   moved_in bigint,
   moved_out bigint,
-  oldest_visible_age interval
+  oldest_visible_age interval,
+  failed bigint,
+  dead_lettered bigint,
+  discarded bigint
 )
 language plpgsql
 stable
@@ -60,12 +63,16 @@ begin
     figures.in_flight,
     figures.delayed,
     figures.added - figures.moved_in,
-    figures.removed - figures.moved_out - figures.expired,
+    figures.removed - figures.moved_out - figures.expired - outcomes.discarded,
     figures.expired,
     figures.moved_in,
     figures.moved_out,
-    v_now - figures.oldest_visible_at
+    v_now - figures.oldest_visible_at,
+    outcomes.failed,
+    outcomes.dead_lettered,
+    outcomes.discarded
   from chosen
+  cross join lateral trunkline._outcome_totals((chosen.queue).id, chosen.progress) as outcomes
   cross join lateral trunkline._queue_figures(
     chosen.queue,
     chosen.progress,

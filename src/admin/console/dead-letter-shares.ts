@@ -1,15 +1,12 @@
 import { LRUCache } from 'lru-cache';
-import type { QueueDatabase } from '../../engine/queue-database.ts';
 import type { Databases } from '../../engine/routing/databases.ts';
 import type { QueueAddress } from '../../sqs/queue-address.ts';
-import { DeadLetterCounter, type DeadLetterQueue } from '../dead-letter-counter.ts';
+import { countDeadLetters, type DeadLetterQueue } from '../dead-letter-counter.ts';
 import type { QueueStats } from './queue-stats.ts';
 
 /** A source queue's part of its dead-letter queue. */
 export interface DeadLetterShare {
   waiting: number;
-  /** Whether there may be more than `waiting`. */
-  isPartial: boolean;
   queue: { messageCount: number; retentionSeconds: number; isShared: boolean };
 }
 
@@ -19,7 +16,6 @@ const sharedForMs = 1_500;
 /** Finds each queue's own dead letters, in whichever database its dead-letter queue lives. */
 export class DeadLetterShares {
   readonly #databases: Databases;
-  readonly #counters: Map<QueueDatabase, DeadLetterCounter>;
   readonly #targets = new LRUCache<string, Map<string, DeadLetterQueue>, QueueAddress[]>({
     max: 100,
     ttl: sharedForMs,
@@ -28,9 +24,6 @@ export class DeadLetterShares {
 
   constructor(databases: Databases) {
     this.#databases = databases;
-    this.#counters = new Map(
-      databases.all.map((database) => [database, new DeadLetterCounter(database.statements)]),
-    );
   }
 
   /** Returns shares by the name of the source queue. Omits those whose dead-letter queue is missing or unreachable. */
@@ -53,8 +46,8 @@ export class DeadLetterShares {
   }
 
   async #read(addresses: QueueAddress[]): Promise<Map<string, DeadLetterQueue>> {
-    const results = await this.#databases.queryAll(
-      async (database) => (await this.#counters.get(database)?.read(addresses)) ?? [],
+    const results = await this.#databases.queryAll(({ statements }) =>
+      countDeadLetters(statements, addresses),
     );
     const targets = new Map<string, DeadLetterQueue>();
     for (const target of results.flat()) {
@@ -76,13 +69,12 @@ function shareOf(
   if (contents === undefined) {
     return undefined;
   }
-  const { size, retentionSeconds, bySource, uncounted } = contents;
+  const { size, retentionSeconds, bySource } = contents;
   // A former source may have left messages behind.
-  const others = bySource.size - Number(bySource.has(source)) - Number(bySource.has(''));
+  const others = bySource.size - Number(bySource.has(source));
   const isShared = sourceCount > 1 || others > 0;
   return {
-    waiting: isShared ? Math.min(bySource.get(source) ?? 0, size) : size,
-    isPartial: isShared && uncounted > 0,
+    waiting: isShared ? (bySource.get(source) ?? 0) : size,
     queue: { messageCount: size, retentionSeconds, isShared },
   };
 }

@@ -251,7 +251,7 @@ function summarize(
     outPerMinute: queue.outPerMinute,
     deadLetterQueue: queue.deadLetterQueue?.name ?? null,
     deadLettersWaiting: share?.waiting ?? null,
-    hasUncountedDeadLetters: share?.isPartial ?? false,
+    hasUncountedDeadLetters: false,
     noisyGroups: queue.noisyGroups,
     unattendedSeconds: queue.unattendedSeconds,
     stuckGroupId:

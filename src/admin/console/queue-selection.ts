@@ -6,7 +6,7 @@ export const selections = {
   all: () => true,
   messages: (queue) => countMessages(queue) > 0,
   retrying: (queue) => queue.retrying > 0,
-  'dead-letters': (queue) => (queue.deadLettersWaiting ?? 0) > 0 || queue.hasUncountedDeadLetters,
+  'dead-letters': (queue) => (queue.deadLettersWaiting ?? 0) > 0,
   standard: (queue) => queue.type === 'standard',
   fifo: (queue) => queue.type === 'fifo',
 } satisfies Record<string, (queue: QueueSummary) => boolean>;

@@ -51,7 +51,7 @@ export const queueSummary = Type.Object({
   deadLetterQueue: nullable(Type.String()),
   /** Messages in the dead-letter queue. If that is shared, only those from this queue. */
   deadLettersWaiting: nullable(count),
-  /** Whether there may be more, because a shared dead-letter queue was too large to read in full. */
+  /** Always false, since the counts are exact. */
   hasUncountedDeadLetters: Type.Boolean(),
   noisyGroups: count,
   /** A FIFO group whose first message is failing. Always null without permission to receive. */

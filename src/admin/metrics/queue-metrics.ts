@@ -1,7 +1,7 @@
 import { type NotNull, sql } from 'kysely';
 import { Counter, Gauge, Registry } from 'prom-client';
 import type { StatementRunner } from '../../postgres/statements/statement.ts';
-import { DeadLetterCounter, type DeadLetterQueue } from '../dead-letter-counter.ts';
+import { countDeadLetters, type DeadLetterQueue } from '../dead-letter-counter.ts';
 import type { Metric } from './metric.ts';
 import { sharedQuery } from './shared-query.ts';
 
@@ -19,6 +19,9 @@ interface QueueStats {
   retrying: number;
   sent: number;
   deleted: number;
+  failed: number;
+  dead_lettered: number;
+  discarded: number;
   expired: number;
   moved_in: number;
   moved_out: number;
@@ -103,12 +106,13 @@ function findLimitedQueues(statements: StatementRunner, maxQueues: number) {
 
 type LimitedQueue = Awaited<ReturnType<typeof findLimitedQueues>>[number];
 
-/** Returns the largest counts. The source is empty for messages that have none or were not read. */
+/** Returns the largest counts. The source is empty for messages that were sent directly. */
 function countsBySource(queues: readonly DeadLetterQueue[], limit: number) {
   return queues
     .flatMap(({ accountId: account, name: queue, contents }) => {
       const counts = new Map(contents?.bySource);
-      counts.set('', (counts.get('') ?? 0) + (contents?.uncounted ?? 0));
+      const fromSources = [...counts.values()].reduce((sum, count) => sum + count, 0);
+      counts.set('', (contents?.size ?? 0) - fromSources);
       return [...counts].map(([source, count]) => ({ labels: { account, queue, source }, count }));
     })
     .filter(({ count }) => count > 0)
@@ -126,10 +130,10 @@ export class QueueMetrics {
         deadLetterQueues: QueueName[];
         pausedQueues: PausedQueue[];
         limitedQueues: LimitedQueue[];
+        deadLetters: ReturnType<typeof countsBySource>;
       }
     | undefined
   >;
-  readonly #countDeadLetters: () => Promise<ReturnType<typeof countsBySource> | undefined>;
   readonly #registry = new Registry();
   readonly #databaseUp = this.#gauge(
     'trunkline_database_up',
@@ -183,7 +187,22 @@ export class QueueMetrics {
     [...queueLabels, 'limit'],
   );
   readonly #sent = this.#counter('sent', 'Messages sent to a queue.', queueLabels);
-  readonly #deleted = this.#counter('deleted', 'Messages deleted from a queue.', queueLabels);
+  readonly #deleted = this.#counter('deleted', 'Messages that consumers deleted.', queueLabels);
+  readonly #failed = this.#counter(
+    'failed',
+    'Attempts that consumers reported as failed.',
+    queueLabels,
+  );
+  readonly #deadLettered = this.#counter(
+    'dead_lettered',
+    'Messages that a queue moved to its dead-letter queue.',
+    queueLabels,
+  );
+  readonly #discarded = this.#counter(
+    'discarded',
+    'Messages discarded, or canceled by key.',
+    queueLabels,
+  );
   readonly #expired = this.#counter(
     'expired',
     'Messages removed after their retention.',
@@ -194,12 +213,12 @@ export class QueueMetrics {
     'direction',
   ]);
 
-  /** @param scans runs the statements that read messages, which take longer */
-  constructor(statements: StatementRunner, maxQueues: number, scans = statements) {
+  constructor(statements: StatementRunner, maxQueues: number) {
     this.#read = sharedQuery(async () => {
       const rows = await statements.run<Row>(
         `select account_id, queue_name, visible::double precision, in_flight::double precision,
             delayed::double precision, sent::double precision, deleted::double precision, expired::double precision,
+            failed::double precision, dead_lettered::double precision, discarded::double precision,
             moved_in::double precision, moved_out::double precision,
             coalesce(extract(epoch from oldest_visible_age), 0)::double precision as oldest_visible_seconds,
             case
@@ -218,28 +237,27 @@ export class QueueMetrics {
             from pg_stat_activity
             where backend_xmin is not null and pid <> pg_backend_pid() and backend_type <> 'autovacuum worker'
           ) as snapshots
-          left join trunkline._queue_metrics($1) on true`,
+          left join trunkline._queue_counters($1) on true`,
         [maxQueues],
       );
+      const deadLetterQueues = await findDeadLetterQueues(statements, rows, maxQueues);
+      const addresses = deadLetterQueues.map((row) => ({
+        accountId: row.account_id,
+        name: row.queue_name,
+      }));
       return {
         rows,
-        deadLetterQueues: await findDeadLetterQueues(statements, rows, maxQueues),
+        deadLetterQueues,
+        deadLetters: countsBySource(await countDeadLetters(statements, addresses), maxQueues),
         pausedQueues: await findPausedQueues(statements, maxQueues),
         limitedQueues: await findLimitedQueues(statements, maxQueues),
       };
-    });
-    const counter = new DeadLetterCounter(scans);
-    // A query of its own, so that a slow count costs no other metric.
-    this.#countDeadLetters = sharedQuery(async () => {
-      const targets = (await this.#read())?.deadLetterQueues ?? [];
-      const addresses = targets.map((row) => ({ accountId: row.account_id, name: row.queue_name }));
-      return countsBySource(await counter.read(addresses), maxQueues);
     });
   }
 
   /** Leaves queues out when the database does not answer. */
   async collect(): Promise<Metric[]> {
-    const [found, deadLetters] = await Promise.all([this.#read(), this.#countDeadLetters()]);
+    const found = await this.#read();
     this.#registry.resetMetrics();
     this.#databaseUp.set(found === undefined ? 0 : 1);
     // Gauges without labels are 0 after a reset, which would end an alert.
@@ -255,7 +273,7 @@ export class QueueMetrics {
     for (const { account_id: account, queue_name: queue } of found?.deadLetterQueues ?? []) {
       this.#deadLetterInfo.set({ account, queue }, 1);
     }
-    for (const { labels, count } of deadLetters ?? []) {
+    for (const { labels, count } of found?.deadLetters ?? []) {
       this.#deadLetters.set(labels, count);
     }
     for (const paused of found?.pausedQueues ?? []) {
@@ -286,6 +304,9 @@ export class QueueMetrics {
     this.#oldestVisibleAge.set(labels, row.oldest_visible_seconds);
     this.#sent.inc(labels, row.sent);
     this.#deleted.inc(labels, row.deleted);
+    this.#failed.inc(labels, row.failed);
+    this.#deadLettered.inc(labels, row.dead_lettered);
+    this.#discarded.inc(labels, row.discarded);
     this.#expired.inc(labels, row.expired);
     this.#moved.inc({ ...labels, direction: 'in' }, row.moved_in);
     this.#moved.inc({ ...labels, direction: 'out' }, row.moved_out);

@@ -24,7 +24,7 @@ it('counts by source in a dead-letter queue that lives in another database', asy
       Object.fromEntries(await new DeadLetterShares(opened.databases).of(accountId, queues)),
     )
     .toEqual({
-      billing: { waiting: 2, isPartial: false, queue },
-      quiet: { waiting: 0, isPartial: false, queue },
+      billing: { waiting: 2, queue },
+      quiet: { waiting: 0, queue },
     });
 });

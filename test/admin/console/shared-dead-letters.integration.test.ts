@@ -1,11 +1,9 @@
-import { expect, it, vi } from 'vitest';
+import { expect, it } from 'vitest';
 import type { QueueSummary } from '../../../src/admin/console/shapes.ts';
-import { DeadLetterCounter } from '../../../src/admin/dead-letter-counter.ts';
 import { QueueMetrics } from '../../../src/admin/metrics/queue-metrics.ts';
 import { StatementRunner } from '../../../src/postgres/statements/statement.ts';
 import { foldAllCountDeltas } from '../../support/background-work.ts';
 import { useDatabase } from '../../support/database.ts';
-import { explain, pagesIn } from '../../support/pages.ts';
 import { send } from '../../support/sql-api-calls.ts';
 import { openConsole } from './console-port.ts';
 import { createQueue } from './pages.ts';
@@ -77,41 +75,4 @@ it('does not blame the only source queue for the failed deliveries of a subscrip
     deadLettersWaiting: 0,
     deadLetterQueueDetails: { messageCount: 1, isShared: true },
   });
-});
-
-it('reads a bounded number of messages per call, and only in queues that changed', async () => {
-  for (const [name, count] of Object.entries({ small: 2, large: 7 })) {
-    await createQueue(pool, name);
-    await createSource(pool, `to-${name}`, name);
-    await fail(pool, `to-${name}`, count);
-  }
-  const statements = new StatementRunner(pool);
-  const run = vi.spyOn(statements, 'run');
-  const counter = new DeadLetterCounter(statements, 5);
-  const read = async () =>
-    (await counter.read(['small', 'large', 'missing'].map((name) => ({ accountId, name })))).map(
-      ({ contents }) =>
-        contents && { ...Object.fromEntries(contents.bySource), uncounted: contents.uncounted },
-    );
-  const small = { 'to-small': 2, uncounted: 0 };
-  expect(await read()).toEqual([small, { uncounted: 7 }, undefined]);
-  expect(await read()).toEqual([small, { 'to-large': 5, uncounted: 2 }, undefined]);
-  run.mockClear();
-  await read();
-  expect(run).toHaveBeenCalledOnce();
-  await fail(pool, 'to-small', 1);
-  await expect.poll(async () => (await read())[0]).toEqual({ 'to-small': 3, uncounted: 0 });
-});
-
-it('touches no more pages for a larger queue', async () => {
-  await createQueue(pool, 'flooded');
-  await pool.query(
-    `select count(*) from trunkline.send_message_batch('flooded', array_fill(repeat('x', 1000), '{5000}'))`,
-  );
-  const client = await pool.connect();
-  const count = `select trunkline._count_by_source(queue, 100) from trunkline.queues as queue where name = 'flooded'`;
-  // The first call reads the catalog.
-  await client.query(count);
-  const plan = await explain(client, count).finally(() => client.release());
-  expect(pagesIn(plan)).toBeLessThan(150);
 });

@@ -118,6 +118,31 @@ describe('The metrics', () => {
     expect(age).toBeLessThan(process.uptime());
   });
 
+  it('have the outcomes of SQL traffic', async () => {
+    const { adminUrl } = await start();
+    await database.pool.query(`
+      select trunkline.create_queue('outcomes-dead');
+      select trunkline.create_queue('outcomes', '{"RedrivePolicy": {"deadLetterTargetArn": "outcomes-dead", "maxReceiveCount": 2}}');
+      select trunkline.send_message('outcomes', 'x') from generate_series(1, 10);
+      select trunkline.delete_message('outcomes', receipt_handle) from trunkline.receive_message('outcomes', 4);
+      select trunkline.fail_message('outcomes', receipt_handle, 'x', 600) from trunkline.receive_message('outcomes', 3);
+      select trunkline.dead_letter_message('outcomes', receipt_handle, 'x') from trunkline.receive_message('outcomes', 2);
+      select trunkline.discard_messages('outcomes', array_agg(message_id))
+      from trunkline.queue_messages where queue_name = 'outcomes' and state = 'visible';
+    `);
+    const expected = { sent: 10, deleted: 4, failed: 3, dead_lettered: 2, discarded: 1 };
+    await expect
+      .poll(async () => {
+        const series = await scrape(adminUrl);
+        return Object.keys(expected).map((name) =>
+          series.get(
+            `trunkline_queue_messages_${name}_total{account="000000000000",queue="outcomes"}`,
+          ),
+        );
+      }, until)
+      .toEqual(Object.values(expected));
+  });
+
   it('have receives, of a limited number of queues', async () => {
     const { adminUrl, sqs } = await start({ TRUNKLINE_METRICS_QUEUE_LIMIT: '1' });
     const { QueueUrl } = await sqs.createQueue({ QueueName: 'received' });
