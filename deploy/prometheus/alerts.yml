@@ -80,16 +80,24 @@ groups:
         annotations:
           summary: "{{ $labels.paused_by }} paused {{ $labels.queue }} {{ $value | humanizeDuration }} ago. Retention keeps running, so its messages can expire."
 
-      # A busy queue nearly always has a few retries, so they must outnumber a tenth of what it completes in five minutes.
+      # The share of attempts that fail. A few failures say little, and neither does one message that is retried quickly.
       - alert: TrunklineMessagesKeepFailing
         expr: |
-          max by (account, queue) (avg_over_time(trunkline_queue_retrying_messages[5m]))
-            > 0.1 * max by (account, queue) (increase(trunkline_queue_messages_deleted_total[5m]))
+          (
+            max by (account, queue) (
+              rate(trunkline_queue_messages_failed_total[5m])
+                / (rate(trunkline_queue_messages_failed_total[5m]) + rate(trunkline_queue_messages_deleted_total[5m]))
+            ) > 0.1
+              and max by (account, queue) (increase(trunkline_queue_messages_failed_total[5m])) > 20
+          ) unless (
+            sum by (account, queue) (max by (account, queue, state) (trunkline_queue_messages)) <= 1
+              and max by (account, queue) (increase(trunkline_queue_messages_sent_total[5m])) == 0
+          )
         for: 10m
         labels:
           severity: warning
         annotations:
-          summary: 'About {{ $value | printf "%.0f" }} messages in {{ $labels.queue }} are waiting for a retry. The console groups them by reason.'
+          summary: "{{ $value | humanizePercentage }} of the attempts in {{ $labels.queue }} fail. The console groups its retries by reason."
 
       # One alert per source queue. The second part covers dead-letter queues that have no counts by source.
       - alert: TrunklineHasDeadLetters
