@@ -46,7 +46,10 @@ import {
  * code here must avoid the characters that embedded-files.ts lists.
  */
 
-/** Waiting for another migration blocks nobody, so it may take longer than waiting for a table. */
+/**
+ * Waiting for another migration blocks nobody, so it may take longer than waiting for a table. The same holds for a
+ * first installation, which waits if another database of the cluster is just creating the roles.
+ */
 const turnWait = '5s';
 
 /** A private SQLSTATE. Raising it rolls back a run that has nothing to do, which releases its locks. */
@@ -284,7 +287,9 @@ begin
   ${changeSettings.join('\n  ')}
   perform set_config('lock_timeout', '${turnWait}', true);
   perform pg_advisory_xact_lock(${migrationLock});
-  perform set_config('lock_timeout', ${longLockWait}, true);
+  if to_regclass('trunkline.queues') is not null then
+    perform set_config('lock_timeout', ${longLockWait}, true);
+  end if;
 
   ${checkDatabase}
 
