@@ -185,6 +185,21 @@ it('refuses a database whose encoding cannot hold every message', async () => {
   await expect(migrate(url.href)).rejects.toThrow('encoding LATIN1');
 });
 
+it('installs in a SQL_ASCII database, and advises against it', async () => {
+  const name = `${new URL(current.url).pathname.slice(1)}_ascii`;
+  await current.pool.query(
+    `create database ${name} template template0 encoding 'SQL_ASCII' locale 'C'`,
+  );
+  onTestFinished(async () => {
+    await current.pool.query(`drop database ${name} with (force)`);
+  });
+  const url = new URL(current.url);
+  url.pathname = `/${name}`;
+  const messages: string[] = [];
+  await migrate(url.href, (message) => messages.push(message));
+  expect(messages.join('\n')).toMatch(/Use a UTF8 database if you can.*\nInstalled \d+ functions/);
+});
+
 it('migrates under any settings of the database', async () => {
   const name = `${new URL(current.url).pathname.slice(1)}_odd`;
   await current.pool.query(`create database ${name} template template0 encoding 'UTF8' locale 'C'`);
