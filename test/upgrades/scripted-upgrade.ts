@@ -2,7 +2,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { migrate } from '../../src/postgres/migrate/migrate.ts';
 import { previewMigration } from '../../src/postgres/migrate/migration-plan.ts';
 import { buildScript } from '../../src/postgres/migrate/script.ts';
-import { describeInstallation, listWriters } from '../postgres/migrate/scripted.ts';
+import { describeInstallation, listWriters, urlAs } from '../postgres/migrate/scripted.ts';
 import { temporaryRole } from '../sql/access/temporary-role.ts';
 import { type TestDatabase, useDatabase } from '../support/database.ts';
 import { openSession } from '../support/sessions.ts';
@@ -33,11 +33,10 @@ export function testScriptedUpgrade(
   it(`upgrades ${from} as the migrator does, run by the ${runner}`, async () => {
     const owner = await temporaryRole(scripted.pool);
     onTestFinished(async () => void (await migrated.pool.query(`drop owned by ${owner} cascade`)));
-    const asOwner = (url: string) => `${url}?options=-crole=${owner}`;
     for (const { url, pool } of [scripted, migrated]) {
       // Fixtures create roles and grant to them.
       await pool.query(`alter role ${owner} superuser`);
-      await fill(asOwner(url));
+      await fill(urlAs(owner, url));
       await pool.query(
         `alter role ${owner} nosuperuser;
         create function trunkline.mine() returns bigint return (select count(*) from trunkline.queue_backlog);
@@ -45,7 +44,7 @@ export function testScriptedUpgrade(
         revoke execute on function trunkline.purge_queue(text) from trunkline_admin`,
       );
     }
-    const asRunner = (url: string) => (runner === 'owner' ? asOwner(url) : url);
+    const asRunner = (url: string) => (runner === 'owner' ? urlAs(owner, url) : url);
     await migrate(asRunner(migrated.url));
 
     const script = await buildScript();

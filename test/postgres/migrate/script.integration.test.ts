@@ -12,7 +12,7 @@ import { runCli } from '../../support/command.ts';
 import { useDatabase } from '../../support/database.ts';
 import { openSession, openSessionAs } from '../../support/sessions.ts';
 import { makeRelease } from '../../upgrades/made-up-release.ts';
-import { describeInstallation, listWriters } from './scripted.ts';
+import { describeInstallation, listWriters, urlAs } from './scripted.ts';
 
 const script = await buildScript();
 
@@ -61,7 +61,7 @@ describe('The script on an empty database', () => {
     );
     // An administrator may create the schema instead.
     await migrated.pool.query(`create schema trunkline authorization ${owner}`);
-    await migrate(`${migrated.url}?options=-crole=${owner}`);
+    await migrate(urlAs(owner, migrated.url));
 
     const session = await openSessionAs(scripted, owner);
     await session.query(

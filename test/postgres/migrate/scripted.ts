@@ -42,3 +42,9 @@ export async function listWriters(pool: Pool): Promise<unknown[]> {
   );
   return rows;
 }
+
+export function urlAs(role: string, url: string): string {
+  const changed = new URL(url);
+  changed.searchParams.set('options', `-crole=${role}`);
+  return changed.href;
+}
