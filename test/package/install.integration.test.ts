@@ -69,6 +69,11 @@ it('brings a server that starts', async () => {
   expect((await runCommand(packed, ['queues'], environment)).exitCode).toBe(0);
 });
 
+it('brings the SQL script', async () => {
+  const script = await readFile(join(project, 'node_modules/trunkline/dist/trunkline.sql'), 'utf8');
+  expect(script.split('\n')[0]).toMatch(/^-- Installs Trunkline/);
+});
+
 it('has one version in both packages', async () => {
   const versions = ['trunkline', 'trunkline-library'].map(async (name) => {
     const file = join(project, 'node_modules', name, 'package.json');
