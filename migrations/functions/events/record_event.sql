@@ -69,18 +69,22 @@ $$;
 -- in p_hidden are listed without their values.
 create or replace function trunkline._changes_between(p_old jsonb, p_new jsonb, p_hidden text[] default '{}')
 returns jsonb
-language sql
+language plpgsql
 stable
 set search_path = pg_catalog, pg_temp
 as $$
-  select jsonb_build_object('changes', jsonb_object_agg(
-    name,
-    case when name = any (p_hidden) then '{}' else jsonb_build_object('from', earlier.value, 'to', later.value) end
-  ))
-  from jsonb_each(jsonb_strip_nulls(p_old)) as earlier (name, value)
-  full join jsonb_each(jsonb_strip_nulls(p_new)) as later (name, value) using (name)
-  where earlier.value is distinct from later.value
-  having count(*) > 0
+begin
+  return (
+    select jsonb_build_object('changes', jsonb_object_agg(
+      name,
+      case when name = any (p_hidden) then '{}' else jsonb_build_object('from', earlier.value, 'to', later.value) end
+    ))
+    from jsonb_each(jsonb_strip_nulls(p_old)) as earlier (name, value)
+    full join jsonb_each(jsonb_strip_nulls(p_new)) as later (name, value) using (name)
+    where earlier.value is distinct from later.value
+    having count(*) > 0
+  );
+end
 $$;
 
 -- Records the settings of a queue that differ, if any do.
@@ -92,10 +96,14 @@ create or replace function trunkline._record_changes(
   p_hidden text[] default '{}'
 )
 returns void
-language sql
+language plpgsql
 set search_path = pg_catalog, pg_temp
 as $$
-  select trunkline._record_event((p_queue).account_id, (p_queue).name, p_action, details)
-  from trunkline._changes_between(p_old, p_new, p_hidden) as details
-  where details is not null
+declare
+  v_changes constant jsonb := trunkline._changes_between(p_old, p_new, p_hidden);
+begin
+  if v_changes is not null then
+    perform trunkline._record_event((p_queue).account_id, (p_queue).name, p_action, v_changes);
+  end if;
+end
 $$;

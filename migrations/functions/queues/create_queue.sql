@@ -62,18 +62,7 @@ begin
     returning * into v_queue;
     if found then
       perform trunkline._set_queue_columns(v_queue.id, v_columns, v_now);
-      perform trunkline._record_event(p_account_id, p_name, 'create_queue', coalesce(
-        trunkline._changes_between(
-          null,
-          (
-            select jsonb_object_agg(key, value)
-            from jsonb_each(trunkline._settable_attributes(v_queue.id))
-            where p_attributes -> key is not null
-          ),
-          '{Policy}'
-        ),
-        '{}'
-      ));
+      perform trunkline._record_creation(v_queue, p_attributes);
       return true;
     end if;
   end loop;

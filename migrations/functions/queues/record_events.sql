@@ -11,6 +11,24 @@ begin
 end
 $$;
 
+-- Records a new queue with the stored values of the attributes that were given.
+create or replace function trunkline._record_creation(p_queue trunkline.queues, p_attributes json)
+returns void
+language plpgsql
+set search_path = pg_catalog, pg_temp
+as $$
+declare
+  v_changes jsonb;
+begin
+  if p_attributes::text <> '{}' then
+    select trunkline._changes_between(null, jsonb_object_agg(key, value), '{Policy}') into v_changes
+    from jsonb_each(trunkline._settable_attributes((p_queue).id))
+    where p_attributes -> key is not null;
+  end if;
+  perform trunkline._record_event((p_queue).account_id, (p_queue).name, 'create_queue', coalesce(v_changes, '{}'));
+end
+$$;
+
 -- Records a purge or deletion with the number of messages that it removes. That comes from counters, so it costs the
 -- same for any backlog.
 create or replace function trunkline._record_removal(p_queue trunkline.queues, p_action text)
