@@ -1,11 +1,7 @@
 import { type NotNull, sql } from 'kysely';
 import { typedDatabase } from '../../postgres/statements/typed-database.ts';
-import {
-  describeOutcomes,
-  describeUnattended,
-  isMostlyFailing,
-  lastHourOutcomes,
-} from '../queue-health.ts';
+import { duration } from '../duration.ts';
+import { describeOutcomes, isMostlyFailing, lastHourOutcomes } from '../queue-health.ts';
 import { listNames, maySee } from '../viewer.ts';
 import type { CheckedDatabase, Finding } from './finding.ts';
 
@@ -37,7 +33,7 @@ export async function checkConsumers({ pool, viewer }: CheckedDatabase): Promise
   const failing = queues.filter(({ lastHour }) => isMostlyFailing(lastHour));
   return [
     unattended.length > 0 &&
-      `Nobody receives from these queues: ${list(unattended, (queue) => describeUnattended(queue.unattendedSeconds ?? 0, 0))}. Start their consumers, or add some if all are busy.`,
+      `Nobody receives from these queues: ${list(unattended, (queue) => `for ${duration(queue.unattendedSeconds)}`)}. Messages are ready. Start their consumers, or add some if all are busy.`,
     failing.length > 0 &&
       `These queues fail more often than they succeed: ${list(failing, (queue) => describeOutcomes(queue.lastHour))}. \`trunkline peek\` shows the errors of retrying messages and dead letters.`,
   ].flatMap((text) => (text ? [{ level: 'notice', about: 'consumers', text }] : []));
