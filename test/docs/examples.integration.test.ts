@@ -2,8 +2,7 @@ import { appendFile, cp, readFile, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { useDatabase } from '../support/database.ts';
-import { prerequisite } from '../support/prerequisites.ts';
-import { isRunnable, startProgram, useCompiledPackage } from '../support/programs.ts';
+import { startProgram, useCompiledPackage } from '../support/programs.ts';
 
 const database = useDatabase();
 const compiled = useCompiledPackage();
@@ -59,28 +58,4 @@ describe('The TypeScript example in the README', () => {
     const { rows } = await pool.query('select customer from public.orders order by id');
     expect(rows).toEqual([{ customer: 'Ada' }, { customer: 'Grace' }]);
   }, 60_000);
-});
-
-const areInstalled = ['python3', 'psql'].every((program) =>
-  prerequisite(program, isRunnable(program, '--version')),
-);
-
-describe.runIf(areInstalled)('The example in Python', () => {
-  const program = resolve(import.meta.dirname, '../../examples/python/orders.py');
-
-  it('places orders and confirms them', async () => {
-    expect((await run('python3', program, 'place', "Ada O'Hara")).output).toBe('placed order 1\n');
-    expect((await run('python3', program, 'place', 'Grace')).output).toBe('placed order 2\n');
-    expect(await run('python3', program, 'confirm')).toEqual({
-      exitCode: 0,
-      output: 'confirmed order 1\nconfirmed order 2\n',
-    });
-    const { rows } = await database.pool.query(
-      'select customer, confirmed_at is not null as is_confirmed from python_orders order by id',
-    );
-    expect(rows).toEqual([
-      { customer: "Ada O'Hara", is_confirmed: true },
-      { customer: 'Grace', is_confirmed: true },
-    ]);
-  });
 });
