@@ -12,10 +12,11 @@ create type trunkline.outcomes as (
   discarded bigint
 );
 
--- Failed attempts. Null marks the deltas from before this migration, whose causes do not tell all outcomes apart. The
--- causes 'dead_lettered' and 'discarded' are new.
+-- Failed attempts, or null. The causes 'dead_lettered' and 'discarded' are new as well.
 alter table trunkline.count_deltas add column failed integer;
-alter table trunkline.count_deltas alter column failed set default 0;
+-- True or null. Earlier causes do not tell all outcomes apart, so counting starts with this migration.
+alter table trunkline.count_deltas add column precedes_outcomes boolean;
+update trunkline.count_deltas set precedes_outcomes = true where added <> 0 or removed <> 0;
 -- The dead letters that arrived (positive) or left (negative), by the name of their source queue. Null if none did.
 alter table trunkline.count_deltas add column dead_letters jsonb;
 -- The latest receive that the statement knew of.
@@ -44,7 +45,8 @@ create table trunkline.hourly_statistics (
   removed bigint,
   elapsed interval,
   outcomes trunkline.outcomes,
-  primary key (account_id, queue_name, sampled_at)
+  -- Queries of queue_history often name a queue but no account.
+  primary key (queue_name, account_id, sampled_at)
 );
 
 -- The condition keeps this index from lookups by name, as in queue_statistics.

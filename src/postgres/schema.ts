@@ -148,8 +148,9 @@ export interface TrunklineCountDeltas {
   added: Int8;
   cause: string | null;
   dead_letters: Json | null;
-  failed: Generated<number | null>;
+  failed: number | null;
   id: Generated<Int8>;
+  precedes_outcomes: boolean | null;
   queue_id: Int8;
   received_at: Timestamp | null;
   removed: Int8;

@@ -150,7 +150,8 @@ begin
       max(folded.received_at) as received_at,
       (select queue from trunkline.queues as queue where queue.id = folded.queue_id) as queue
     from folded
-    cross join lateral trunkline._delta_outcomes(folded.added, folded.removed, folded.cause, folded.failed) as counted
+    left join lateral trunkline._delta_outcomes(folded.added, folded.removed, folded.cause, folded.failed) as counted
+      on folded.precedes_outcomes is null
     group by folded.queue_id
   ),
   late as (

@@ -17,7 +17,7 @@ return row(
   coalesce((p_outcomes).discarded, 0) + p_sign * coalesce((p_change).discarded, 0)
 )::trunkline.outcomes;
 
--- Returns the outcomes of a count delta. One from before outcomes were counted has none. Inlined.
+-- Returns the outcomes of a count delta. Inlined.
 create or replace function trunkline._delta_outcomes(p_added bigint, p_removed bigint, p_cause text, p_failed integer)
 returns table (sent bigint, deleted bigint, failed bigint, dead_lettered bigint, expired bigint, discarded bigint)
 language sql
@@ -25,12 +25,12 @@ immutable
 parallel safe
 begin atomic
   select
-    case when p_failed is not null and p_cause is null then p_added else 0 end,
-    case when p_failed is not null and p_cause is null then p_removed else 0 end,
+    case when p_cause is null then p_added else 0 end,
+    case when p_cause is null then p_removed else 0 end,
     coalesce(p_failed, 0)::bigint,
-    case when p_failed is not null and p_cause = 'dead_lettered' then p_removed else 0 end,
-    case when p_failed is not null and p_cause = 'expired' then p_removed else 0 end,
-    case when p_failed is not null and p_cause = 'discarded' then p_removed else 0 end;
+    case when p_cause = 'dead_lettered' then p_removed else 0 end,
+    case when p_cause = 'expired' then p_removed else 0 end,
+    case when p_cause = 'discarded' then p_removed else 0 end;
 end;
 
 -- Returns a queue's outcomes since its last purge, given its row in queue_progress (null: never used). Exact for the
@@ -51,5 +51,6 @@ begin atomic
   cross join lateral trunkline._delta_outcomes(delta.added, delta.removed, delta.cause, delta.failed) as counted
   -- A range, which only the primary key can serve.
   where (delta.queue_id, delta.id) > (p_queue_id, coalesce((p_progress).folded_through, 0))
-    and delta.queue_id <= p_queue_id;
+    and delta.queue_id <= p_queue_id
+    and delta.precedes_outcomes is null;
 end;

@@ -58,7 +58,7 @@ create or replace function trunkline._announce_visibility(
   p_queue trunkline.queues,
   p_groups trunkline.locked_group[],
   p_now timestamptz,
-  p_failed integer default 0
+  p_failed integer default null
 )
 returns void
 language plpgsql
