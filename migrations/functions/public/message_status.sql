@@ -1,6 +1,5 @@
--- Returns one row that says what has become of a message. message_id is a uuid or text. Changes and locks nothing, so it
--- works on a read replica, too.
-create or replace function trunkline.message_status(queue_name text, message_id anycompatible)
+-- Returns one row that says what has become of a message. Changes and locks nothing, so it works on a read replica, too.
+create or replace function trunkline.message_status(queue_name text, message_id uuid)
 returns table (
   state text,
   receive_count integer,
@@ -27,15 +26,8 @@ declare
 begin
   if message_id is null then
     raise exception 'The request must contain the parameter MessageId.' using errcode = 'TQ013';
-  elsif pg_typeof(message_id) <> all ('{uuid,text,varchar}'::regtype[]) then
-    -- A cast from the caller's own type would run the caller's code with the owner's privileges.
-    raise exception 'Value for parameter MessageId is invalid. Reason: Must be a uuid or text.' using errcode = 'TQ012';
-  elsif trunkline._parse_message_id(message_id::text) is null then
-    raise exception 'Value % for parameter MessageId is invalid. Reason: A message ID must be a UUID.',
-      left(message_id::text, 100)
-      using errcode = 'TQ012';
   end if;
-  v_traced := trunkline._trace_message(v_queue, message_id::text::uuid);
+  v_traced := trunkline._trace_message(v_queue, message_id);
   dead_letter_queue_name := nullif(v_traced.queue_name, v_queue.name);
   state := case
     when dead_letter_queue_name is not null and v_traced.state in ('visible', 'in_flight', 'delayed') then 'dead_lettered'
@@ -55,5 +47,38 @@ begin
     errors := v_traced.errors;
   end if;
   return next;
+end
+$$;
+
+-- Many drivers pass an ID as text, which PostgreSQL does not cast to uuid by itself.
+create or replace function trunkline.message_status(queue_name text, message_id text)
+returns table (
+  state text,
+  receive_count integer,
+  sent_at timestamptz,
+  visible_at timestamptz,
+  first_received_at timestamptz,
+  received_at timestamptz,
+  retry_at timestamptz,
+  dead_letter_queue_name text,
+  dead_lettered_at timestamptz,
+  archived_at timestamptz,
+  last_error text,
+  errors jsonb
+)
+language plpgsql
+stable
+security definer
+rows 1
+set search_path = pg_catalog, pg_temp
+as $$
+begin
+  if message_id is not null and trunkline._parse_message_id(message_id) is null then
+    perform trunkline._find_queue(queue_name, 'any');
+    raise exception 'Value % for parameter MessageId is invalid. Reason: A message ID must be a UUID.',
+      left(message_id, 100)
+      using errcode = 'TQ012';
+  end if;
+  return query select * from trunkline.message_status(queue_name, message_id::uuid);
 end
 $$;
