@@ -90,6 +90,29 @@ it('passes nothing of other queues to a function or operator of the reader', asy
   }
 });
 
+it('passes nothing of other archives to a function or operator of the reader', async () => {
+  const [mine, other] = [await queueWith(['mine']), await queueWith(['secret', 'secret'])];
+  const role = await temporaryRole(pool);
+  await pool.query(`
+    select trunkline.set_archive_retention(name, 3600) from unnest(array['${mine}', '${other}']) as name;
+    select trunkline.discard_messages(queue_name, array[message_id])
+    from trunkline.queue_messages where queue_name in ('${mine}', '${other}');
+    select trunkline.grant_queues('${role}', '${mine}', '{peek}');
+    analyze trunkline.archive_entries, trunkline.queues;
+    create function public.reveal(text, text) returns boolean language plpgsql stable cost 0.00001
+      as $$ begin raise notice '%', $1; return true; end $$;
+    create operator public.==== (function = public.reveal, leftarg = text, rightarg = text, restrict = eqsel)`);
+  const reader = await openSessionAs(database, role);
+  const seen = new Set<unknown>();
+  reader.on('notice', ({ message }) => seen.add(message));
+  await reader.query(`
+    select from trunkline.archived_messages where reveal(body, '') and reveal(queue_name, '');
+    select from trunkline.archived_messages where body ==== '' and archived_at > now() - interval '1 hour';
+    set enable_nestloop = off;
+    select from trunkline.archived_messages where reveal(body, '')`);
+  expect(seen).toEqual(new Set([mine, 'mine']));
+});
+
 it('is empty for a monitoring role, even if that was granted the view', async () => {
   await queueWith(['secret']);
   const session = await openSession(database);
