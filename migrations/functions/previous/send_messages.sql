@@ -1,4 +1,5 @@
--- Servers up to 0.7.0 choose the message IDs themselves. Returns exceeded_limits of the current function.
+-- Servers up to 0.7.0 choose the message IDs themselves. Returns null if all were stored. Otherwise it returns
+-- an element for each message: null if it was stored, else the size limit in bytes that it exceeds.
 create or replace function trunkline._send_standard_messages(
   p_queue trunkline.queues,
   p_message_ids uuid[],

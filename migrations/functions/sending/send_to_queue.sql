@@ -16,12 +16,18 @@ declare
   v_sent record;
 begin
   p_batch.attributes := trunkline._accept_messages(p_queue, p_batch);
-  message_ids := '{}';
   if not p_queue.is_fifo then
-    for v_number in 1..coalesce(cardinality(p_batch.bodies), 0) loop
-      v_ids[v_number] := nextval('trunkline.messages_id_seq');
-      message_ids[v_number] := trunkline._message_id(v_random, p_queue.id, v_ids[v_number]);
-    end loop;
+    -- The most common call avoids the loop, since assigning array elements is comparatively slow.
+    if cardinality(p_batch.bodies) = 1 then
+      v_ids := array[nextval('trunkline.messages_id_seq')];
+      message_ids := array[trunkline._message_id(v_random, p_queue.id, v_ids[1])];
+    else
+      message_ids := '{}';
+      for v_number in 1..coalesce(cardinality(p_batch.bodies), 0) loop
+        v_ids[v_number] := nextval('trunkline.messages_id_seq');
+        message_ids[v_number] := trunkline._message_id(v_random, p_queue.id, v_ids[v_number]);
+      end loop;
+    end if;
     p_batch.message_ids := message_ids;
     v_ignored := trunkline._insert_messages(p_queue, p_batch, null, v_ids);
   elsif cardinality(p_batch.bodies) > 0 then
@@ -29,6 +35,8 @@ begin
     v_sent := trunkline._add_fifo_messages(p_queue, p_batch);
     message_ids := v_sent.message_ids;
     sequence_numbers := v_sent.ids;
+  else
+    message_ids := '{}';
   end if;
 end
 $$;

@@ -80,19 +80,17 @@ export class MessageStatements {
   }
 
   async sendStandard(queue: Queue, messages: readonly MessageToSend[]): Promise<SendOutcome[]> {
-    const [row] = await this.#statements.run<{
-      message_ids: string[];
-      exceeded_limits: (number | null)[] | null;
-    }>(
-      `select * from trunkline._send_standard_messages_returning_ids(trunkline._require_queue($1), $2, ${standardSend.sql})`,
+    const [row] = await this.#statements.run<{ results: string }>(
+      `select trunkline._send_standard_messages_returning_ids(trunkline._require_queue($1), $2, ${standardSend.sql})
+        as results`,
       [queue.id, messages.map(() => randomUUID()), ...standardSend.values(messages)],
     );
-    return messages.map((_, index) => {
-      const exceededLimit = row?.exceeded_limits?.[index] ?? null;
-      return exceededLimit === null
-        ? { outcome: 'sent', messageId: row?.message_ids[index] ?? '', sequenceNumber: undefined }
-        : { outcome: 'too_long', maximumMessageSizeBytes: exceededLimit };
-    });
+    // A result is a message ID, or the size limit that the message exceeds.
+    return (row?.results.split(',') ?? []).map((result) =>
+      result.includes('-')
+        ? { outcome: 'sent', messageId: result, sequenceNumber: undefined }
+        : { outcome: 'too_long', maximumMessageSizeBytes: Number(result) },
+    );
   }
 
   /**
