@@ -50,6 +50,20 @@ it('reports the same queues, messages and schedules', async () => {
   expect(Object.values(fixture.state).map((rows) => rows.length)).toEqual([17, 237, 8, 8]);
 });
 
+it('finds every message by its ID, and lists its last error without an attempt', async () => {
+  const { rows } = await pool.query(
+    `select stored.state as stored_state, stored.last_error as stored_error, status.state, status.errors
+    from trunkline.queue_messages as stored, trunkline.message_status(queue_name, message_id) as status`,
+  );
+  expect(rows.filter((row) => row.stored_error !== null)).not.toEqual([]);
+  for (const { stored_state, stored_error: error, state, errors } of rows) {
+    expect(state).toBe(stored_state);
+    expect(errors).toEqual(
+      error === null ? [] : [{ attempt: null, at: expect.any(String), error }],
+    );
+  }
+});
+
 describe('Limits', testLimits);
 
 describe('Keys', () => {

@@ -9,6 +9,7 @@ import { thisRelease } from '../../src/postgres/migrate/release.ts';
 import { StatementRunner } from '../../src/postgres/statements/statement.ts';
 import { typedDatabase } from '../../src/postgres/statements/typed-database.ts';
 import { AccessKeyStore } from '../../src/postgres/stores/access-key-store.ts';
+import { findMessage } from '../../src/postgres/stores/find-message.ts';
 import { callerOf, startAdminPort } from '../admin/console/console-port.ts';
 import { useDatabase } from '../support/database.ts';
 import { everyService } from '../support/maintenance-services.ts';
@@ -65,6 +66,7 @@ beforeAll(async () => {
   await exerciseSns(server.url);
   const statements = new StatementRunner(database.pool);
   await exerciseAccessKeys(new AccessKeyStore(statements, typedDatabase(database.pool)));
+  await findMessage(statements, 'a string');
   await exerciseDatabases(database.pool);
   await exerciseForwarding(database.pool);
   // Said only where somebody asks for metrics.
