@@ -211,6 +211,8 @@ begin
     where message.queue_id = p_queue_id
       and message.visible_at > '-infinity'
       and message.visible_at > v_now
+      -- A limited scan would not read them all.
+      and v_limit = 9223372036854775807
       and (message.message_id in (select unnest(v_wanted))) is true
     order by message.visible_at desc
     limit cardinality(v_wanted)

@@ -96,7 +96,8 @@ declare
   v_last_id bigint;
 begin
   perform trunkline._check_message_filter(p_filter);
-  if v_message_id is not null and trunkline._scan_limit(v_message_id) = 0 then
+  -- An ID that takes a whole scan is left to the steps.
+  if v_message_id is not null and trunkline._scan_limit(v_message_id) < 9223372036854775807 then
     v_located_id := (case
       when trunkline._is_archive_state(p_filter ->> 'state')
         then trunkline._locate_archive_entries((p_queue).archive_id, array[v_message_id], '-infinity')

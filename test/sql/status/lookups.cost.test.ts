@@ -114,6 +114,19 @@ describe.each(['empty', 'current'])('with %s statistics', (statistics) => {
   });
 });
 
+it('scans only the rows from before the upgrade in a database that had received transfers', async () => {
+  await pool.query(`
+    select count(*) from trunkline.send_message_batch('orders', array_fill('x'::text, '{5000}'), array_fill(900, '{5000}'));
+    update trunkline.settings set unlocated_until_id = 5`);
+  for (const call of [
+    `message_status('orders', '${ids['gone']}')`,
+    `discard_messages('orders', '{${ids['gone']}}'::uuid[])`,
+    `search_messages('orders', '{"id": "${ids['gone']}"}')`,
+  ]) {
+    expect(await pages(`* from trunkline.${call}`), call).toBeLessThan(80);
+  }
+});
+
 it('finds a replaced message in a few pages under an old snapshot, and reaps its locations', async () => {
   const reader = await openSession(database);
   await reader.query('begin isolation level repeatable read; select from trunkline.queues limit 1');
