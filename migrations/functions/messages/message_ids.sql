@@ -61,7 +61,7 @@ end
 $$;
 
 -- Returns the rows in which a message can be, the likeliest first. The queue is null for the row that the message ID
--- names. The location before the last counts too, since ids can fall while a restored sequence is behind.
+-- names. Only the newest location counts, so the lookup passes none of those that an old snapshot keeps.
 create or replace function trunkline._possible_locations(p_message_id uuid)
 returns table (account_id text, queue_name text, id bigint)
 language sql
@@ -72,7 +72,7 @@ begin atomic
     from trunkline.message_locations as location
     where location.message_id = p_message_id
     order by location.id desc, location.recorded_at desc
-    limit 2
+    limit 1
   )
   union all
   select null, null, trunkline._embedded_row_id(p_message_id)
