@@ -101,6 +101,25 @@ begin
     execute 'grant ' || v_clause;
   end loop;
 
+  -- A new overload for fractional seconds only calls its bigint function, so it follows that function's grants.
+  for v_clause in
+    select distinct format('execute on routine %s to %I', needed.oid::regprocedure, holder.rolname)
+    from pg_proc as overload
+    join pg_proc as original using (pronamespace, proname)
+    cross join aclexplode(original.proacl) as acl
+    join pg_roles as holder on holder.oid = acl.grantee
+    join pg_proc as needed
+      on needed.pronamespace = overload.pronamespace and (needed.oid = overload.oid or needed.proname = '_whole_seconds')
+    where overload.pronamespace = 'trunkline'::regnamespace
+      and overload.proargtypes[0] = 'trunkline.queue_name'::regtype
+      and oidvectortypes(original.proargtypes) = replace(
+        replace(oidvectortypes(overload.proargtypes), 'trunkline.queue_name', 'text'), 'trunkline.seconds', 'bigint'
+      )
+      and overload.oid not in (select id from json_to_recordset(v_before) as former (id oid))
+  loop
+    execute 'grant ' || v_clause;
+  end loop;
+
   -- A view calls functions as its reader, who may have direct grants. A new call must not lock that reader out.
   for v_clause in
     with called as (

@@ -21,6 +21,8 @@ begin atomic
     ('_fail_message_without_error', 'receive'),
     -- It runs the library's statements with the caller's own privileges.
     ('_run_read_committed', 'library'),
+    -- Private, but the overloads for fractional seconds call it with the caller's privileges.
+    ('_whole_seconds', 'any'),
     -- It reads no table, and serves schedules for queues and topics alike.
     ('cron_times', 'library'),
     ('message_peek', 'peek'),

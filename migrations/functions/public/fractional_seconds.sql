@@ -3,6 +3,8 @@
 -- PostgreSQL chooses one only if the bigint function cannot take the call. Both domains are needed for that. A plain
 -- double precision is the preferred numeric type, so it would win integers and untyped parameters. trunkline.seconds
 -- ties with bigint instead, and the tie goes to the function whose queue name is plain text.
+--
+-- They run with the caller's privileges, so revoking the bigint function also closes its overload.
 
 -- Rounds away from zero, so that a negative fraction is still out of range.
 create or replace function trunkline._whole_seconds(p_seconds double precision)
@@ -46,7 +48,6 @@ create or replace function trunkline.send_message(
 )
 returns table (message_id uuid, sequence_number text)
 language sql
-security definer
 set search_path = pg_catalog, pg_temp
 as $$
   select * from trunkline.send_message(
@@ -66,7 +67,6 @@ create or replace function trunkline.send_message(
 )
 returns table (message_id uuid, sequence_number text)
 language sql
-security definer
 set search_path = pg_catalog, pg_temp
 as $$
   select * from trunkline.send_message(
@@ -86,7 +86,6 @@ create or replace function trunkline.send_message(
 )
 returns table (message_id uuid, sequence_number text)
 language sql
-security definer
 set search_path = pg_catalog, pg_temp
 as $$
   select * from trunkline.send_message(
@@ -106,7 +105,6 @@ create or replace function trunkline.send_message_batch(
 )
 returns table (message_id uuid, sequence_number text)
 language sql
-security definer
 set search_path = pg_catalog, pg_temp
 as $$
   select * from trunkline.send_message_batch(
@@ -128,7 +126,6 @@ create or replace function trunkline.send_keyed_message(
 )
 returns table (message_id uuid, outcome text)
 language sql
-security definer
 set search_path = pg_catalog, pg_temp
 as $$
   select * from trunkline.send_keyed_message(
@@ -150,7 +147,6 @@ create or replace function trunkline.send_keyed_message(
 )
 returns table (message_id uuid, outcome text)
 language sql
-security definer
 set search_path = pg_catalog, pg_temp
 as $$
   select * from trunkline.send_keyed_message(
@@ -172,7 +168,6 @@ create or replace function trunkline.send_keyed_message(
 )
 returns table (message_id uuid, outcome text)
 language sql
-security definer
 set search_path = pg_catalog, pg_temp
 as $$
   select * from trunkline.send_keyed_message(
@@ -203,7 +198,6 @@ returns table (
   dead_letter_queue_source_arn text
 )
 language sql
-security definer
 set search_path = pg_catalog, pg_temp
 as $$
   select * from trunkline.receive_message(
@@ -218,7 +212,6 @@ create or replace function trunkline.change_message_visibility(
 )
 returns void
 language sql
-security definer
 set search_path = pg_catalog, pg_temp
 as $$
   select trunkline.change_message_visibility(
@@ -233,7 +226,6 @@ create or replace function trunkline.change_message_visibility_batch(
 )
 returns void
 language sql
-security definer
 set search_path = pg_catalog, pg_temp
 as $$
   select trunkline.change_message_visibility_batch(
@@ -249,7 +241,6 @@ create or replace function trunkline.fail_message(
 )
 returns text
 language sql
-security definer
 set search_path = pg_catalog, pg_temp
 as $$
   select trunkline.fail_message(queue_name::text, receipt_handle, error, trunkline._whole_seconds(retry_in_seconds))
@@ -262,7 +253,6 @@ create or replace function trunkline.release_message(
 )
 returns boolean
 language sql
-security definer
 set search_path = pg_catalog, pg_temp
 as $$
   select trunkline.release_message(queue_name::text, receipt_handle, trunkline._whole_seconds(delay_seconds))
@@ -275,7 +265,6 @@ create or replace function trunkline.release_message_batch(
 )
 returns integer
 language sql
-security definer
 set search_path = pg_catalog, pg_temp
 as $$
   select trunkline.release_message_batch(queue_name::text, receipt_handles, trunkline._whole_seconds(delay_seconds))
@@ -287,7 +276,6 @@ create or replace function trunkline.set_archive_retention(
 )
 returns void
 language sql
-security definer
 set search_path = pg_catalog, pg_temp
 as $$
   select trunkline.set_archive_retention(queue_name::text, trunkline._whole_seconds(retention_seconds))

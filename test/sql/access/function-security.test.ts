@@ -35,6 +35,8 @@ describe('A function that everybody may call', () => {
           or function.prokind = 'f' and function.prosqlbody is null
             and not coalesce('search_path=pg_catalog, pg_temp' = any (function.proconfig), false)
           or function.prokind = 'f' and function.proname not like '\\_%' and not function.prosecdef
+            -- The overloads for fractional seconds only call another public function.
+            and function.proargtypes[0] is distinct from 'trunkline.queue_name'::regtype
           or function.proname like '\\_report\\_%' and not function.prosecdef
         )`,
     );
@@ -161,7 +163,7 @@ describe('An argument that takes several types', () => {
         ) as arguments
       from pg_proc as function
       where function.pronamespace = 'trunkline'::regnamespace
-        and function.prosecdef
+        and (function.prosecdef or function.proargtypes[0] = 'trunkline.queue_name'::regtype)
         and exists (
           select
           from unnest(function.proargtypes::oid[]) as argument (type)

@@ -66,6 +66,29 @@ it('gives no role a way around a revoked function, and keeps views readable', as
   expect((await session.query('select * from trunkline.queue_backlog')).rows).toEqual([]);
 });
 
+it('lets the overloads for fractional seconds follow the privileges of their bigint functions', async () => {
+  const [direct, revoked] = [await temporaryRole(pool), await temporaryRole(pool)];
+  const original = 'function trunkline.receive_message(text, bigint, bigint, text)';
+  await pool.query(`
+    select trunkline.create_queue('fractions');
+    select trunkline.grant_queues(role, 'fractions') from unnest('{${direct},${revoked}}'::text[]) as role;
+    revoke all on all routines in schema trunkline from ${direct};
+    revoke all on all tables in schema trunkline from ${direct};
+    grant execute on ${original} to ${direct};
+    drop function trunkline.receive_message(trunkline.queue_name, bigint, trunkline.seconds, text);
+    delete from trunkline.installed_files;
+  `);
+  await migrate(database.url);
+  const receiveAs = (role: string) =>
+    pool.query(`set local role ${role}; select trunkline.receive_message('fractions', 1, 0.5)`);
+  await receiveAs(direct);
+  expect(await usableBy(direct)).toEqual(['_whole_seconds', 'receive_message', 'trunkline']);
+
+  await receiveAs(revoked);
+  await pool.query(`revoke execute on ${original} from ${revoked}`);
+  await expect(receiveAs(revoked)).rejects.toMatchObject({ code: '42501' });
+});
+
 it('keeps privileges revoked through a restart and an upgrade, and grants new functions', async () => {
   const role = await temporaryRole(pool);
   await pool.query(`

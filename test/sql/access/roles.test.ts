@@ -79,6 +79,7 @@ const messageFunctions = [
   '_release_messages_for_consumer',
   '_run_read_committed',
   '_wait_for_commits',
+  '_whole_seconds',
   'change_message_visibility',
   'change_message_visibility_batch',
   'cron_times',
@@ -137,6 +138,7 @@ describe('trunkline_admin', () => {
     expect(await allowed('trunkline_admin')).toEqual({
       functions: [
         '_run_read_committed',
+        '_whole_seconds',
         ...all.filter((name) => !messageFunctions.includes(name) || shared.includes(name)),
       ],
       ...nothingElse,
