@@ -108,6 +108,11 @@ const checkDatabase = `if current_setting('server_version_num')::integer < ${old
     ${refuse(describeOldPostgres(`{{current_setting('server_version')}}`))}
   elsif current_setting('server_encoding') not in ('UTF8', 'SQL_ASCII') then
     ${refuse(describeEncoding(`{{current_setting('server_encoding')}}`))}
+  -- Looking up a name ignores the snapshot, whereas a query of the catalog does not.
+  elsif to_regclass('trunkline.queues') is not null
+    and not exists (select from pg_class where oid = to_regclass('trunkline.queues'))
+  then
+    raise serialization_failure using message = ${message('The schema trunkline was installed after this transaction began. Try again. Nothing has been changed.')};
   elsif to_regclass('trunkline.installed_functions') is not null then
     ${refuse(format1Notice)}
   elsif exists (

@@ -59,9 +59,14 @@ describe('The script on an empty database', () => {
     await scripted.pool.query(
       `grant create on database ${new URL(scripted.url).pathname.slice(1)} to ${owner}`,
     );
+    const late = await openSessionAs(migrated, owner);
+    await late.query('begin isolation level repeatable read; select');
     // An administrator may create the schema instead.
     await migrated.pool.query(`create schema trunkline authorization ${owner}`);
     await migrate(urlAs(owner, migrated.url));
+    // An installation that its snapshot does not show is a reason to retry, and not a damaged schema.
+    await expect(late.query(script)).rejects.toMatchObject({ code: '40001' });
+    await late.query('rollback');
 
     const session = await openSessionAs(scripted, owner);
     await session.query(
