@@ -11,7 +11,7 @@ from orders.sql import query
 
 
 class OrderTests(TransactionTestCase):
-    def setUp(self):
+    def tearDown(self):
         # These tests commit, and Django empties only its own tables.
         query("update trunkline.settings set purge_cooldown_seconds = 0")
         query("select trunkline.purge_queue(name) from trunkline.list_queues() as name")
