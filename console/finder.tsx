@@ -6,13 +6,17 @@ import { withQuery } from './api.ts';
 import { formatShort } from './format.ts';
 import { useLive } from './live.ts';
 import { Dialog } from './parts/dialog.tsx';
+import { MessageLookup, useMessageLookup } from './parts/message-lookup.tsx';
 import { Failure, Loading } from './parts/states.tsx';
 
-/** Finds a queue by a part of its name, with the keyboard alone. */
+/** Finds a queue by a part of its name, or a message by its ID, with the keyboard alone. */
 export function Finder({ onClose }: { onClose(): void }) {
   const [search, setSearch] = useState('');
   const [chosen, setChosen] = useState(0);
-  const { data, error } = useLive<QueueList>(withQuery('queues', { search, limit: 12 }));
+  const { data, error } = useLive<QueueList>(
+    withQuery('queues', { search: search.trim(), limit: 12 }),
+  );
+  const lookup = useMessageLookup(search);
   const { route } = useLocation();
   const listId = useId();
   const queues = data?.queues ?? [];
@@ -31,18 +35,22 @@ export function Finder({ onClose }: { onClose(): void }) {
     if (event.key === 'Enter' && queue !== undefined) {
       event.preventDefault();
       open(queue.name);
+    } else if (event.key === 'Enter' && lookup?.address !== undefined) {
+      event.preventDefault();
+      onClose();
+      route(lookup.address);
     }
   };
   return (
-    <Dialog title="Find a queue" onClose={onClose}>
+    <Dialog title="Find a queue or message" onClose={onClose}>
       <input
         autofocus
         role="combobox"
-        aria-label="A part of its name"
+        aria-label="A part of a queue name, or a message ID"
         aria-expanded="true"
         aria-controls={listId}
         aria-activedescendant={queues.length > 0 ? `${listId}-${chosen}` : undefined}
-        placeholder="A part of its name"
+        placeholder="A part of a queue name, or a message ID"
         value={search}
         onInput={(event) => {
           setSearch(event.currentTarget.value);
@@ -67,8 +75,12 @@ export function Finder({ onClose }: { onClose(): void }) {
         ))}
       </div>
       {error && <Failure error={error} />}
-      <Loading data={data} error={error} />{' '}
-      {data?.queues.length === 0 && <p class="muted">No queue has this in its name.</p>}
+      {lookup ? (
+        <MessageLookup lookup={lookup} onOpen={onClose} />
+      ) : (
+        <Loading data={data} error={error} />
+      )}{' '}
+      {!lookup && data?.queues.length === 0 && <p class="muted">No queue has this in its name.</p>}
     </Dialog>
   );
 }

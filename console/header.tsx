@@ -65,7 +65,7 @@ export function Header({ session, onSignedOut }: { session: Session; onSignedOut
         )}
       </nav>
       <button type="button" class="find" onClick={() => setOpen('finder')}>
-        Find a queue <kbd>f</kbd>
+        Find a queue or message <kbd>f</kbd>
       </button>
       {session.isReadOnly && <span class="tag">read only</span>}
       {session.userName !== null && (

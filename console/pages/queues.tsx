@@ -5,6 +5,7 @@ import { useFilters } from '../addresses.ts';
 import { withQuery } from '../api.ts';
 import { formatCount, formatRate, formatShort } from '../format.ts';
 import { useLive } from '../live.ts';
+import { MessageLookup, useMessageLookup } from '../parts/message-lookup.tsx';
 import { Pager, useOffset } from '../parts/pager.tsx';
 import { useRowKeys, useShortcut } from '../parts/shortcuts.tsx';
 import { Empty, Failure, Loading } from '../parts/states.tsx';
@@ -38,6 +39,7 @@ export function QueuesPage() {
     withQuery('queues', { search, show, sort, reversed, offset, limit }),
     pauseMs,
   );
+  const lookup = useMessageLookup(search);
   const shown = useRef<QueueList>(undefined);
   shown.current = data ?? shown.current;
   const [isCreating, setIsCreating] = useState(false);
@@ -83,8 +85,8 @@ export function QueuesPage() {
             <input
               ref={searchField}
               type="search"
-              aria-label="Search by name"
-              placeholder="Search by name"
+              aria-label="Search by name or message ID"
+              placeholder="Search by name or message ID"
               value={search}
               onInput={(event) =>
                 setFilters({ search: event.currentTarget.value, page: undefined })
@@ -101,15 +103,20 @@ export function QueuesPage() {
             {pager}
             <Loading data={data} error={error} />
           </div>
+          {lookup && <MessageLookup lookup={lookup} />}
           {hasNoMatch ? (
-            <Empty title="No queue matches">
-              <button
-                type="button"
-                onClick={() => setFilters({ search: undefined, show: undefined, page: undefined })}
-              >
-                Show all queues
-              </button>
-            </Empty>
+            !lookup && (
+              <Empty title="No queue matches">
+                <button
+                  type="button"
+                  onClick={() =>
+                    setFilters({ search: undefined, show: undefined, page: undefined })
+                  }
+                >
+                  Show all queues
+                </button>
+              </Empty>
+            )
           ) : (
             <QueueTable queues={queues} />
           )}

@@ -3,7 +3,7 @@ import { Dialog } from './dialog.tsx';
 
 /** All keys, as the help shows them. */
 export const shortcuts = {
-  find: { key: 'f', text: 'Find a queue (also Ctrl K)' },
+  find: { key: 'f', text: 'Find a queue or message (also Ctrl K)' },
   queues: { key: 'q', text: 'All queues' },
   health: { key: 'h', text: 'Health' },
   search: { key: '/', text: 'Search in this page' },

@@ -87,6 +87,7 @@ export interface DescribedMessage {
   errors: DescribedError[];
   reason: string | null;
   messageKey: string | null;
+  deadLetteredAt: string | null;
 }
 
 export function toStoredMessage(message: DescribedMessage): StoredMessage {

@@ -2,20 +2,14 @@ import { useMemo, useState } from 'preact/hooks';
 import type { Message, QueueDetails } from '../../../src/admin/console/shapes.ts';
 import { type Envelope, parseEnvelope } from '../../../src/admin/envelope.ts';
 import { queueAddress, queueNameOf } from '../../addresses.ts';
-import {
-  formatBytes,
-  formatDuration,
-  formatTime,
-  plural,
-  secondsSince,
-  secondsUntil,
-} from '../../format.ts';
+import { formatBytes, formatTime } from '../../format.ts';
 import { CopyButton } from '../../parts/copy-button.tsx';
 import { detectFormat, prettify, type Token, toHexDump } from '../../pretty.ts';
 import { useCan } from '../../session.ts';
 import { ReplayButton, RetryNowButton } from './matching-actions.tsx';
 import { MessageActions } from './message-actions.tsx';
-import { State, stateNames } from './message-list.tsx';
+import { State } from './message-list.tsx';
+import { Timeline } from './timeline.tsx';
 
 /** Longer bodies stay as they were sent until somebody asks: lines and colours would take the browser seconds. */
 const prettyLength = 100_000;
@@ -87,13 +81,7 @@ export function MessageDetails({ queue, message, onClose }: MessageDetailsProps)
       )}
       <section>
         <h3>What happened</h3>
-        <ol class="timeline">
-          {describeEvents(message).map(({ title, time }) => (
-            <li key={title}>
-              {title} {time && <time dateTime={time}>{formatTime(time)}</time>}
-            </li>
-          ))}
-        </ol>
+        <Timeline message={message} />
       </section>
       <section>
         <h3>More</h3>
@@ -197,49 +185,6 @@ function colour(tokens: readonly Token[], bodyLength: number) {
           {text}
         </span>
       ));
-}
-
-interface TimelineEvent {
-  title: string;
-  /** Undefined if it was not recorded. */
-  time: string | undefined;
-}
-
-function describeEvents(message: Message): TimelineEvent[] {
-  const { state, receiveCount, receiveCountOnArrival, sentAt, firstReceivedAt, visibleAt } =
-    message;
-  const source = message.deadLetterQueueSourceArn;
-  const wasReceivedHere = receiveCount > receiveCountOnArrival;
-  // Dead-lettering resets sentAt in a FIFO queue.
-  const movedAt = source !== null && message.sequenceNumber !== null ? sentAt : undefined;
-  const events: TimelineEvent[] = movedAt
-    ? []
-    : [{ title: `Sent ${formatDuration(secondsSince(sentAt))} ago`, time: sentAt }];
-  if (firstReceivedAt !== null) {
-    const title =
-      receiveCount <= 1 ? 'Received' : `Received for the first of ${plural(receiveCount, 'time')}`;
-    events.push({ title, time: firstReceivedAt });
-  }
-  if (source !== null) {
-    const wasFirstReceivedHere = wasReceivedHere && receiveCountOnArrival === 0;
-    events.splice(wasFirstReceivedHere ? -1 : events.length, 0, {
-      title: `Dead-lettered from ${queueNameOf(source)}`,
-      time: movedAt ?? (wasReceivedHere || message.archivedAt ? undefined : visibleAt),
-    });
-  }
-  if (message.archivedAt !== null) {
-    return [...events, { title: stateNames[state], time: message.archivedAt }];
-  }
-  if (message.retryAt) {
-    const title = `Retry in ${formatDuration(secondsUntil(visibleAt))}`;
-    return [...events, { title, time: visibleAt }];
-  }
-  // Whether the timeout expired or the consumer released the message is not recorded.
-  const when = state === 'visible' ? 'since' : `in ${formatDuration(secondsUntil(visibleAt))}`;
-  return [
-    ...events,
-    { title: `Visible${wasReceivedHere ? ' again' : ''} ${when}`, time: visibleAt },
-  ];
 }
 
 function describeMore(message: Message): [string, string][] {

@@ -47,7 +47,8 @@ begin
       'errors', shown.errors,
       'reason', trunkline._failure_reason(shown.last_error),
       'archivedAt', trunkline._iso_time(shown.archived_at),
-      'messageKey', shown.message_key
+      'messageKey', shown.message_key,
+      'deadLetteredAt', trunkline._iso_time(shown.dead_lettered_at)
     )
     from (
       select shown.*, stored.*, null::timestamptz as archived_at
@@ -61,7 +62,8 @@ begin
             message.earlier_errors, message.last_error, message.last_error_at, message.last_error_attempt
           ) as errors,
           case when trunkline._is_retrying(message, p_now) then message.visible_at end as retry_at,
-          message.message_key
+          message.message_key,
+          message.dead_lettered_at
         from trunkline.messages as message
         where message.queue_id = (p_queue).id and message.id = shown.id
         limit 1
@@ -72,7 +74,8 @@ begin
         id, message_id, outcome, body, attributes, sent_at, sent_at, first_received_at, receive_count, sender_id,
         group_id, deduplication_id, case when (p_queue).is_fifo then trunkline._sequence_number(id) end,
         dead_letter_source_arn, null, trunkline._last_error(last_error, attributes), last_error_at,
-        trunkline._error_history(earlier_errors, last_error, last_error_at, last_error_attempt), null, null, archived_at
+        trunkline._error_history(earlier_errors, last_error, last_error_at, last_error_attempt), null, null,
+        dead_lettered_at, archived_at
       from (
         select *, sum(octet_length(body)) over (rows unbounded preceding) - octet_length(body) as earlier_bytes
         from trunkline._find_archive_entries((p_queue).archive_id, p_ids)

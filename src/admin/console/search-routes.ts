@@ -2,12 +2,14 @@ import Type from 'typebox';
 import { HangUpSignals } from '../../api/http/disconnects.ts';
 import { isSearch } from '../../client/search-steps.ts';
 import { type ConsoleApp, type ConsoleRouteOptions, logChange, withQueue } from './console-app.ts';
+import { locateMessage } from './locate-message.ts';
 import { readMessages } from './messages.ts';
 import { queuePath } from './queue-routes.ts';
 import {
   type DeadLetterReasons,
   deadLetterReasons,
   messageFilter,
+  messageLocation,
   messages,
   type RetryReasons,
   retryReasons,
@@ -23,6 +25,25 @@ const cursor = Type.Optional(
 /** Adds the routes that read a queue's contents. */
 export function addSearchRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): void {
   const hangUps = new HangUpSignals();
+
+  app.get(
+    '/messages/:messageId',
+    {
+      schema: {
+        summary: 'Find a message by its ID in all queues and archives',
+        params: Type.Object({ messageId: Type.String({ format: 'uuid' }) }),
+        response: { 200: messageLocation },
+      },
+    },
+    async (request) => {
+      const { engine } = await calls.database();
+      return await locateMessage(
+        engine.databases,
+        calls.accessOf(request),
+        request.params.messageId,
+      );
+    },
+  );
 
   app.get(
     '/queues/:name/messages',

@@ -204,12 +204,33 @@ export const message = Type.Object({
   /** The archive does not keep it. */
   messageKey: nullable(Type.String()),
   deadLetterQueueSourceArn: nullable(Type.String()),
+  deadLetteredAt: nullable(time),
   /** The part of receiveCount from before it was dead-lettered. */
   receiveCountOnArrival: count,
   lastError: nullable(Type.String()),
   lastErrorAt: nullable(time),
+  /** The last five, oldest first. Errors from before 0.8.0 have no attempt. */
+  errors: Type.Array(
+    Type.Object({ attempt: nullable(count), at: nullable(time), error: nullable(Type.String()) }),
+  ),
   /** The first line of lastError, with `#` in place of IDs and numbers. */
   reason: nullable(Type.String()),
+});
+
+/** The result of a search by message ID in all queues and archives. */
+export const messageLocation = Type.Object({
+  /** Also null if the caller may not receive from its queue. */
+  found: nullable(
+    Type.Object({
+      queueName: Type.String(),
+      state: message.properties.state,
+      isArchived: Type.Boolean(),
+      /** The database that has the message, if that is not its queue's. The queue's own routes do not show it then. */
+      otherDatabase: nullable(Type.String()),
+    }),
+  ),
+  /** False if a database is down, or an ID from before 0.8.0 would need too long a scan. */
+  isComplete: Type.Boolean(),
 });
 
 const condition = (description: string) => Type.Optional(Type.String({ description }));
@@ -352,6 +373,7 @@ export type GroupBacklog = Static<typeof groupBacklog>;
 export type ArchiveStatus = Static<typeof archiveStatus>;
 export type Message = Static<typeof message>;
 export type Messages = Static<typeof messages>;
+export type MessageLocation = Static<typeof messageLocation>;
 export type DeadLetterReasons = Static<typeof deadLetterReasons>;
 export type RetryReasons = Static<typeof retryReasons>;
 export type SelectionOutcome = Static<typeof selectionOutcome>;

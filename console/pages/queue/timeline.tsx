@@ -1,0 +1,87 @@
+import type { Message } from '../../../src/admin/console/shapes.ts';
+import { queueNameOf } from '../../addresses.ts';
+import { formatDuration, formatTime, plural, secondsSince, secondsUntil } from '../../format.ts';
+import { stateNames } from './message-list.tsx';
+
+interface Step {
+  title: string;
+  /** Null if it was not recorded. */
+  time: string | null;
+  /** Set for a failed attempt. Null if it had no error. */
+  error?: string | null;
+}
+
+export function Timeline({ message }: { message: Message }) {
+  return (
+    <ol class="timeline">
+      {[...describePast(message), describePresent(message)].map(({ title, time, error }, index) => (
+        <li key={index} class={error === undefined ? undefined : 'failed'}>
+          {title} {time && <time dateTime={time}>{formatTime(time)}</time>}
+          {error && <ErrorText error={error} />}
+        </li>
+      ))}
+    </ol>
+  );
+}
+
+const previewLength = 120;
+
+/** A stack trace opens on request. */
+function ErrorText({ error }: { error: string }) {
+  const preview = error.split('\n', 1).join('').slice(0, previewLength);
+  return preview === error ? (
+    <p class="dead">{error}</p>
+  ) : (
+    <details>
+      <summary class="dead">{preview}</summary>
+      <pre class="full-error">{error}</pre>
+    </details>
+  );
+}
+
+function describePast(message: Message): Step[] {
+  const { receiveCount, receiveCountOnArrival, sentAt, firstReceivedAt } = message;
+  const source = message.deadLetterQueueSourceArn;
+  // Dead-lettering resets sentAt in a FIFO queue.
+  const isSentAtReset = source !== null && message.sequenceNumber !== null;
+  const steps: Step[] = isSentAtReset
+    ? []
+    : [{ title: `Sent ${formatDuration(secondsSince(sentAt))} ago`, time: sentAt }];
+  const firstAttempt = steps.length;
+  if (firstReceivedAt !== null) {
+    const title =
+      receiveCount <= 1 ? 'Received' : `Received for the first of ${plural(receiveCount, 'time')}`;
+    steps.push({ title, time: firstReceivedAt });
+  }
+  for (const { attempt, at, error } of message.errors) {
+    steps.push({ title: attempt ? `Attempt ${attempt} failed` : 'Failed', time: at, error });
+  }
+  if (source !== null) {
+    const wasReceivedHere = receiveCount > receiveCountOnArrival;
+    const visibleSince = wasReceivedHere || message.archivedAt ? null : message.visibleAt;
+    const wasFirstReceivedHere =
+      wasReceivedHere && receiveCountOnArrival === 0 && !message.archivedAt;
+    steps.splice(wasFirstReceivedHere ? firstAttempt : steps.length, 0, {
+      title: `Dead-lettered from ${queueNameOf(source)}`,
+      time: message.deadLetteredAt ?? (isSentAtReset ? sentAt : visibleSince),
+    });
+  }
+  // Attempts can also fail in the dead-letter queue.
+  return steps.every(({ time }) => time !== null)
+    ? steps.toSorted((a, b) => Date.parse(a.time ?? '') - Date.parse(b.time ?? ''))
+    : steps;
+}
+
+function describePresent(message: Message): Step {
+  const { state, archivedAt, visibleAt } = message;
+  if (archivedAt !== null) {
+    return { title: stateNames[state], time: archivedAt };
+  }
+  const left = `in ${formatDuration(secondsUntil(visibleAt))}`;
+  if (message.retryAt) {
+    return { title: `Retry ${left}`, time: visibleAt };
+  }
+  // Whether the timeout expired or the consumer released the message is not recorded.
+  const again = message.receiveCount > message.receiveCountOnArrival ? ' again' : '';
+  return { title: `Visible${again} ${state === 'visible' ? 'since' : left}`, time: visibleAt };
+}

@@ -1,0 +1,56 @@
+import type { MessageLocation } from '../../src/admin/console/shapes.ts';
+import { queueAddress } from '../addresses.ts';
+import { type Live, useLive } from '../live.ts';
+import { stateNames } from '../pages/queue/message-list.tsx';
+import { Failure, Loading } from './states.tsx';
+
+interface Lookup extends Live<MessageLocation> {
+  /** The page that shows the message. */
+  address: string | undefined;
+}
+
+const uuid = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
+
+/** Looks for a message in all queues. Returns undefined unless the text is a message ID. */
+export function useMessageLookup(text: string): Lookup | undefined {
+  const id = text.trim().toLowerCase();
+  const live = useLive<MessageLocation>(uuid.test(id) ? `messages/${id}` : undefined);
+  const found = live.data?.found;
+  const address =
+    found?.otherDatabase === null
+      ? queueAddress(found.queueName, found.isArchived ? 'archive' : 'messages', { id })
+      : undefined;
+  return uuid.test(id) ? { ...live, address } : undefined;
+}
+
+export function MessageLookup({ lookup, onOpen }: { lookup: Lookup; onOpen?(): void }) {
+  const { data, error, address } = lookup;
+  return (
+    <div class="lookup" aria-live="polite">
+      {error && <Failure error={error} />}
+      <Loading data={data} error={error} />
+      {data && <p>{describe(data)}</p>}
+      {address && (
+        <a class="button" href={address} onClick={onOpen} data-row>
+          Show the message
+        </a>
+      )}
+    </div>
+  );
+}
+
+function describe({ found, isComplete }: MessageLocation): string {
+  if (found === null) {
+    return isComplete
+      ? 'No queue or archive that you may view has this message. A deleted message is kept only if its queue has an archive.'
+      : 'The message was not found, but the search was incomplete: a database is down, or the ID is too old for a direct lookup. Search on the page of its queue.';
+  }
+  const { queueName, isArchived, otherDatabase } = found;
+  const state = stateNames[found.state].toLowerCase();
+  const place = isArchived
+    ? `The message was ${state}, and is in the archive of ${queueName}.`
+    : `The message is ${state} in ${queueName}.`;
+  return otherDatabase === null
+    ? place
+    : `${place} It is stored in the database ${otherDatabase}, which the queue's page does not show.`;
+}

@@ -1,0 +1,35 @@
+import type { Access } from '../../access/access.ts';
+import type { Databases } from '../../engine/routing/databases.ts';
+import { findMessage } from '../../postgres/stores/find-message.ts';
+import { isAllowed } from './console-app.ts';
+import type { MessageLocation } from './shapes.ts';
+
+/** Finds a message in any queue or archive whose messages the caller may view. */
+export async function locateMessage(
+  databases: Databases,
+  access: Access,
+  messageId: string,
+): Promise<MessageLocation> {
+  const results = await databases.queryAll(async ({ name, statements }) => ({
+    ...(await findMessage(statements, messageId)),
+    database: name,
+  }));
+  let best: MessageLocation['found'] = null;
+  for (const { found, database } of results) {
+    if (found?.accountId !== access.accountId) {
+      continue;
+    }
+    const { accountId, queueName, state, isArchived } = found;
+    const queue = await databases.findQueue({ accountId, name: queueName });
+    if (queue !== undefined && isAllowed(access, 'ReceiveMessage', queue)) {
+      const otherDatabase = database === queue.home.name ? null : database;
+      // During a transfer, both databases have the message.
+      if (best === null || otherDatabase === null) {
+        best = { queueName, state, isArchived, otherDatabase };
+      }
+    }
+  }
+  const wereAllSearched =
+    results.length === databases.all.length && results.every(({ isComplete }) => isComplete);
+  return { found: best, isComplete: best !== null || wereAllSearched };
+}

@@ -1,0 +1,78 @@
+import { expect, it } from 'vitest';
+import {
+  encryptionKey,
+  otherAccount,
+  policyOf,
+  rootKey,
+  TestKeys,
+} from '../../access/access-keys.ts';
+import { hasBrowser, useBrowser } from '../../support/browser.ts';
+import { useDatabase } from '../../support/database.ts';
+import { send } from '../../support/sql-api-calls.ts';
+import { openConsole } from './console-port.ts';
+import { consoleUrl, createQueue, expectNoBarriers } from './pages.ts';
+
+const database = useDatabase();
+const { pool } = database;
+const browser = useBrowser();
+
+it.runIf(hasBrowser)('finds a dead letter by its ID, and shows its attempts', async () => {
+  await createQueue(pool, 'failed');
+  await createQueue(pool, 'mail', {
+    RedrivePolicy: { deadLetterTargetArn: 'failed', maxReceiveCount: 5 },
+  });
+  const { message_id: id } = await send(pool, 'mail', 'welcome');
+  for (const [call, queueName] of [
+    [`fail_message($1, receipt_handle, 'Timeout', 0)`, 'mail'],
+    [`dead_letter_message($1, receipt_handle, 'Bounced')`, 'mail'],
+    [`fail_message($1, receipt_handle, 'Unreadable', 0)`, 'failed'],
+  ]) {
+    await pool.query(`select trunkline.${call} from trunkline.receive_message($1)`, [queueName]);
+  }
+  const page = await browser.open(await consoleUrl(database));
+  await page.getByRole('button', { name: 'Find a queue or message' }).click();
+  await page.getByRole('combobox').fill(` ${id.toUpperCase()} `);
+  await page.getByText('The message is visible in failed.').waitFor();
+  await page.keyboard.press('Enter');
+  const steps = page.getByRole('article', { name: 'Message' }).getByRole('listitem');
+  await steps.first().waitFor();
+  expect(await steps.allTextContents()).toEqual(
+    [
+      /^Sent/,
+      /^Received/,
+      /^Attempt 1 failed.*Timeout$/,
+      /^Attempt 2 failed.*Bounced$/,
+      /^Dead-lettered from mail/,
+      /^Attempt 3 failed.*Unreadable$/,
+      /^Visible again/,
+    ].map((pattern) => expect.stringMatching(pattern)),
+  );
+  await expectNoBarriers(page);
+});
+
+it('finds a message only for a key that may receive from its queue', async () => {
+  await createQueue(pool, 'orders');
+  const { message_id: id } = await send(pool, 'orders', 'secret');
+  await pool.query(`
+    select trunkline.set_archive_retention('orders', 3600);
+    select trunkline.delete_message('orders', receipt_handle) from trunkline.receive_message('orders')`);
+  const call = await openConsole(database, {
+    access: { rootKey, encryptionKeys: [encryptionKey], isOpenWithoutKeys: false },
+  });
+  const find = async (messageId: string, Action: string, options = {}) => {
+    const key = await new TestKeys(database).issue(policyOf({ Action }), options);
+    const authorization = `Basic ${btoa(`${key.accessKeyId}:${key.secretAccessKey}`)}`;
+    return (await call(`messages/${messageId}`, { headers: { authorization } })).body;
+  };
+  expect((await find(id, 'sqs:ReceiveMessage')).found).toMatchObject({
+    queueName: 'orders',
+    state: 'deleted',
+    isArchived: true,
+  });
+  const missing = await find(crypto.randomUUID(), '*');
+  expect(missing).toEqual({ found: null, isComplete: true });
+  expect(await find(id, 'sqs:GetQueueAttributes')).toEqual(missing);
+  expect(await find(id, '*', { accountId: otherAccount })).toEqual(missing);
+  expect(await find('%00', '*')).toMatchObject({ code: 'InvalidParameterValue' });
+  expect((await call(`messages/${id}`)).status).toBe(401);
+});
