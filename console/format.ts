@@ -29,6 +29,17 @@ export function formatRate(perMinute: number | null): string {
   return perMinute < 10 ? oneDigit.format(perMinute) : formatShort(perMinute);
 }
 
+/** Rounding never turns a few failures into none, or most into all. */
+export function formatShare(share: number | null): string {
+  if (share === null) {
+    return none;
+  }
+  if (share > 0 && share < 0.01) {
+    return '<1%';
+  }
+  return `${Math.min(Math.round(share * 100), share < 1 ? 99 : 100)}%`;
+}
+
 const units = [
   { name: 'd', seconds: 86_400 },
   { name: 'h', seconds: 3600 },

@@ -1,12 +1,14 @@
 import { useMemo, useRef } from 'preact/hooks';
 import { type SortKey, sortQueues } from '../../src/admin/console/queue-selection.ts';
 import type { QueueSummary } from '../../src/admin/console/shapes.ts';
+import { describeOutcomes, isMostlyFailing } from '../../src/admin/outcomes.ts';
 import { queueAddress, useFilters } from '../addresses.ts';
 import {
   formatCount,
   formatDeadLetters,
   formatDuration,
   formatRate,
+  formatShare,
   formatShort,
   plural,
 } from '../format.ts';
@@ -30,6 +32,7 @@ const columns: readonly Column[] = [
   { key: 'oldest', label: 'Oldest' },
   { key: 'in', label: 'In / min' },
   { key: 'out', label: 'Out / min' },
+  { key: 'failures', label: 'Failure rate' },
   { key: 'dead-letters', label: 'Dead letters' },
 ];
 
@@ -167,6 +170,12 @@ function Row({ queue, isNarrow, rowIndex }: RowProps) {
             {formatShort(queue.retrying)} retrying
           </a>
         )}
+        {/* A retrying queue already has a red tag, and the cell has little room. */}
+        {queue.retrying === 0 && isMostlyFailing(queue.lastHourOutcomes) && (
+          <span class="stuck tag" title={describeOutcomes(queue.lastHourOutcomes)}>
+            failing
+          </span>
+        )}
         {queue.noisyGroups > 0 && <span class="tag">noisy</span>}
         {queue.leftToMove !== null && <span class="tag">moving</span>}
         {isNarrow && <small>{describeBriefly(queue)}</small>}
@@ -182,6 +191,7 @@ function Row({ queue, isNarrow, rowIndex }: RowProps) {
           </td>
           <td class={queue.inPerMinute ? '' : 'zero'}>{formatRate(queue.inPerMinute)}</td>
           <td class={queue.outPerMinute ? '' : 'zero'}>{formatRate(queue.outPerMinute)}</td>
+          <td class={failureClass(queue.failureRate)}>{formatShare(queue.failureRate)}</td>
           <td class={queue.deadLettersWaiting ? 'dead' : 'zero'}>{formatDeadLetters(queue)}</td>
         </>
       )}
@@ -192,10 +202,19 @@ function Row({ queue, isNarrow, rowIndex }: RowProps) {
   );
 }
 
+/** Red begins where the alert TrunklineMessagesKeepFailing does. */
+export function failureClass(rate: number | null): string {
+  if (!rate) {
+    return 'zero';
+  }
+  return rate > 0.1 ? 'dead' : '';
+}
+
 /** What narrow screens have no columns for. */
 function describeBriefly(queue: QueueSummary): string {
   const { oldestVisibleSeconds: age, deadLettersWaiting, inPerMinute, outPerMinute } = queue;
   return [
+    queue.failureRate && `${formatShare(queue.failureRate)} failures`,
     age !== null && formatDuration(age),
     deadLettersWaiting &&
       `${queue.hasUncountedDeadLetters ? 'at least ' : ''}${plural(deadLettersWaiting, 'dead letter')}`,

@@ -2,7 +2,13 @@ import { useState } from 'preact/hooks';
 import { useLocation, useRoute } from 'preact-iso';
 import type { QueueDetails } from '../../src/admin/console/shapes.ts';
 import { queueAddress, root, type Tab, tabs } from '../addresses.ts';
-import { formatCount, formatDeadLetters, formatDuration, formatRate } from '../format.ts';
+import {
+  formatCount,
+  formatDeadLetters,
+  formatDuration,
+  formatRate,
+  formatShare,
+} from '../format.ts';
 import { useLive } from '../live.ts';
 import { useKeys, useShortcut } from '../parts/shortcuts.tsx';
 import { Empty, Failure, Loading, NoPeeking } from '../parts/states.tsx';
@@ -19,6 +25,7 @@ import { PauseButton, PauseNotice } from './queue/pause.tsx';
 import { SendMessage } from './queue/send-message.tsx';
 import { SettingsTab } from './queue/settings.tsx';
 import type { TabProps } from './queue/tab.ts';
+import { failureClass } from './queue-table.tsx';
 
 const pauseMs = 2000;
 
@@ -144,6 +151,11 @@ function Figures({ queue }: { queue: QueueDetails }) {
       <Figure label="Oldest visible">{formatDuration(queue.oldestVisibleSeconds)}</Figure>
       <Figure label="In per minute">{formatRate(queue.inPerMinute)}</Figure>
       <Figure label="Out per minute">{formatRate(queue.outPerMinute)}</Figure>
+      {queue.failureRate !== null && (
+        <Figure label="Failure rate, 1 h" state={failureClass(queue.failureRate)}>
+          {formatShare(queue.failureRate)}
+        </Figure>
+      )}
       {queue.deadLettersWaiting !== null && (
         <Figure
           label="Dead letters"

@@ -22,6 +22,7 @@ const labels = {
   all: 'All',
   messages: 'With messages',
   retrying: 'Retrying',
+  failures: 'With failures',
   'dead-letters': 'With dead letters',
   fifo: 'FIFO',
 } satisfies Partial<Record<Selection, string>>;

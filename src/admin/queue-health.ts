@@ -1,14 +1,6 @@
 import { sql } from 'kysely';
 import { duration } from './duration.ts';
-
-export interface Outcomes {
-  sent: number;
-  deleted: number;
-  failed: number;
-  deadLettered: number;
-  expired: number;
-  discarded: number;
-}
+import type { Outcomes } from './outcomes.ts';
 
 /** Selects the outcomes of the last hour for a row of `queue_backlog`. */
 export const lastHourOutcomes = sql<Outcomes>`(
@@ -19,20 +11,6 @@ export const lastHourOutcomes = sql<Outcomes>`(
   from trunkline.queues as queue, trunkline._recent_outcomes(queue, now() - interval '1 hour')
   where queue.account_id = queue_backlog.account_id and queue.name = queue_backlog.queue_name
 )`;
-
-/** The failure of a last attempt also dead-letters its message, so the two are not added. */
-export function isMostlyFailing({ deleted, failed, deadLettered, expired }: Outcomes): boolean {
-  return Math.max(failed, deadLettered + expired) > deleted;
-}
-
-export function describeOutcomes({ deleted, failed, deadLettered, expired }: Outcomes): string {
-  const failures = [
-    failed > 0 && `${failed} failed ${failed === 1 ? 'attempt' : 'attempts'}`,
-    deadLettered > 0 && `${deadLettered} dead-lettered`,
-    expired > 0 && `${expired} expired`,
-  ].filter(Boolean);
-  return `${failures.join(', ')} and ${deleted} deleted in the last hour`;
-}
 
 /** @param held messages in flight that are not retrying, whose consumers may only be slow */
 export function describeUnattended(seconds: number, held: number): string {

@@ -4,13 +4,8 @@ import { type Expression, type NotNull, sql } from 'kysely';
 import type { Pool } from 'pg';
 import type { Argv } from 'yargs';
 import { duration } from '../admin/duration.ts';
-import {
-  describeOutcomes,
-  describeUnattended,
-  isMostlyFailing,
-  lastHourOutcomes,
-  type Outcomes,
-} from '../admin/queue-health.ts';
+import { describeOutcomes, isMostlyFailing, type Outcomes } from '../admin/outcomes.ts';
+import { describeUnattended, lastHourOutcomes } from '../admin/queue-health.ts';
 import { typedDatabase } from '../postgres/statements/typed-database.ts';
 import { requireSchema, withEachDatabase } from './command-database.ts';
 import { explain } from './command-error.ts';

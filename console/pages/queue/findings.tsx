@@ -1,8 +1,10 @@
 import type { Messages, QueueDetails } from '../../../src/admin/console/shapes.ts';
+import { describeOutcomes, isMostlyFailing } from '../../../src/admin/outcomes.ts';
 import { ownDeadLetters, queueAddress } from '../../addresses.ts';
 import { withQuery } from '../../api.ts';
 import { formatDuration, plural, times } from '../../format.ts';
 import { useLive } from '../../live.ts';
+import { deadLetterPermissions, mayPeek, useCan } from '../../session.ts';
 
 /** What somebody who looks after the queue has to know, and where to look next. */
 export function Findings({ queue }: { queue: QueueDetails }) {
@@ -14,9 +16,18 @@ export function Findings({ queue }: { queue: QueueDetails }) {
   );
   const stuck = data?.messages[0];
   const isUnread = queue.unattendedSeconds !== null;
+  const canRedrive = useCan(deadLetterPermissions(queue))('ReceiveMessage', 'DeleteMessage');
   const held = queue.inFlight - queue.retrying;
   return (
     <ul class="findings">
+      {isMostlyFailing(queue.lastHourOutcomes) && (
+        <li>
+          <p>
+            This queue fails more often than it succeeds: {describeOutcomes(queue.lastHourOutcomes)}
+            .
+          </p>
+        </li>
+      )}
       {isUnread && (
         <li>
           <p>
@@ -45,7 +56,11 @@ export function Findings({ queue }: { queue: QueueDetails }) {
             {plural(queue.retrying, 'message')} {queue.retrying === 1 ? 'is' : 'are'} waiting for a
             retry.
           </p>
-          <a href={queueAddress(name, 'messages', { state: 'retrying' })}>Show retrying messages</a>
+          {mayPeek(queue) && (
+            <a href={queueAddress(name, 'messages', { state: 'retrying' })}>
+              Show retrying messages
+            </a>
+          )}
         </li>
       )}
       {queue.deadLetterQueue !== null &&
@@ -57,10 +72,12 @@ export function Findings({ queue }: { queue: QueueDetails }) {
               {plural(queue.deadLettersWaiting, 'message')} could not be handled and{' '}
               {queue.deadLettersWaiting === 1 ? 'waits' : 'wait'} in <b>{queue.deadLetterQueue}</b>.
             </p>
-            <a href={queueAddress(queue.deadLetterQueue, 'messages', ownDeadLetters(queue))}>
-              Show them
-            </a>
-            <a href={queueAddress(name, 'dead-letters')}>Redrive</a>
+            {mayPeek(deadLetterPermissions(queue)) && (
+              <a href={queueAddress(queue.deadLetterQueue, 'messages', ownDeadLetters(queue))}>
+                Show them
+              </a>
+            )}
+            {canRedrive && <a href={queueAddress(name, 'dead-letters')}>Redrive</a>}
           </li>
         )}
       {queue.noisyGroups > 0 && (
@@ -69,7 +86,7 @@ export function Findings({ queue }: { queue: QueueDetails }) {
             {plural(queue.noisyGroups, 'message group')} {queue.noisyGroups === 1 ? 'has' : 'have'}{' '}
             so many messages that those of others are received first.
           </p>
-          <a href={queueAddress(name, 'groups')}>Show noisy groups</a>
+          {mayPeek(queue) && <a href={queueAddress(name, 'groups')}>Show noisy groups</a>}
         </li>
       )}
     </ul>

@@ -2,7 +2,7 @@ import { useMemo } from 'preact/hooks';
 import type { History } from '../../../src/admin/console/shapes.ts';
 import { useFilters } from '../../addresses.ts';
 import { withQuery } from '../../api.ts';
-import { formatDuration } from '../../format.ts';
+import { formatCount, formatDuration, formatRate } from '../../format.ts';
 import { useLive } from '../../live.ts';
 import { Chart } from '../../parts/chart.tsx';
 import { Failure, Loading } from '../../parts/states.tsx';
@@ -26,6 +26,8 @@ const ranges: Record<string, string> = {
   24: '1 day',
   48: '2 days',
   168: '7 days',
+  720: '30 days',
+  2160: '90 days',
 };
 
 export function OverviewTab({ queue }: TabProps) {
@@ -48,13 +50,39 @@ export function OverviewTab({ queue }: TabProps) {
       </div>
       {error && <Failure error={error} />}
       <Loading data={data} error={error} />
+      {data && <Totals outcomes={data.outcomes} />}
       {data && <Charts points={data.points} />}
     </>
   );
 }
 
+const outcomeNames = {
+  sent: 'sent',
+  deleted: 'deleted',
+  failed: 'failed attempts',
+  deadLettered: 'dead-lettered',
+  expired: 'expired',
+  discarded: 'discarded',
+};
+
+function Totals({ outcomes }: Pick<History, 'outcomes'>) {
+  return (
+    <p class="totals outcomes">
+      <span>In this period:</span>
+      {Object.entries(outcomeNames).map(([outcome, name]) => {
+        const count = outcomes[outcome as keyof typeof outcomes];
+        return (
+          <span key={outcome}>
+            <b>{formatCount(count)}</b> {count === 1 ? name.replace(/s$/, '') : name}
+          </span>
+        );
+      })}
+    </p>
+  );
+}
+
 function Charts({ points }: { points: History['points'] }) {
-  const { times, backlog, age, rates } = useMemo(() => toSeries(points), [points]);
+  const { times, backlog, age, rates, outcomes } = useMemo(() => toSeries(points), [points]);
   if (points.length < 2) {
     return (
       <p class="muted">There will be charts in some minutes: the figures are kept once a minute.</p>
@@ -63,6 +91,7 @@ function Charts({ points }: { points: History['points'] }) {
   return (
     <div class="charts">
       <Chart title="Messages" times={times} series={backlog} />
+      <Chart title="Outcomes per minute" times={times} series={outcomes} format={formatRate} />
       <Chart
         title="Age of the oldest visible"
         times={times}
@@ -93,12 +122,29 @@ function toSeries(points: History['points']) {
         label: 'Oldest',
         colour: 'visible',
         isFilled: true,
-        values: points.map(({ oldestVisibleSeconds }) => oldestVisibleSeconds ?? 0),
+        values: points.map(({ visible, oldestVisibleSeconds }) =>
+          visible === 0 ? 0 : oldestVisibleSeconds,
+        ),
       },
+    ],
+    outcomes: [
+      { label: 'Deleted', colour: 'good', values: points.map((point) => point.deletedPerMinute) },
+      {
+        label: 'Failed',
+        colour: 'in-flight',
+        values: points.map((point) => point.failedPerMinute),
+      },
+      {
+        label: 'Dead-lettered',
+        colour: 'dead',
+        isFilled: true,
+        values: points.map((point) => point.deadLetteredPerMinute),
+      },
+      { label: 'Expired', colour: 'muted', values: points.map((point) => point.expiredPerMinute) },
     ],
     rates: [
       { label: 'In', colour: 'visible', values: points.map(({ inPerMinute }) => inPerMinute) },
-      { label: 'Out', colour: 'good', values: points.map(({ outPerMinute }) => outPerMinute) },
+      { label: 'Out', colour: 'ink', values: points.map(({ outPerMinute }) => outPerMinute) },
     ],
   };
 }

@@ -15,6 +15,7 @@ import { retryUntilUp } from '../../postgres/connections/retry-until-up.ts';
 import { typedDatabase } from '../../postgres/statements/typed-database.ts';
 import { AccessKeyStore } from '../../postgres/stores/access-key-store.ts';
 import { resolveConfig } from '../../postgres/stores/resolve-config.ts';
+import type { Outcomes } from '../outcomes.ts';
 import { DeadLetterShares } from './dead-letter-shares.ts';
 import { type QueueStats, QueueStatsReader } from './queue-stats.ts';
 
@@ -97,9 +98,21 @@ export class ConsoleDatabase {
   }
 
   /** Returns the last hour of queues of one account. */
-  async readLastHours(queues: readonly QueueStats[]): Promise<Map<QueueStats, number[]>> {
+  readLastHours(queues: readonly QueueStats[]): Promise<Map<QueueStats, number[]>> {
+    return this.#readInHomes(queues, (reader, some) => reader.lastHours(some));
+  }
+
+  readLastHourOutcomes(queues: readonly QueueStats[]): Promise<Map<QueueStats, Outcomes>> {
+    return this.#readInHomes(queues, (reader, some) => reader.lastHourOutcomes(some));
+  }
+
+  async #readInHomes<Value>(
+    queues: readonly QueueStats[],
+    read: (reader: QueueStatsReader, some: QueueStats[]) => Promise<[QueueStats, Value][]>,
+  ): Promise<Map<QueueStats, Value>> {
     const lists = await this.engine.databases.queryAll((database) =>
-      this.figuresOf(database).lastHours(
+      read(
+        this.figuresOf(database),
         queues.filter((queue) => (queue.database ?? database.name) === database.name),
       ),
     );

@@ -1,11 +1,13 @@
 import Type from 'typebox';
 import type { Access } from '../../access/access.ts';
 import { queueArn, queueUrl } from '../../sqs/queue-address.ts';
+import { failureRate, type Outcomes } from '../outcomes.ts';
 import { allowedOnQueue } from './allowed-actions.ts';
 import { type ConsoleApp, type ConsoleRouteOptions, isAllowed, withQueue } from './console-app.ts';
 import type { ConsoleDatabase } from './console-database.ts';
 import type { DeadLetterShare } from './dead-letter-shares.ts';
 import { listLargestGroups, listMessageGroups } from './message-groups.ts';
+import { readHistory } from './queue-history.ts';
 import {
   type Selection,
   type SortKey,
@@ -15,6 +17,7 @@ import {
   sumQueues,
 } from './queue-selection.ts';
 import type { QueueStats } from './queue-stats.ts';
+import { noOutcomes, readOutcomesOf } from './recent-outcomes.ts';
 import {
   groupBacklog,
   history,
@@ -62,23 +65,37 @@ export function addQueueRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): voi
       const seen = await keepAllowed(await opened.listFigures(access.accountId, search), (queue) =>
         isAllowed(access, 'GetQueueAttributes', queue),
       );
-      // Dead letters are counted for every queue only if they decide which ones are on the page.
+      // Dead letters and failures are counted for every queue only if they decide which ones are on the page.
       const allShares = [show, sort].includes('dead-letters')
         ? await findShares(opened, access, seen)
         : undefined;
+      const allOutcomes = [show, sort].includes('failures')
+        ? await opened.readLastHourOutcomes(seen)
+        : undefined;
       const url = baseUrl(request);
       const sources = new Map(
-        seen.map((queue) => [summarize(queue, allShares?.get(queue.name), access, url), queue]),
+        seen.map((queue) => [
+          summarize(queue, allShares?.get(queue.name), access, url, allOutcomes?.get(queue)),
+          queue,
+        ]),
       );
       const matching = [...sources.keys()].filter(selections[show]);
       const page = sortQueues(matching, sort, reversed)
         .slice(offset, offset + limit)
         .flatMap((summary) => sources.get(summary) ?? []);
       const shares = allShares ?? (await findShares(opened, access, page));
+      const outcomes = allOutcomes ?? (await opened.readLastHourOutcomes(page));
       const lastHours = await opened.readLastHours(page);
       return {
         queues: page.map((queue) =>
-          summarize(queue, shares.get(queue.name), access, url, lastHours.get(queue)),
+          summarize(
+            queue,
+            shares.get(queue.name),
+            access,
+            url,
+            outcomes.get(queue),
+            lastHours.get(queue),
+          ),
         ),
         hasMore: matching.length > offset + limit,
         totals: sumQueues(matching),
@@ -122,6 +139,7 @@ export function addQueueRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): voi
             share,
             access,
             baseUrl(request),
+            await readOutcomesOf(queue.home.statements, queue, 60),
             (await opened.readLastHours([found])).get(found),
           ),
           // These are exact, and those of the list may be some seconds old.
@@ -162,9 +180,10 @@ export function addQueueRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): voi
     async (request) => {
       const { name } = request.params;
       const use = { name, actions: ['GetQueueAttributes'] };
-      return await withQueue(calls, request, use, async (queue, opened) => ({
-        points: await opened.figuresOf(queue.home).history(queue, request.query.hours),
-      }));
+      return await withQueue(calls, request, use, async (queue, opened) => {
+        const found = await opened.figuresOf(queue.home).find(queue);
+        return await readHistory(queue.home.statements, found, request.query.hours);
+      });
     },
   );
 
@@ -235,6 +254,7 @@ function summarize(
   share: DeadLetterShare | undefined,
   access: Access,
   baseUrl: string,
+  outcomes: Outcomes = noOutcomes,
   lastHour: number[] = [],
 ): QueueSummary {
   return {
@@ -249,6 +269,8 @@ function summarize(
     oldestVisibleSeconds: queue.oldestVisibleSeconds,
     inPerMinute: queue.inPerMinute,
     outPerMinute: queue.outPerMinute,
+    lastHourOutcomes: outcomes,
+    failureRate: failureRate(outcomes),
     deadLetterQueue: queue.deadLetterQueue?.name ?? null,
     deadLettersWaiting: share?.waiting ?? null,
     hasUncountedDeadLetters: false,

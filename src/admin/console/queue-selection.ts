@@ -7,6 +7,7 @@ export const selections = {
   messages: (queue) => countMessages(queue) > 0,
   retrying: (queue) => queue.retrying > 0,
   'dead-letters': (queue) => (queue.deadLettersWaiting ?? 0) > 0,
+  failures: (queue) => (queue.failureRate ?? 0) > 0,
   standard: (queue) => queue.type === 'standard',
   fifo: (queue) => queue.type === 'fifo',
 } satisfies Record<string, (queue: QueueSummary) => boolean>;
@@ -21,6 +22,7 @@ export const sortValues = {
   oldest: (queue) => queue.oldestVisibleSeconds,
   in: (queue) => queue.inPerMinute,
   out: (queue) => queue.outPerMinute,
+  failures: (queue) => queue.failureRate,
   'dead-letters': (queue) => queue.deadLettersWaiting,
 } satisfies Record<string, (queue: QueueSummary) => string | number | null>;
 

@@ -3,7 +3,9 @@ import type { Resource } from '../../access/access.ts';
 import type { StatementRunner } from '../../postgres/statements/statement.ts';
 import { queueDoesNotExist } from '../../sqs/errors.ts';
 import type { QueueAddress } from '../../sqs/queue-address.ts';
-import type { History } from './shapes.ts';
+import type { Outcomes } from '../outcomes.ts';
+import { fillSteps } from './fill-steps.ts';
+import { readOutcomes } from './recent-outcomes.ts';
 
 /** A queue with its figures. */
 export interface QueueStats extends Resource {
@@ -44,8 +46,10 @@ const lastHourForMs = 60_000;
 const lastHourSteps = 30;
 const lastHourStepSeconds = 120;
 
-/** How many figures a history has, at most. */
-const maxPoints = 500;
+/** Each queue's last hour has up to 60 samples, so a long list reuses their sums for longer. */
+const outcomesForMsPerQueue = 60;
+/** Keeps each statement far below the statement timeout. */
+const outcomesPerStatement = 1_000;
 
 /** The figures of the queues in a database. */
 export class QueueStatsReader {
@@ -60,6 +64,7 @@ export class QueueStatsReader {
     fetchMethod: (_key, _stale, { context }) => this.#read(context),
   });
   readonly #lastHours = new LRUCache<string, number[]>({ max: 10_000, ttl: lastHourForMs });
+  readonly #outcomes = new LRUCache<string, Outcomes>({ max: 50_000, ttl: sharedForMs });
 
   constructor(statements: StatementRunner, database: string | null) {
     this.#statements = statements;
@@ -80,79 +85,6 @@ export class QueueStatsReader {
     return queue;
   }
 
-  /**
-   * Returns the figures of a queue over the last hours, up to now.
-   *
-   * @throws {SqsError} QueueDoesNotExist
-   */
-  async history(address: QueueAddress, hours: number): Promise<History['points']> {
-    const { visible, inFlight, delayed, oldestVisibleSeconds, inPerMinute, outPerMinute } =
-      await this.find(address);
-    const stepSeconds = 60 * Math.ceil((hours * 60) / maxPoints);
-    const count = Math.ceil((hours * 3_600) / stepSeconds);
-    const rows = await this.#statements.run<{
-      last_step: string;
-      now: Date;
-      step: string | null;
-      queue_id: string;
-      visible: string;
-      in_flight: string;
-      delayed: string;
-      added: string;
-      removed: string;
-      /** Null when no commit horizon was known yet. */
-      visible_from: Date | null;
-    }>(
-      `select clock.last_step, clock.now, sampled.*
-      from (
-        select
-          statement_timestamp() as now,
-          floor(date_part('epoch', statement_timestamp()) / $3::integer)::bigint as last_step
-      ) as clock
-      left join lateral trunkline._sampled_figures($1, $2, clock.last_step - $4::integer, $3::integer) as sampled on true`,
-      [address.accountId, address.name, stepSeconds, count],
-    );
-    const [first] = rows;
-    if (first === undefined) {
-      return [];
-    }
-    const lastStep = Number(first.last_step);
-    const samples = new Map(
-      rows.flatMap((row) => (row.step === null ? [] : [[Number(row.step), row] as const])),
-    );
-    // The step of the present is not over yet. The last point has the present figures in its place.
-    const steps = fillSteps(samples, { first: lastStep - count, count });
-    const points = steps.flatMap((row, index) => {
-      const before = index === 0 ? samples.get(lastStep - count - 1) : steps[index - 1];
-      const perMinute = (figure: 'added' | 'removed') =>
-        row !== undefined && before?.queue_id === row.queue_id
-          ? (Number(row[figure]) - Number(before[figure])) / (stepSeconds / 60)
-          : null;
-      const at = new Date((lastStep - count + index + 1) * stepSeconds * 1_000);
-      return row === undefined
-        ? []
-        : [
-            {
-              at: at.toISOString(),
-              visible: Number(row.visible),
-              inFlight: Number(row.in_flight),
-              delayed: Number(row.delayed),
-              oldestVisibleSeconds:
-                row.visible === '0' || row.visible_from === null
-                  ? null
-                  : Math.max(0, (at.getTime() - row.visible_from.getTime()) / 1_000),
-              inPerMinute: perMinute('added'),
-              outPerMinute: perMinute('removed'),
-            },
-          ];
-    });
-    const at = first.now.toISOString();
-    return [
-      ...points,
-      { at, visible, inFlight, delayed, oldestVisibleSeconds, inPerMinute, outPerMinute },
-    ];
-  }
-
   /** Returns the visible messages of the last hour for queues of one account. */
   async lastHours(queues: readonly QueueStats[]): Promise<[QueueStats, number[]][]> {
     const accountId = queues[0]?.accountId ?? '';
@@ -169,6 +101,29 @@ export class QueueStatsReader {
       queue,
       [...(known.get(queue.name) ?? []).slice(1), queue.visible],
     ]);
+  }
+
+  /** Returns the outcomes of the last hour for queues of one account. */
+  async lastHourOutcomes(queues: readonly QueueStats[]): Promise<[QueueStats, Outcomes][]> {
+    const accountId = queues[0]?.accountId ?? '';
+    const keyOf = (name: string): string => `${accountId}/${name}`;
+    const known = new Map(queues.map(({ name }) => [name, this.#outcomes.get(keyOf(name))]));
+    const unknown = [...known.keys()].filter((name) => known.get(name) === undefined);
+    const ttl = Math.min(
+      Math.max(queues.length * outcomesForMsPerQueue, sharedForMs),
+      lastHourForMs,
+    );
+    for (let start = 0; start < unknown.length; start += outcomesPerStatement) {
+      const names = unknown.slice(start, start + outcomesPerStatement);
+      for (const [name, outcomes] of await readOutcomes(this.#statements, accountId, names, 60)) {
+        this.#outcomes.set(keyOf(name), outcomes, { ttl });
+        known.set(name, outcomes);
+      }
+    }
+    return queues.flatMap((queue) => {
+      const outcomes = known.get(queue.name);
+      return outcomes ? [[queue, outcomes]] : [];
+    });
   }
 
   async #fetch(query: ListQuery): Promise<QueueStats[]> {
@@ -271,19 +226,4 @@ interface ListQuery {
   search: string;
   /** Null: all. */
   name: string | null;
-}
-
-/**
- * Returns what holds in each of a number of steps: what was sampled in it or, without a sample, what held in the step
- * before. Undefined until the first sample.
- */
-function fillSteps<Sample>(
-  samples: ReadonlyMap<number, Sample>,
-  { first, count }: { first: number; count: number },
-): (Sample | undefined)[] {
-  let latest = samples.get(first - 1);
-  return Array.from({ length: count }, (_, index) => {
-    latest = samples.get(first + index) ?? latest;
-    return latest;
-  });
 }

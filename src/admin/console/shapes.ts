@@ -28,6 +28,16 @@ export const session = Type.Object({
 
 export const signIn = Type.Object({ accessKeyId: Type.String(), secretAccessKey: Type.String() });
 
+/** As in `queue_history`. `failed` counts attempts, and the others count messages. */
+const outcomeCounts = Type.Object({
+  sent: count,
+  deleted: count,
+  failed: count,
+  deadLettered: count,
+  expired: count,
+  discarded: count,
+});
+
 /** A line in the table of queues. */
 export const queueSummary = Type.Object({
   name: Type.String(),
@@ -45,6 +55,9 @@ export const queueSummary = Type.Object({
   /** Messages per minute; null while they are not known yet. */
   inPerMinute: nullable(Type.Number()),
   outPerMinute: nullable(Type.Number()),
+  lastHourOutcomes: outcomeCounts,
+  /** The share of failures in `lastHourOutcomes`, from 0 to 1. Null if nothing failed or was deleted. */
+  failureRate: nullable(Type.Number()),
   /** How long messages have been ready without any receive. Null if that is brief or intended. */
   unattendedSeconds: nullable(Type.Number()),
   /** The name of the dead-letter queue. */
@@ -115,13 +128,20 @@ export const history = Type.Object({
       visible: count,
       inFlight: count,
       delayed: count,
-      /** Null when no message was visible. */
+      /** Null when no message was visible, and in the hourly part of the history. */
       oldestVisibleSeconds: nullable(seconds),
       /** Messages per minute in the time before this point. Null when not known. */
       inPerMinute: nullable(Type.Number()),
       outPerMinute: nullable(Type.Number()),
+      /** These four are null before version 0.8.0. */
+      deletedPerMinute: nullable(Type.Number()),
+      failedPerMinute: nullable(Type.Number()),
+      deadLetteredPerMinute: nullable(Type.Number()),
+      expiredPerMinute: nullable(Type.Number()),
     }),
   ),
+  /** The totals of the whole period. */
+  outcomes: outcomeCounts,
 });
 
 /** A message group: of a FIFO queue in the order of `blocked longest first`, of a standard queue only noisy ones. */

@@ -1,7 +1,8 @@
 import { type NotNull, sql } from 'kysely';
 import { typedDatabase } from '../../postgres/statements/typed-database.ts';
 import { duration } from '../duration.ts';
-import { describeOutcomes, isMostlyFailing, lastHourOutcomes } from '../queue-health.ts';
+import { describeOutcomes, isMostlyFailing } from '../outcomes.ts';
+import { lastHourOutcomes } from '../queue-health.ts';
 import { listNames, maySee } from '../viewer.ts';
 import type { CheckedDatabase, Finding } from './finding.ts';
 

@@ -51,6 +51,10 @@ async function takeScreenshots(url: string): Promise<void> {
     await page.getByRole('row', { name: 'webhooks' }).waitFor();
     await save(page, 'console-queues', 590);
 
+    await page.goto(`${url}queues/emails?hours=1`);
+    await page.getByRole('img', { name: 'Outcomes' }).waitFor();
+    await save(page, 'console-outcomes', 835);
+
     await page.goto(`${url}queues/payments.fifo/groups`);
     await page.getByRole('link', { name: 'customer-71' }).waitFor();
     await save(page, 'console-groups', 640);
@@ -58,7 +62,7 @@ async function takeScreenshots(url: string): Promise<void> {
     await page.goto(`${url}queues/payments.fifo`);
     await page.getByRole('link', { name: 'Show the message' }).click();
     await page.getByRole('article', { name: 'Message' }).getByText('"currency": null').waitFor();
-    await save(page, 'console-message', 885);
+    await save(page, 'console-message', 1150);
   } finally {
     await browser.close();
   }

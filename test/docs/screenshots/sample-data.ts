@@ -38,8 +38,8 @@ export async function addSampleData(db: TestDatabase): Promise<void> {
     for (const [queueName, inMinute] of Object.entries(traffic)) {
       await addTraffic(db, queueName, ...inMinute(minute));
     }
-    if (minute === 40) {
-      await addDeadLetters(db);
+    if (minute >= 30 && minute < 48) {
+      await addDeadLetters(db, 12);
     }
     if (minute === 55) {
       await addStuckGroup(db);
@@ -75,11 +75,11 @@ async function addTraffic(
   }
 }
 
-async function addDeadLetters({ pool }: TestDatabase): Promise<void> {
+async function addDeadLetters({ pool }: TestDatabase, count: number): Promise<void> {
   await pool.query(
-    `select trunkline.send_message('emails', 'welcome') from generate_series(1, 7);
+    `select trunkline.send_message('emails', 'welcome') from generate_series(1, ${count});
     select trunkline.dead_letter_message('emails', receipt_handle, 'Mailbox unavailable')
-    from trunkline.receive_message('emails', 7)`,
+    from trunkline.receive_message('emails', ${count})`,
   );
 }
 

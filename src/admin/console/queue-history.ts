@@ -1,0 +1,144 @@
+import type { StatementRunner } from '../../postgres/statements/statement.ts';
+import { fillSteps } from './fill-steps.ts';
+import type { QueueStats } from './queue-stats.ts';
+import { readOutcomesOf } from './recent-outcomes.ts';
+import type { History } from './shapes.ts';
+
+type Point = History['points'][number];
+
+const maxPoints = 500;
+
+/** The last point averages over about as long as the queue's other rates. */
+const presentMinutes = 5;
+
+/** What `queue_history` has in one step. The counts by state are those of its last row. */
+interface Step
+  extends Record<
+    'added' | 'removed' | 'deleted' | 'failed' | 'deadLettered' | 'expired',
+    number | null
+  > {
+  step: number;
+  visible: number;
+  inFlight: number;
+  delayed: number;
+  /** When the oldest visible message became visible. Hourly rows do not have it. */
+  visibleFrom: Date | null;
+}
+
+/** Returns the figures of a queue over the last hours, up to now. */
+export async function readHistory(
+  statements: StatementRunner,
+  queue: QueueStats,
+  hours: number,
+): Promise<History> {
+  const { accountId, name } = queue;
+  const [{ now, hasHourlyRows } = { now: new Date(), hasHourlyRows: false }] =
+    await statements.run<{
+      now: Date;
+      hasHourlyRows: boolean;
+    }>(
+      `select statement_timestamp() as now, exists (
+      select from trunkline.hourly_statistics
+      where account_id = $1 and queue_name = $2 and sampled_at > statement_timestamp() - make_interval(hours => $3)
+    ) as "hasHourlyRows"`,
+      [accountId, name, hours],
+    );
+  // In shorter steps, an hourly row would look like a burst.
+  const unitMinutes = hasHourlyRows ? 60 : 1;
+  const stepMinutes = unitMinutes * Math.ceil((hours * 60) / unitMinutes / maxPoints);
+  const stepMs = stepMinutes * 60_000;
+  const count = Math.ceil((hours * 60) / stepMinutes);
+  // The present step is not over yet. The last point has the present figures in its place.
+  const first = Math.floor(now.getTime() / stepMs) - count;
+  const steps = await readSteps(statements, queue, first, stepMinutes * 60);
+
+  const points = fillSteps(steps, { first, count }).flatMap((latest, index): Point[] => {
+    if (latest === undefined) {
+      return [];
+    }
+    const at = (first + index + 1) * stepMs;
+    const isQuiet = latest.step !== first + index;
+    const rate = (sum: number | null): number | null => (isQuiet ? 0 : sum && sum / stepMinutes);
+    // A quiet step after a sample from before 0.8.0 may still have had failures.
+    const outcome = (sum: number | null): number | null => (sum === null ? null : rate(sum));
+    const { visible, inFlight, delayed, visibleFrom } = latest;
+    return [
+      {
+        at: new Date(at).toISOString(),
+        visible,
+        inFlight,
+        delayed,
+        oldestVisibleSeconds:
+          visible === 0 || visibleFrom === null
+            ? null
+            : Math.max(0, (at - visibleFrom.getTime()) / 1_000),
+        inPerMinute: rate(latest.added),
+        outPerMinute: rate(latest.removed),
+        deletedPerMinute: outcome(latest.deleted),
+        failedPerMinute: outcome(latest.failed),
+        deadLetteredPerMinute: outcome(latest.deadLettered),
+        expiredPerMinute: outcome(latest.expired),
+      },
+    ];
+  });
+
+  const { visible, inFlight, delayed, oldestVisibleSeconds, inPerMinute, outPerMinute } = queue;
+  const recent = await readOutcomesOf(statements, queue, presentMinutes);
+  points.push({
+    at: now.toISOString(),
+    visible,
+    inFlight,
+    delayed,
+    oldestVisibleSeconds,
+    inPerMinute,
+    outPerMinute,
+    deletedPerMinute: recent.deleted / presentMinutes,
+    failedPerMinute: recent.failed / presentMinutes,
+    deadLetteredPerMinute: recent.deadLettered / presentMinutes,
+    expiredPerMinute: recent.expired / presentMinutes,
+  });
+  return { points, outcomes: await readOutcomesOf(statements, queue, hours * 60) };
+}
+
+/** Returns the steps that have rows. The step before the first stands for the last row of all earlier ones. */
+async function readSteps(
+  statements: StatementRunner,
+  { accountId, name }: QueueStats,
+  first: number,
+  stepSeconds: number,
+): Promise<Map<number, Step>> {
+  const rows = await statements.run<Step>(
+    `select summed.*, sampled.visible_from as "visibleFrom"
+    from (
+      select
+        greatest(floor(date_part('epoch', sampled_at) / $4::integer), $3::bigint - 1) as step,
+        (array_agg(visible order by sampled_at desc))[1]::double precision as visible,
+        (array_agg(in_flight order by sampled_at desc))[1]::double precision as "inFlight",
+        (array_agg(delayed order by sampled_at desc))[1]::double precision as delayed,
+        sum(added)::double precision as added,
+        sum(removed)::double precision as removed,
+        sum(deleted)::double precision as deleted,
+        sum(failed)::double precision as failed,
+        sum(dead_lettered)::double precision as "deadLettered",
+        sum(expired)::double precision as expired
+      from trunkline.queue_history
+      where account_id = $1 and queue_name = $2 and sampled_at >= coalesce(
+        greatest(
+          (
+            select max(sampled_at) from trunkline.queue_statistics
+            where account_id = $1 and queue_name = $2 and sampled_at < to_timestamp($3::bigint * $4::integer)
+          ),
+          (
+            select max(sampled_at) from trunkline.hourly_statistics
+            where account_id = $1 and queue_name = $2 and sampled_at < to_timestamp($3::bigint * $4::integer)
+          )
+        ),
+        '-infinity'
+      )
+      group by 1
+    ) as summed
+    left join trunkline._sampled_figures($1, $2, $3, $4) as sampled on sampled.step = summed.step`,
+    [accountId, name, first, stepSeconds],
+  );
+  return new Map(rows.map((row) => [row.step, row]));
+}

@@ -1,0 +1,67 @@
+import { expect, it } from 'vitest';
+import { hasBrowser, useBrowser } from '../../support/browser.ts';
+import { useDatabase } from '../../support/database.ts';
+import { openConsole } from './console-port.ts';
+import { consoleUrl, createQueue, expectNoBarriers } from './pages.ts';
+
+const database = useDatabase();
+const { pool } = database;
+const browser = useBrowser();
+
+it.runIf(hasBrowser)('marks a queue that dead-letters every message', async () => {
+  await createQueue(pool, 'failed');
+  await createQueue(pool, 'broken', {
+    RedrivePolicy: { deadLetterTargetArn: 'failed', maxReceiveCount: 5 },
+  });
+  await createQueue(pool, 'flaky');
+  await pool.query(`
+    select trunkline.send_message(name, 'a') from unnest(array['broken', 'flaky']) as name, generate_series(1, 3);
+    select trunkline.dead_letter_message('broken', receipt_handle, 'Bad') from trunkline.receive_message('broken', 3);
+    select trunkline.fail_message('flaky', receipt_handle, 'Timeout', 0) from trunkline.receive_message('flaky');
+    select trunkline.delete_message('flaky', receipt_handle) from trunkline.receive_message('flaky', 3);
+    select trunkline.purge_queue('failed');
+    select trunkline._sample_statistics(p_now => now() - interval '2 minutes')`);
+  const page = await browser.open(`${await consoleUrl(database)}?show=failures&sort=failures`);
+  await page.getByRole('link', { name: 'broken' }).waitFor();
+  expect(await page.locator('tbody tr').allTextContents()).toEqual([
+    expect.stringMatching(/^brokenfailing.*100%/),
+    expect.stringMatching(/^flakyStandard.*25%/),
+  ]);
+  await page.getByRole('link', { name: 'broken' }).click();
+  await page.getByText('3 dead-lettered and 0 deleted in the last hour').waitFor();
+  await page.getByRole('img', { name: /^Outcomes.*Dead-lettered: 0.6 now, at most 3\./ }).waitFor();
+  await expectNoBarriers(page);
+});
+
+it('spreads hourly rows over their hour, and sums the outcomes of the period', async () => {
+  await createQueue(pool, 'old');
+  await pool.query(
+    `insert into trunkline.hourly_statistics
+    select account_id, name, now() - hours * interval '1 hour', hours, 0, 0, 180, 180, '1 hour',
+      row(180, 120, 6, 60, 0, 0)::trunkline.outcomes
+    from trunkline.queues, unnest(array[200, 100, 99]) as hours
+    where name = 'old';
+    insert into trunkline.queue_statistics (
+      account_id, queue_name, sampled_at, queue_id, visible, in_flight, delayed, added_total, removed_total, visible_from,
+      is_merged
+    )
+    select account_id, name, now() - interval '99 hours', id, 99, 0, 0, 0, 0, '-infinity', true
+    from trunkline.queues
+    where name = 'old'`,
+  );
+  const call = await openConsole(database);
+  const { points, outcomes } = (await call('queues/old/history?hours=168')).body;
+  expect(outcomes).toMatchObject({ sent: 360, deleted: 240, failed: 12, deadLettered: 120 });
+  expect(points).toHaveLength(169);
+  expect(points[0]).toMatchObject({ visible: 200, deletedPerMinute: 0 });
+  const rates = {
+    inPerMinute: 3,
+    deletedPerMinute: 2,
+    failedPerMinute: 0.1,
+    deadLetteredPerMinute: 1,
+  };
+  expect(points.filter((point: typeof rates) => point.inPerMinute > 0)).toMatchObject([
+    { ...rates, visible: 100 },
+    { ...rates, visible: 99 },
+  ]);
+});
