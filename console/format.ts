@@ -9,14 +9,6 @@ export function formatCount(count: number | null): string {
   return count === null ? none : whole.format(count);
 }
 
-/** A queue's dead letters, with a plus sign if there may be more. */
-export function formatDeadLetters(queue: {
-  deadLettersWaiting: number | null;
-  hasUncountedDeadLetters: boolean;
-}): string {
-  return formatCount(queue.deadLettersWaiting) + (queue.hasUncountedDeadLetters ? '+' : '');
-}
-
 /** For narrow places: 12,345,678 is 12.3M. */
 export function formatShort(count: number): string {
   return count < 10_000 ? whole.format(count) : compact.format(count);

@@ -5,7 +5,6 @@ import { describeOutcomes, isMostlyFailing } from '../../src/admin/outcomes.ts';
 import { queueAddress, useFilters } from '../addresses.ts';
 import {
   formatCount,
-  formatDeadLetters,
   formatDuration,
   formatRate,
   formatShare,
@@ -192,7 +191,9 @@ function Row({ queue, isNarrow, rowIndex }: RowProps) {
           <td class={queue.inPerMinute ? '' : 'zero'}>{formatRate(queue.inPerMinute)}</td>
           <td class={queue.outPerMinute ? '' : 'zero'}>{formatRate(queue.outPerMinute)}</td>
           <td class={failureClass(queue.failureRate)}>{formatShare(queue.failureRate)}</td>
-          <td class={queue.deadLettersWaiting ? 'dead' : 'zero'}>{formatDeadLetters(queue)}</td>
+          <td class={queue.deadLettersWaiting ? 'dead' : 'zero'}>
+            {formatCount(queue.deadLettersWaiting)}
+          </td>
         </>
       )}
       <td>
@@ -216,8 +217,7 @@ function describeBriefly(queue: QueueSummary): string {
   return [
     queue.failureRate && `${formatShare(queue.failureRate)} failures`,
     age !== null && formatDuration(age),
-    deadLettersWaiting &&
-      `${queue.hasUncountedDeadLetters ? 'at least ' : ''}${plural(deadLettersWaiting, 'dead letter')}`,
+    deadLettersWaiting && plural(deadLettersWaiting, 'dead letter'),
     `${formatRate(inPerMinute)} in, ${formatRate(outPerMinute)} out per min`,
   ]
     .filter(Boolean)

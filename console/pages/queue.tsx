@@ -2,13 +2,7 @@ import { useState } from 'preact/hooks';
 import { useLocation, useRoute } from 'preact-iso';
 import type { QueueDetails } from '../../src/admin/console/shapes.ts';
 import { queueAddress, root, type Tab, tabs } from '../addresses.ts';
-import {
-  formatCount,
-  formatDeadLetters,
-  formatDuration,
-  formatRate,
-  formatShare,
-} from '../format.ts';
+import { formatCount, formatDuration, formatRate, formatShare } from '../format.ts';
 import { useLive } from '../live.ts';
 import { useKeys, useShortcut } from '../parts/shortcuts.tsx';
 import { Empty, Failure, Loading, NoPeeking } from '../parts/states.tsx';
@@ -162,7 +156,7 @@ function Figures({ queue }: { queue: QueueDetails }) {
           state={queue.deadLettersWaiting > 0 ? 'dead' : ''}
           href={queueAddress(name, 'dead-letters')}
         >
-          {formatDeadLetters(queue)}
+          {formatCount(queue.deadLettersWaiting)}
         </Figure>
       )}
     </dl>

@@ -1,6 +1,6 @@
 import type { QueueDetails } from '../../../src/admin/console/shapes.ts';
 import { queueAddress, queueNameOf } from '../../addresses.ts';
-import { formatDeadLetters, plural } from '../../format.ts';
+import { formatCount, plural } from '../../format.ts';
 import { useLive } from '../../live.ts';
 import { Empty, Failure, Loading } from '../../parts/states.tsx';
 import { deadLetterPermissions, mayPeek, useCan } from '../../session.ts';
@@ -118,7 +118,7 @@ function Route({ queue, policy }: { queue: TabProps['queue']; policy: RedrivePol
             {queueNameOf(policy.deadLetterTargetArn)}
             <small>
               {queue.deadLetterQueueDetails?.isShared
-                ? `${formatDeadLetters(queue)} of ${plural(queue.deadLetterQueueDetails.messageCount, 'dead letter')} from this queue`
+                ? `${formatCount(queue.deadLettersWaiting)} of ${plural(queue.deadLetterQueueDetails.messageCount, 'dead letter')} from this queue`
                 : plural(queue.deadLettersWaiting ?? 0, 'dead letter')}
             </small>
           </a>

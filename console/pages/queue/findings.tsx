@@ -68,7 +68,6 @@ export function Findings({ queue }: { queue: QueueDetails }) {
         queue.deadLettersWaiting > 0 && (
           <li>
             <p>
-              {queue.hasUncountedDeadLetters && 'At least '}
               {plural(queue.deadLettersWaiting, 'message')} could not be handled and{' '}
               {queue.deadLettersWaiting === 1 ? 'waits' : 'wait'} in <b>{queue.deadLetterQueue}</b>.
             </p>

@@ -105,26 +105,26 @@ export function RedriveOwn({ queue, from }: { queue: QueueDetails; from: string 
   const canTake = useCan(permissions)('ReceiveMessage', 'DeleteMessage');
   const canSend = useCan(queue)('SendMessage');
   const waiting = queue.deadLettersWaiting ?? 0;
-  const mayHaveAny = waiting > 0 || queue.hasUncountedDeadLetters;
+  const hasAny = waiting > 0;
   const filter = { source: queue.name };
   return (
     <section class="redrive">
       <div class="tools">
         <h2>Redrive from {from}</h2>
         <span class="grow" />
-        {mayHaveAny && mayPeek(permissions) && (
+        {hasAny && mayPeek(permissions) && (
           <a class="button" href={queueAddress(from, 'messages', filter)}>
             Show them
           </a>
         )}
-        {canTake && canSend && mayHaveAny && (
+        {canTake && canSend && hasAny && (
           <button type="button" class="primary" onClick={() => setIsOpen(true)}>
-            Redrive {queue.hasUncountedDeadLetters ? 'messages' : plural(waiting, 'message')}
+            Redrive {plural(waiting, 'message')}
           </button>
         )}
       </div>
       <p class="muted">
-        {mayHaveAny
+        {hasAny
           ? 'Other queues use the same dead-letter queue. A redrive from this page leaves their messages alone.'
           : `None of the messages in ${from} came from this queue.`}
       </p>
