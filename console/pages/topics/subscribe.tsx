@@ -6,7 +6,7 @@ import { FormDialog } from '../../parts/dialog.tsx';
 import { Choice, TextField } from '../../parts/field.tsx';
 import { say } from '../../parts/notices.tsx';
 import { QueueField } from '../../parts/queue-field.tsx';
-import { SessionContext } from '../../session.ts';
+import { SessionContext, useCan } from '../../session.ts';
 import { scopes } from './filter-tester.tsx';
 import { allowsTopic, allowTopic, readQueue, restorePolicies } from './queue-policy.ts';
 
@@ -23,6 +23,7 @@ interface SubscribeProps {
 
 export function Subscribe({ name, topic, onClose }: SubscribeProps) {
   const session = useContext(SessionContext);
+  const canSetPolicies = useCan()('SetQueueAttributes');
   const arnOf = (queueName: string) =>
     `arn:aws:sqs:${session?.region}:${session?.accountId}:${queueName}`;
 
@@ -100,7 +101,7 @@ export function Subscribe({ name, topic, onClose }: SubscribeProps) {
           hint="Optional. It gets the messages that cannot be delivered."
         />
       </div>
-      {session?.userName && (
+      {session?.userName && canSetPolicies && (
         <label class="choice">
           <input type="checkbox" name="allow" defaultChecked />
           <span>
