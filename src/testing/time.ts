@@ -14,6 +14,7 @@ export async function advanceTime(
 ): Promise<void> {
   await client.query(`select pg_advisory_xact_lock(hashtext('trunkline'), hashtext('schedules'))`);
   await shiftTimes(client, -seconds);
+  await shiftErrorTimes(client, -seconds);
   if (seconds > 0) {
     // A skip also passes the rate's margin, so that one second refills a whole rate.
     await client.query(
@@ -94,4 +95,24 @@ async function shiftTimes(client: PoolClient, seconds: number, table?: string): 
     [seconds, table],
   );
   await client.query(rows.map(({ statement }) => statement).join(';\n'));
+}
+
+/** The times of a message's earlier errors are stored in JSON. */
+async function shiftErrorTimes(client: PoolClient, seconds: number): Promise<void> {
+  for (const table of ['messages', 'archive_entries']) {
+    await client.query(
+      `update trunkline.${table}
+      set earlier_errors = (
+        select jsonb_agg(
+          trunkline._error_history(
+            null, entry ->> 'error', (entry ->> 'at')::timestamptz + make_interval(secs => $1), (entry ->> 'attempt')::integer
+          ) -> 0
+          order by position
+        )
+        from jsonb_array_elements(earlier_errors) with ordinality as errors (entry, position)
+      )
+      where earlier_errors <> '[]'`,
+      [seconds],
+    );
+  }
 }

@@ -208,6 +208,20 @@ describe('advanceTime', () => {
     expect(await database.drain('orders', succeed)).toMatchObject([{ message: { messageId } }]);
   });
 
+  it("keeps a message's errors in order of time", async () => {
+    const { messageId } = await send('failing');
+    for (let attempt = 1; attempt <= 2; attempt += 1) {
+      await database.drain('orders', fail);
+      await database.advanceTime(3_600);
+    }
+    const { errors = [] } = await database.trunkline.messageStatus({
+      queueName: 'orders',
+      messageId,
+    });
+    const hoursAgo = errors.map(({ at }) => Math.round((Date.now() - Number(at)) / 3_600_000));
+    expect(hoursAgo).toEqual([2, 1]);
+  });
+
   it('brings retries back, behind the marks that maintenance has set', async () => {
     await step('1');
     await step('2');
