@@ -47,7 +47,6 @@ function describePast(message: Message): Step[] {
   const steps: Step[] = isSentAtReset
     ? []
     : [{ title: `Sent ${formatDuration(secondsSince(sentAt))} ago`, time: sentAt }];
-  const firstAttempt = steps.length;
   if (firstReceivedAt !== null) {
     const title =
       receiveCount <= 1 ? 'Received' : `Received for the first of ${plural(receiveCount, 'time')}`;
@@ -59,17 +58,15 @@ function describePast(message: Message): Step[] {
   if (source !== null) {
     const wasReceivedHere = receiveCount > receiveCountOnArrival;
     const visibleSince = wasReceivedHere || message.archivedAt ? null : message.visibleAt;
-    const wasFirstReceivedHere =
-      wasReceivedHere && receiveCountOnArrival === 0 && !message.archivedAt;
-    steps.splice(wasFirstReceivedHere ? firstAttempt : steps.length, 0, {
+    const time = message.deadLetteredAt ?? (isSentAtReset ? sentAt : visibleSince);
+    // Receives and failures can also happen in the dead-letter queue.
+    const later = steps.findIndex((step) => Date.parse(step.time ?? '') > Date.parse(time ?? ''));
+    steps.splice(later === -1 ? steps.length : later, 0, {
       title: `Dead-lettered from ${queueNameOf(source)}`,
-      time: message.deadLetteredAt ?? (isSentAtReset ? sentAt : visibleSince),
+      time,
     });
   }
-  // Attempts can also fail in the dead-letter queue.
-  return steps.every(({ time }) => time !== null)
-    ? steps.toSorted((a, b) => Date.parse(a.time ?? '') - Date.parse(b.time ?? ''))
-    : steps;
+  return steps;
 }
 
 function describePresent(message: Message): Step {

@@ -53,7 +53,7 @@ async function takeScreenshots(url: string): Promise<void> {
 
     await page.goto(`${url}queues/emails?hours=1`);
     await page.getByRole('img', { name: 'Outcomes' }).waitFor();
-    await save(page, 'console-outcomes', 835);
+    await save(page, 'console-outcomes', 770);
 
     await page.goto(`${url}queues/payments.fifo/groups`);
     await page.getByRole('link', { name: 'customer-71' }).waitFor();
@@ -62,7 +62,7 @@ async function takeScreenshots(url: string): Promise<void> {
     await page.goto(`${url}queues/payments.fifo`);
     await page.getByRole('link', { name: 'Show the message' }).click();
     await page.getByRole('article', { name: 'Message' }).getByText('"currency": null').waitFor();
-    await save(page, 'console-message', 1150);
+    await save(page, 'console-message', 1160);
   } finally {
     await browser.close();
   }
