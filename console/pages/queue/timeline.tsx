@@ -17,7 +17,12 @@ export function Timeline({ message }: { message: Message }) {
       {[...describePast(message), describePresent(message)].map(({ title, time, error }, index) => (
         <li key={index} class={error === undefined ? undefined : 'failed'}>
           {title} {time && <time dateTime={time}>{formatTime(time)}</time>}
-          {error && <ErrorText error={error} />}
+          {error &&
+            (error === message.lastError ? (
+              <p class="muted">See the last error above.</p>
+            ) : (
+              <ErrorText error={error} />
+            ))}
         </li>
       ))}
     </ol>

@@ -43,7 +43,7 @@ it.runIf(hasBrowser)('finds a dead letter by its ID, and shows its attempts', as
       /^Attempt 1 failed.*Timeout$/,
       /^Attempt 2 failed.*Bounced$/,
       /^Dead-lettered from mail/,
-      /^Attempt 3 failed.*Unreadable$/,
+      /^Attempt 3 failed.*last error above/,
       /^Visible again/,
     ].map((pattern) => expect.stringMatching(pattern)),
   );
