@@ -54,6 +54,13 @@ export function FormDialog({
   ...rest
 }: FormDialogProps) {
   const { run, isRunning, error } = useTask();
+  const footer = useRef<HTMLElement>(null);
+  // In a long form, the error would appear below the edge of the screen.
+  useLayoutEffect(() => {
+    if (error !== undefined) {
+      footer.current?.scrollIntoView({ block: 'nearest' });
+    }
+  }, [error]);
   return (
     <Dialog {...rest}>
       <form
@@ -65,7 +72,7 @@ export function FormDialog({
       >
         <div class="fields">{children}</div>
         <DialogError error={error} />
-        <footer>
+        <footer ref={footer}>
           {/* Whoever presses Enter twice must not delete anything. */}
           <button type="button" autofocus={isDangerous} onClick={rest.onClose}>
             Cancel
