@@ -227,6 +227,7 @@ export async function exerciseConsole(call: Call): Promise<void> {
     ['queues/seen/messages/move', { ids, to: 'other' }],
     ['queues/seen/pause', {}],
     ['queues/seen/resume', {}],
+    ['queues/seen/limits', { maxInFlight: 10 }],
     ['actions/SendMessage', { QueueUrl: 'seen', MessageBody: 'body' }],
     ['queues/seen/messages/expedite', { filter: {}, isDryRun: false }],
     ['queues/seen/messages/redrive', { filter: {}, to: 'other', isDryRun: false }],

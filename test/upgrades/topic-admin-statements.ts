@@ -19,6 +19,15 @@ export async function exerciseTopicAdmin({ url, pool }: TestDatabase, call: Call
   await call('topics/details?name=declared');
   await call('topics/test-filter', { body: { filterPolicy: '{}', message: 'a' } });
   await call('schedules');
+  const fields = { name: 'made', topicName: 'declared', cron: '0 0 * * *', messageBody: 'a' };
+  for (const [path, request] of [
+    ['cron-times?cron=@daily', {}],
+    ['create', { body: fields }],
+    ['fields?name=made', {}],
+    ['update', { body: fields }],
+  ] as const) {
+    expect((await call(`schedules/${path}`, request)).status).toBe(200);
+  }
   for (const action of ['pause', 'resume', 'send', 'delete']) {
     expect((await call(`schedules/${action}`, { body: { name: 'declared' } })).status).toBe(200);
   }
