@@ -128,4 +128,5 @@ it.each([false, true])(
     );
     expect([...seen].sort()).toEqual(['dead_lettered', 'deleted', 'discarded', 'gone', 'visible']);
   },
+  runLength({ quick: 90_000, full: 600_000 }),
 );
