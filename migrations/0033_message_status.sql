@@ -31,6 +31,27 @@ update trunkline.settings
 set unlocated_until_id = (select last_value from trunkline.messages_id_seq)
 where exists (select from trunkline.stored_transfers);
 
+-- Where dead letters from before this migration can be. They have no location, and a redrive policy can change.
+create table trunkline.earlier_dead_letter_queues (
+  account_id text not null,
+  source_name text not null,
+  target_name text not null,
+  primary key (account_id, source_name, target_name)
+);
+
+insert into trunkline.earlier_dead_letter_queues (account_id, source_name, target_name)
+select ltrim(queue.account_id, '/'), counted.source_name, queue.name
+from trunkline.dead_letter_counts as counted
+join trunkline.queues as queue on queue.id = counted.queue_id
+union
+select ltrim(account_id, '/'), name, split_part(dead_letter_target_arn, ':', 6)
+from trunkline.queues
+where dead_letter_target_arn is not null;
+
+-- The queues that dead-lettered the message before the one in dead_letter_source_arn did, each named once.
+alter table trunkline.messages add column earlier_sources text[];
+alter table trunkline.archive_entries add column earlier_sources text[];
+
 -- The receive_count at last_error_at.
 alter table trunkline.messages add column last_error_attempt integer;
 -- Up to four errors before last_error, oldest first, in the format of _error_history.
@@ -54,6 +75,7 @@ create type trunkline.traced_message as (
   received_at timestamptz,
   retry_at timestamptz,
   dead_letter_source text,
+  earlier_sources text[],
   dead_lettered_at timestamptz,
   archived_at timestamptz,
   last_error text,

@@ -78,6 +78,7 @@ export interface TrunklineArchiveEntries {
   dead_lettered_at: Timestamp | null;
   deduplication_id: string | null;
   earlier_errors: Json | null;
+  earlier_sources: string[] | null;
   first_received_at: Timestamp | null;
   group_id: string | null;
   id: Int8;
@@ -193,6 +194,12 @@ export interface TrunklineDeliveryFailures {
   reason: string;
   subscription_id: string;
   topic_name: string;
+}
+
+export interface TrunklineEarlierDeadLetterQueues {
+  account_id: string;
+  source_name: string;
+  target_name: string;
 }
 
 export interface TrunklineEventLog {
@@ -396,6 +403,7 @@ export interface TrunklineMessages {
   dead_lettered_at: Timestamp | null;
   deduplication_id: string | null;
   earlier_errors: Json | null;
+  earlier_sources: string[] | null;
   first_received_at: Timestamp | null;
   group_id: string | null;
   id: Int8;
@@ -789,6 +797,7 @@ export interface TrunklineStoredArchiveEntries {
   dead_lettered_at: Timestamp | null;
   deduplication_id: string | null;
   earlier_errors: Json | null;
+  earlier_sources: string[] | null;
   first_received_at: Timestamp | null;
   group_id: string | null;
   id: Int8 | null;
@@ -927,6 +936,7 @@ export interface DB {
   "trunkline.dead_letter_reasons": TrunklineDeadLetterReasons;
   "trunkline.deduplications": TrunklineDeduplications;
   "trunkline.delivery_failures": TrunklineDeliveryFailures;
+  "trunkline.earlier_dead_letter_queues": TrunklineEarlierDeadLetterQueues;
   "trunkline.event_log": TrunklineEventLog;
   "trunkline.failed_deliveries": TrunklineFailedDeliveries;
   "trunkline.former_queues": TrunklineFormerQueues;

@@ -72,7 +72,7 @@ begin
     insert into trunkline.messages (
       queue_id, id, visible_at, sent_at, first_received_at, receive_count, receive_count_on_arrival, message_id,
       sender_id, group_id, deduplication_id, trace_header, dead_letter_source_arn, attributes, is_preferred, body,
-      last_error, last_error_at, last_error_attempt, earlier_errors, dead_lettered_at
+      last_error, last_error_at, last_error_attempt, earlier_errors, dead_lettered_at, earlier_sources
     )
     select
       (p_destination).id,
@@ -100,7 +100,12 @@ begin
       case when v_reason is not null then p_now when not p_is_redrive then taken.last_error_at end,
       case when v_reason is not null then taken.receive_count when not p_is_redrive then taken.last_error_attempt end,
       case when not p_is_redrive then taken.new_earlier_errors end,
-      case when not p_is_redrive then p_now end
+      case when not p_is_redrive then p_now end,
+      case
+        when not p_is_redrive and taken.dead_letter_source_arn is not null
+          then array_remove(taken.earlier_sources, split_part(taken.dead_letter_source_arn, ':', 6))
+            || split_part(taken.dead_letter_source_arn, ':', 6)
+      end
     from taken
     join (
       select tid, id, case when p_is_redrive then trunkline._message_id(gen_random_uuid(), (p_destination).id, id) end

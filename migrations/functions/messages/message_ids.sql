@@ -12,8 +12,8 @@ immutable
 parallel safe
 return p_queue_id & 4095;
 
--- Returns the message ID for a row. The messages of one sender's batch can share p_random, since each random number
--- costs a system call.
+-- Returns the message ID for a row. The messages of one sender's batch can share p_random, since random numbers are
+-- slow to draw. Hashing it with the row's id still gives each of them another prefix.
 create or replace function trunkline._message_id(p_random uuid, p_queue_id bigint, p_id bigint)
 returns uuid
 language sql
@@ -22,7 +22,7 @@ parallel safe
 return case
   when p_id >= 1::bigint << 47 then gen_random_uuid()
   else (
-    left(p_random::text, 14) || '4a7c'
+    right(to_hex(uuid_hash_extended(p_random, p_id) | (1::bigint << 63)), 12) || '4a7c'
       || to_hex((1::bigint << 63) | (trunkline._queue_tag(p_queue_id) << 48) | (1::bigint << 47) | p_id)
   )::uuid
 end;

@@ -32,8 +32,8 @@ begin
       message.receive_count, message.sent_at, message.visible_at, message.first_received_at,
       case when message.first_received_at is not null then message.received_at end,
       case when trunkline._is_retrying(message, p_now) then message.visible_at end,
-      split_part(message.dead_letter_source_arn, ':', 6), message.dead_lettered_at, null::timestamptz,
-      trunkline._last_error(message.last_error, message.attributes),
+      split_part(message.dead_letter_source_arn, ':', 6), message.earlier_sources, message.dead_lettered_at,
+      null::timestamptz, trunkline._last_error(message.last_error, message.attributes),
       trunkline._error_history(
         message.earlier_errors, message.last_error, message.last_error_at, message.last_error_attempt
       )
@@ -52,7 +52,8 @@ begin
   select
     p_queue.account_id, p_queue.name, entry.id, entry.outcome, entry.receive_count, entry.sent_at, null::timestamptz,
     entry.first_received_at, entry.received_at, null::timestamptz, split_part(entry.dead_letter_source_arn, ':', 6),
-    entry.dead_lettered_at, entry.archived_at, trunkline._last_error(entry.last_error, entry.attributes),
+    entry.earlier_sources, entry.dead_lettered_at, entry.archived_at,
+    trunkline._last_error(entry.last_error, entry.attributes),
     trunkline._error_history(entry.earlier_errors, entry.last_error, entry.last_error_at, entry.last_error_attempt)
   from trunkline.archive_entries as entry
   where entry.archive_id = p_queue.archive_id and entry.id between p_first_id and p_last_id
@@ -63,9 +64,10 @@ begin
 end
 $$;
 
--- Returns a queue, its dead-letter queue, that one's dead-letter queue, and so on.
+-- Returns the names of a queue, its dead-letter queues, their dead-letter queues, and so on. That includes those from
+-- before the upgrade to 0.8.0.
 create or replace function trunkline._dead_letter_chain(p_queue trunkline.queues)
-returns setof trunkline.queues
+returns text[]
 language plpgsql
 stable
 set search_path = pg_catalog, pg_temp
@@ -73,16 +75,26 @@ set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_
 set enable_seqscan = off set enable_bitmapscan = off set enable_sort = off
 as $$
 declare
-  v_seen bigint[] := '{}';
+  v_names text[] := array[p_queue.name];
+  v_index integer := 1;
 begin
-  while p_queue.id is not null and p_queue.id <> all (v_seen) loop
-    return next p_queue;
-    exit when p_queue.dead_letter_target_arn is null;
-    v_seen := v_seen || p_queue.id;
-    select * into p_queue
-    from trunkline.queues as queue
-    where queue.account_id = p_queue.account_id and queue.name = split_part(p_queue.dead_letter_target_arn, ':', 6);
+  while v_index <= cardinality(v_names) loop
+    v_names := v_names || array(
+      select target.name
+      from (
+        select split_part(queue.dead_letter_target_arn, ':', 6)
+        from trunkline.queues as queue
+        where queue.account_id = p_queue.account_id and queue.name = v_names[v_index]
+        union
+        select earlier.target_name
+        from trunkline.earlier_dead_letter_queues as earlier
+        where earlier.account_id = p_queue.account_id and earlier.source_name = v_names[v_index]
+      ) as target (name)
+      where target.name <> all (v_names)
+    );
+    v_index := v_index + 1;
   end loop;
+  return v_names;
 end
 $$;
 
@@ -114,6 +126,8 @@ declare
   v_traced trunkline.traced_message;
   v_has_left boolean := trunkline._spans_databases(p_queue);
   v_scan_limit bigint;
+  v_chain text[];
+  v_name text;
 begin
   for v_location in select * from trunkline._possible_locations(p_message_id) loop
     continue when v_location.account_id <> p_queue.account_id;
@@ -125,29 +139,29 @@ begin
       continue when not found;
     end if;
     select * into v_traced from trunkline._look_for_message(v_place, p_message_id, v_location.id, v_location.id, v_now);
-    if v_traced.queue_name = p_queue.name or v_traced.dead_letter_source = p_queue.name then
+    if p_queue.name = any (v_traced.earlier_sources || array[v_traced.dead_letter_source, v_traced.queue_name]) then
       return v_traced;
     end if;
-    -- A message of an unrelated queue is none of the caller's business.
-    if (found or trunkline._spans_databases(v_place)) and exists (
-      select
-      from trunkline._dead_letter_chain(p_queue) as link
-      where link.name = case when v_traced.id is null then v_place.name else v_traced.dead_letter_source end
-    ) then
-      if v_traced.id is not null then
+    -- A message of an unrelated queue is none of the caller's business. But earlier releases recorded only one source.
+    if v_traced.id is not null then
+      if (v_traced.earlier_sources || v_traced.dead_letter_source) && trunkline._dead_letter_chain(p_queue) then
         return v_traced;
       end if;
-      v_has_left := true;
+    elsif trunkline._spans_databases(v_place) then
+      v_has_left := v_has_left or v_place.name = any (trunkline._dead_letter_chain(p_queue));
     end if;
   end loop;
 
   v_scan_limit := trunkline._scan_limit(p_message_id);
   if v_scan_limit > 0 then
-    for v_place in select * from trunkline._dead_letter_chain(p_queue) loop
+    v_chain := trunkline._dead_letter_chain(p_queue);
+    foreach v_name in array v_chain loop
+      select * into v_place
+      from trunkline.queues as queue
+      where queue.account_id = p_queue.account_id and queue.name = v_name;
+      continue when not found;
       select * into v_traced from trunkline._look_for_message(v_place, p_message_id, 0, v_scan_limit, v_now);
-      if v_traced.queue_name = p_queue.name
-        or v_traced.dead_letter_source in (select link.name from trunkline._dead_letter_chain(p_queue) as link)
-      then
+      if v_traced.queue_name = p_queue.name or v_traced.dead_letter_source = any (v_chain) then
         return v_traced;
       end if;
     end loop;

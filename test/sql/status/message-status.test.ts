@@ -16,6 +16,7 @@ import {
   failNext,
   reapLocations,
   redrivePolicy,
+  setPolicy,
   statusOf,
 } from './status-calls.ts';
 
@@ -66,6 +67,7 @@ it('gives every message a version 4 UUID that names its row, and records no loca
     expect(message_id).toMatch(/^[\da-f]{8}-[\da-f]{4}-4[\da-f]{3}-[89ab][\da-f]{3}-[\da-f]{12}$/);
     expect(is_named, body).toBe(true);
   }
+  expect(new Set(stored.map((row) => row.message_id.slice(0, 13))).size).toBe(16);
   expect(returned).toHaveLength(9);
   expect(stored.map((row) => row.message_id)).toEqual(expect.arrayContaining(returned));
   expect((await served.pool.query('table trunkline.message_locations')).rows).toEqual([]);
@@ -147,17 +149,12 @@ describe.each([false, true])('with isFifo %s', (isFifo) => {
       maxReceiveCount: 1,
     });
     const { queue } = await createArchivedPair(pool, { isFifo });
-    const setPolicy = (attributes: object) =>
-      call(pool, 'set_queue_attributes', {
-        queue_name: queue,
-        attributes: JSON.stringify(attributes),
-      });
-    await setPolicy(redrivePolicy(second, 1));
+    await setPolicy(pool, queue, redrivePolicy(second, 1));
     const id = await sendTo(queue);
     await failNext(pool, queue, 'a');
-    await setPolicy({ RedrivePolicy: '' });
+    await setPolicy(pool, queue, { RedrivePolicy: '' });
     expect(await statusOf(pool, queue, id)).toMatchObject({ dead_letter_queue_name: second });
-    await setPolicy(redrivePolicy(second, 1));
+    await setPolicy(pool, queue, redrivePolicy(second, 1));
     await failNext(pool, second, 'b');
     await reapLocations(pool);
     expect(await statusOf(pool, queue, id)).toMatchObject({
@@ -166,6 +163,35 @@ describe.each([false, true])('with isFifo %s', (isFifo) => {
     });
     expect((await find(id)).found).toMatchObject({ queueName: third, isArchived: false });
     expect(await stateOf(await createQueue(pool), id)).toBe('gone');
+  });
+
+  it('follows a message through dead-letter queues whose policies have all changed', async () => {
+    const { queue: third, dead: last } = await createArchivedPair(pool, {
+      isFifo,
+      maxReceiveCount: 1,
+    });
+    const { queue: first, dead: second } = await createArchivedPair(pool, {
+      isFifo,
+      maxReceiveCount: 1,
+    });
+    await setPolicy(pool, second, redrivePolicy(third, 1));
+    const id = await sendTo(first);
+    for (const queue of [first, second, third]) {
+      await failNext(pool, queue, 'no');
+      await setPolicy(pool, queue, { RedrivePolicy: '' });
+    }
+    const expectEverywhere = async (state: string) => {
+      await reapLocations(pool);
+      for (const queue of [first, second, third]) {
+        expect(await statusOf(pool, queue, id)).toMatchObject({
+          state,
+          dead_letter_queue_name: last,
+        });
+      }
+    };
+    await expectEverywhere('dead_lettered');
+    await deleteMessage(pool, last, (await receiveOne(pool, last)).receipt_handle);
+    await expectEverywhere('deleted');
   });
 
   it('finds a forwarded message with its errors, and says that it has left its source', async () => {

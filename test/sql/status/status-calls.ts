@@ -22,6 +22,13 @@ export function redrivePolicy(deadLetterQueue: string, maxReceiveCount: number) 
   return { RedrivePolicy: JSON.stringify({ deadLetterTargetArn, maxReceiveCount }) };
 }
 
+export async function setPolicy(connection: Connection, queue: string, attributes: object) {
+  await call(connection, 'set_queue_attributes', {
+    queue_name: queue,
+    attributes: JSON.stringify(attributes),
+  });
+}
+
 /** Creates a queue and its dead-letter queue, both with an archive. */
 export async function createArchivedPair(
   connection: Connection,
