@@ -30,7 +30,8 @@ end
 $$;
 
 -- Records a purge or deletion with the number of messages that it removes. That comes from counters, so it costs the
--- same for any backlog.
+-- same for any backlog. A serializable transaction leaves it out, because reading the counters would conflict with every
+-- concurrent send and delete.
 create or replace function trunkline._record_removal(p_queue trunkline.queues, p_action text)
 returns void
 language plpgsql
@@ -41,6 +42,8 @@ begin
     'message_count', (
       select greatest(sum(totals.added - totals.removed), 0)
       from unnest(array[(p_queue).id, (p_queue).detour_id]) as part (id), trunkline._queue_totals(part.id) as totals
+      where current_setting('transaction_isolation') <> 'serializable'
+      having count(*) > 0
     ),
     'forwards_to', (p_queue).forwards_to
   )));

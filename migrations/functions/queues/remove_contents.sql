@@ -50,9 +50,16 @@ begin
   update trunkline.queue_moves as move set queue_id = v_new_id where move.queue_id = p_queue_id;
   perform trunkline._add_queue_tombstone(v_queue, false, v_now);
   -- A purge does not change when the queue was last received from. At infinity no message is hidden, so this reads few.
+  -- A serializable transaction uses the folded time, because reading deltas would conflict with concurrent sends.
   insert into trunkline.count_deltas (queue_id, added, removed, received_at)
   select v_new_id, 0, 0, received_at
-  from trunkline._last_received_at(p_queue_id, 'infinity') as received_at
+  from (
+    select case current_setting('transaction_isolation')
+      when 'serializable' then (select (progress).last_received_at from trunkline._latest_progress(p_queue_id))
+      else trunkline._last_received_at(p_queue_id, 'infinity')
+    end as received_at
+    offset 0
+  ) as known
   where received_at is not null;
   return v_new_id;
 end

@@ -92,6 +92,22 @@ it('records nothing for messages, or for a change that is rolled back', async ()
   expect(await eventsOf(queue)).toEqual([]);
 });
 
+it.each(['purge_queue', 'delete_queue'])(
+  'lets a serializable %s and a concurrent serializable send both commit',
+  async (action) => {
+    const queue = await createQueue(pool);
+    await send(pool, queue, 'earlier');
+    const [sender, operator] = [await openParty(database), await openParty(database)];
+    await sender.begin('serializable');
+    await operator.begin('serializable');
+    await send(sender.client, queue, 'concurrent');
+    await call(operator.client, action, { queue_name: queue });
+    await operator.commit();
+    await sender.commit();
+    expect(await eventsOf(queue)).toEqual([{ action, details: {} }]);
+  },
+);
+
 it('records one event per repair, with the messages that it changed', async () => {
   const [queue, other] = [await createQueue(pool), await createQueue(pool)];
   await run('set_archive_retention($1, 3600)', queue);
