@@ -30,7 +30,9 @@ declare
   v_policy jsonb;
   v_expanded jsonb;
 begin
-  for v_name, v_member in values ('RedrivePolicy', 'deadLetterTargetArn'), ('RedriveAllowPolicy', 'sourceQueueArns') loop
+  foreach v_name in array array['RedrivePolicy', 'RedriveAllowPolicy'] loop
+    continue when p_attributes -> v_name is null;
+    v_member := case v_name when 'RedrivePolicy' then 'deadLetterTargetArn' else 'sourceQueueArns' end;
     -- A policy is an object, or a string that contains one.
     v_policy := trunkline._json_value(p_attributes ->> v_name);
     v_expanded := case jsonb_typeof(v_policy -> v_member)
