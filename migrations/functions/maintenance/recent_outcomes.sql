@@ -10,6 +10,7 @@ as $$
 declare
   v_latest trunkline.queue_statistics;
   v_sampled trunkline.outcomes;
+  v_progress constant trunkline.queue_progress := (select progress from trunkline._latest_progress(p_queue.id));
 begin
   select * into v_latest
   from trunkline.queue_statistics
@@ -21,6 +22,9 @@ begin
     from trunkline.queue_history
     where account_id = p_queue.account_id and queue_name = p_queue.name and sampled_at > p_since;
   end if;
-  return trunkline._add_outcomes(v_sampled, (trunkline._unsampled_outcomes(p_queue, v_latest)).outcomes);
+  return (
+    select trunkline._add_outcomes(v_sampled, own.outcomes)
+    from trunkline._unsampled_outcomes(p_queue, v_progress, v_latest) as own
+  );
 end
 $$;

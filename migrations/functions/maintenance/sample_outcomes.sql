@@ -29,28 +29,30 @@ begin
 end
 $$;
 
--- Returns a queue's totals, and the part of them that no sample has. p_sample is the latest sample of its name.
+-- Returns a queue's totals, and the part of them that no sample has. p_sample is the latest sample of its name. Inlined.
 create or replace function trunkline._unsampled_outcomes(
   p_queue trunkline.queues,
-  p_sample trunkline.queue_statistics,
-  out totals trunkline.outcomes,
-  out outcomes trunkline.outcomes
+  p_progress trunkline.queue_progress,
+  p_sample trunkline.queue_statistics
 )
-language plpgsql
+returns table (totals trunkline.outcomes, outcomes trunkline.outcomes)
+language sql
 stable
-set search_path = pg_catalog, pg_temp
-as $$
-declare
-  v_progress constant trunkline.queue_progress := (select progress from trunkline._latest_progress(p_queue.id));
-  v_sampled constant trunkline.outcomes := case
-    when p_sample.queue_id = p_queue.id and p_queue.forwards_to is null then p_sample.outcome_totals
-    else trunkline._sampled_outcome_totals(p_queue.account_id, p_queue.name, p_queue.id)
-  end;
-begin
-  totals := (select total from trunkline._outcome_totals(p_queue.id, v_progress) as total);
-  outcomes := trunkline._add_outcomes(totals, v_sampled, -1);
-end
-$$;
+begin atomic
+  select known.totals, trunkline._add_outcomes(known.totals, known.sampled, -1)
+  from (
+    select
+      total::trunkline.outcomes as totals,
+      case
+        when (p_sample).queue_id = (p_queue).id and (p_queue).forwards_to is null then (p_sample).outcome_totals
+        else trunkline._sampled_outcome_totals((p_queue).account_id, (p_queue).name, (p_queue).id)
+      end as sampled
+    from trunkline._outcome_totals((p_queue).id, p_progress) as total
+    -- This keeps the planner from repeating these expressions for each field.
+    offset 0
+  ) as known
+  offset 0;
+end;
 
 -- Returns the former queues that need a sample, as they will be after it, each with the outcomes that no sample has.
 create or replace function trunkline._former_outcomes()

@@ -170,9 +170,10 @@ begin
     )::trunkline.queue_statistics
     from trunkline._queues_to_sample(p_horizon, p_delta_id, p_queue_id, p_now) as candidate
     left join carried on carried.queue_id = (candidate.queue).id
-    cross join lateral trunkline._unsampled_outcomes(candidate.queue, candidate.sample) as own
+    left join lateral trunkline._latest_progress((candidate.queue).id) as latest on true
+    cross join lateral trunkline._unsampled_outcomes(candidate.queue, latest.progress, candidate.sample) as own
     cross join lateral trunkline._count_hidden_messages((candidate.queue).id, p_now) as counted
-    cross join lateral trunkline._queue_totals((candidate.queue).id) as totals
+    cross join lateral trunkline._progress_totals((candidate.queue).id, latest.progress) as totals
     cross join lateral trunkline._counts_by_state(
       totals.added - totals.removed, counted.in_flight, counted.hidden - counted.in_flight
     ) as stored
