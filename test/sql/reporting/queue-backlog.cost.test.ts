@@ -272,13 +272,15 @@ describe('The oldest message of a FIFO queue', () => {
 });
 
 it('reads only the queues that are asked for, and as many pages at any backlog', async () => {
-  const pagesFor = async (queueName: string) =>
-    pagesIn(
-      await explain(
-        pool,
-        `select * from trunkline.queue_backlog where queue_name = '${queueName}'`,
-      ),
-    );
+  // DDL in any database of the server can reset the session's caches, and the next query then reads the catalogs.
+  const pagesFor = async (queueName: string) => {
+    const query = `select * from trunkline.queue_backlog where queue_name = '${queueName}'`;
+    const pages: number[] = [];
+    while (pages.length < 5) {
+      pages.push(pagesIn(await explain(pool, query)));
+    }
+    return Math.min(...pages);
+  };
   const [small, large] = [await createQueue(pool), await createQueue(pool)];
   for (const [name, count] of [
     [small, 10],
