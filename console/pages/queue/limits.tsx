@@ -1,4 +1,4 @@
-import { useState } from 'preact/hooks';
+import { useLayoutEffect, useState } from 'preact/hooks';
 import { change } from '../../api.ts';
 import { plural } from '../../format.ts';
 import { Choice, Field } from '../../parts/field.tsx';
@@ -14,8 +14,13 @@ type Unit = keyof typeof unitSeconds;
 /** Returns a rate in the unit in which it reads best. */
 function toUnit(perSecond: number): { count: number; unit: Unit } {
   const slowUnit = perSecond * 60 >= 1 ? 'minute' : 'hour';
-  const unit = perSecond >= 1 || Number.isInteger(perSecond * 10) ? 'second' : slowUnit;
-  return { count: Number((perSecond * unitSeconds[unit]).toPrecision(7)), unit };
+  const usual = perSecond >= 1 || Number.isInteger(perSecond * 10) ? 'second' : slowUnit;
+  const countIn = (unit: Unit, digits: number) =>
+    Number((perSecond * unitSeconds[unit]).toPrecision(digits));
+  // 100 per minute must not become 1.666667 per second.
+  const units: Unit[] = [usual, 'minute', 'hour'];
+  const unit = units.find((one) => countIn(one, 7) === countIn(one, 12)) ?? usual;
+  return { count: countIn(unit, 7), unit };
 }
 
 function describeRate(perSecond: number): string {
@@ -51,7 +56,6 @@ function toValues({ maxInFlight, maxPerSecond }: TabProps['queue']) {
 }
 
 export function LimitsForm({ queue }: TabProps) {
-  // A refresh must not change what somebody is typing.
   const [saved, setSaved] = useState(() => toValues(queue));
   const [values, setValues] = useState(saved);
   const { run, isRunning, error } = useTask();
@@ -65,6 +69,16 @@ export function LimitsForm({ queue }: TabProps) {
       maxPerSecond: rate === '' ? null : Number(rate) / unitSeconds[unit],
     }),
   };
+  // Another user's change must show, but not replace what somebody is typing.
+  useLayoutEffect(() => {
+    const present = toValues(queue);
+    setSaved(present);
+    setValues({
+      ...present,
+      ...('maxInFlight' in changes && { inFlight }),
+      ...('maxPerSecond' in changes && { rate, unit }),
+    });
+  }, [queue.maxInFlight, queue.maxPerSecond]);
   const save = () =>
     run(async () => {
       await change(`queues/${encodeURIComponent(queue.name)}/limits`, changes);

@@ -32,6 +32,19 @@ it.skipIf(!hasBrowser)('shows which limit holds a backlog, and edits the limits'
   await page.getByText('Limited to 2 per minute.').waitFor();
 });
 
+it.skipIf(!hasBrowser)("shows another user's change, and keeps what is being typed", async () => {
+  await createQueue(pool, 'push');
+  const page = await browser.open(`${await consoleUrl(database)}queues/push/settings`);
+  const value = (label: string) => page.getByLabel(label, { exact: true }).inputValue();
+  await page.getByLabel('Messages in flight, at most').fill('7');
+  await pool.query(`select trunkline.set_queue_limits('push', 3, 100 / 60.0)`);
+  await page.getByText('Limited to 3 in flight').waitFor();
+  await expect.poll(() => value('Messages received, at most')).toBe('100');
+  expect(await value('Messages in flight, at most')).toBe('7');
+  await page.getByRole('button', { name: 'Save limits' }).click();
+  await page.getByText('Limited to 7 in flight and 100 per minute.').waitFor();
+});
+
 it('keeps an omitted limit, and removes one only for null', async () => {
   await createQueue(pool, 'sms');
   const call = await openConsole(database);
