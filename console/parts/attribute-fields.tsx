@@ -1,4 +1,5 @@
 import { useState } from 'preact/hooks';
+import { ApiError } from '../api.ts';
 import { Choice, Field, TextField } from './field.tsx';
 
 const dataTypes = { String: 'String', Number: 'Number', Binary: 'Binary, in base64' };
@@ -25,7 +26,7 @@ export function AttributeFields({ moreTypes, initial = {}, onRemove }: Attribute
             label="Type"
             name="type"
             options={{ ...usedTypes, ...dataTypes, ...moreTypes }}
-            initial={entries[key]?.[1].DataType}
+            initial={entries[key]?.[1].DataType ?? 'String'}
           />
           <TextField
             label="Value"
@@ -58,11 +59,18 @@ export function AttributeFields({ moreTypes, initial = {}, onRemove }: Attribute
   );
 }
 
-/** Returns the form's message attributes, as SQS takes them. */
+/**
+ * Returns the form's message attributes, as SQS takes them.
+ *
+ * @throws {ApiError} if a name is repeated, which the server could not notice
+ */
 export function readAttributeFields(form: FormData): Record<string, unknown> {
   const all = (name: string) => form.getAll(name).map(String);
   const [types, values] = [all('type'), all('value')];
-  const attributes = all('name').map((name, index) => {
+  const attributes = all('name').map((name, index, names) => {
+    if (names.indexOf(name) !== index) {
+      throw new ApiError(400, 'InvalidParameterValue', `Two attributes are named ${name}.`);
+    }
     const DataType = types[index];
     const value = values[index];
     return [

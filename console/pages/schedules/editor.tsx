@@ -51,9 +51,18 @@ export function ScheduleEditor({ schedule, onWarnings, onClose }: EditorProps) {
         ? JSON.stringify(value) !== JSON.stringify(opened.current[field] ?? '')
         : value !== '',
     );
+    const changes = Object.fromEntries(fields);
+    // Attributes are saved together, so the untouched ones need their stored line breaks back.
+    const edited = (changes['messageAttributes'] ?? {}) as Record<string, unknown>;
+    const shown = (opened.current['messageAttributes'] ?? {}) as Record<string, unknown>;
+    for (const [attribute, stored] of Object.entries(initial?.messageAttributes ?? {})) {
+      if (JSON.stringify(edited[attribute]) === JSON.stringify(shown[attribute])) {
+        edited[attribute] = stored;
+      }
+    }
     const { nextRunAt, warnings } = await change<StoredSchedule>(
       schedule ? 'schedules/update' : 'schedules/create',
-      { name, database: schedule?.database ?? undefined, ...Object.fromEntries(fields) },
+      { name, database: schedule?.database ?? undefined, ...changes },
     );
     const next =
       schedule?.status === 'paused' ? 'It is still paused.' : `Next run: ${formatTime(nextRunAt)}.`;

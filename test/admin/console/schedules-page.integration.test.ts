@@ -78,6 +78,13 @@ it.runIf(hasBrowser)('creates a schedule, and edits only the changed fields', as
   });
 
   await page.getByRole('button', { name: 'Edit: digest' }).click();
+  await dialog.getByRole('button', { name: 'Add an attribute' }).click();
+  const added = dialog.getByRole('group', { name: 'Attribute' }).last();
+  await added.getByLabel('Name').fill('a');
+  await added.getByLabel('Value').fill('new');
+  await dialog.getByRole('button', { name: 'Save' }).click();
+  await dialog.getByText('Two attributes are named a.').waitFor();
+  await added.getByLabel('Name').fill('b');
   await dialog.getByLabel('Sends to').selectOption('topic');
   await fill('Topic', 'events');
   await dialog.getByLabel('Runs', { exact: true }).selectOption('once');
@@ -88,6 +95,7 @@ it.runIf(hasBrowser)('creates a schedule, and edits only the changed fields', as
     topic_name: 'events',
     cron: null,
     due_at: new Date('2099-01-02T03:04'),
+    attributes: { ...attributes, b: { DataType: 'String', StringValue: 'new' } },
   });
 });
 
