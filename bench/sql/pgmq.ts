@@ -37,6 +37,12 @@ function queueOf(name: string, readFunction: string, nextHeaders: () => object):
       });
       return count;
     },
+    sendOne: (client, { json, hasAttributes }) =>
+      client.query({
+        name: 'pgmq_send_one',
+        text: `select * from pgmq.send('bench', $1::jsonb, $2::jsonb)`,
+        values: [json, hasAttributes ? JSON.stringify(nextHeaders()) : null],
+      }),
     async drain(client, count) {
       const { rows } = await client.query<{ msg_id: string }>({
         name: `pgmq_${readFunction}`,

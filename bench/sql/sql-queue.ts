@@ -8,6 +8,8 @@ export interface SqlQueue {
   empty(client: Client): Promise<void>;
   /** Answers how many messages were sent. */
   send(client: Client, count: number, workload?: Workload): Promise<number>;
+  /** Uses the function for one message, if the queue has one. */
+  sendOne?(client: Client, workload: Workload): Promise<unknown>;
   /** Receives up to so many messages, then deletes them; answers how many there were. */
   drain(client: Client, count: number): Promise<number>;
 }

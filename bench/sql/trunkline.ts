@@ -5,7 +5,15 @@ import type { SqlQueue } from './sql-queue.ts';
 import { nextGroupId, typicalEvents } from './workloads.ts';
 
 /** The public functions, as a program of any language calls them. */
-export const trunklineFunctions: SqlQueue = queueOf('Trunkline', 'bench', {}, () => []);
+export const trunklineFunctions: SqlQueue = {
+  ...queueOf('Trunkline', 'bench', {}, () => []),
+  sendOne: (client, { body, hasAttributes }) =>
+    client.query({
+      name: 'send one',
+      text: `select * from trunkline.send_message('bench', $1::text, message_attributes => $2::jsonb)`,
+      values: [body, hasAttributes ? nextAttributes() : null],
+    }),
+};
 
 /** The same with a FIFO queue. */
 export function trunklineFifo(groupCount: number): SqlQueue {
