@@ -67,6 +67,15 @@ declare
   v_examined constant bigint := case when p_in_flight_limit >= 10000 then p_in_flight_limit + 20000::bigint end;
   v_progress constant trunkline.queue_progress := (select progress from trunkline._latest_progress(p_queue_id));
 begin
+  -- The last sample of an idle queue stays good enough, since the next receive that gets a message appends a delta.
+  if v_progress.hidden_sample > 1000 and v_progress.watched_until < p_now then
+    if v_examined is not null and v_progress.in_flight_sample < p_in_flight_limit / 2 and not exists (
+      select from trunkline.count_deltas as delta
+      where (delta.queue_id, delta.id) > (p_queue_id, v_progress.folded_through) and delta.queue_id <= p_queue_id
+    ) then
+      return p_in_flight_limit - v_progress.in_flight_sample;
+    end if;
+  end if;
   return p_in_flight_limit - greatest(
     (
       select count(*)

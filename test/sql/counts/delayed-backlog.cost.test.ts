@@ -119,6 +119,26 @@ it.each(kinds)(
   },
 );
 
+it.each(kinds)('polls $name that is idle without counting, until it delivers', async (kind) => {
+  const queueId = await kind.createQueue();
+  await hide(queueId, { delayed: 20_000, inFlight: 0 });
+  await pool.query(
+    `insert into trunkline.queue_progress (queue_id, in_flight_sample, hidden_sample, sampled_at, watched_until)
+    values ($1, 0, 20000, now() - interval '1 hour', now() - interval '59 minutes')`,
+    [queueId],
+  );
+  const session = await openSession(database);
+  const poll = async () => pagesIn(await explain(session, `select ${kind.receiveCall}`, [queueId]));
+  await poll();
+  expect(await poll()).toBeLessThan(50);
+
+  await kind.send(queueId);
+  await pool.query('delete from trunkline.count_deltas where queue_id = $1', [queueId]);
+  await pagesOfReceive(session, kind.receiveCall, queueId);
+  await hide(queueId, { delayed: 0, inFlight: 19_987 });
+  expect((await session.query(`select ${kind.receiveCall}`, [queueId])).rowCount).toBe(3);
+});
+
 it('uses a sample where it cannot count all hidden messages', {
   timeout: 60_000,
 }, async () => {
