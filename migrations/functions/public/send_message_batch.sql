@@ -20,7 +20,7 @@ set search_path = pg_catalog, pg_temp
 set plan_cache_mode = force_generic_plan
 as $$
 declare
-  v_queue constant trunkline.queues := trunkline._find_queue(queue_name, 'send');
+  v_queue trunkline.queues;
   v_sent record;
 begin
   -- A cast from a type of the caller would run with the rights of the owner.
@@ -33,6 +33,26 @@ begin
       );
   end if;
 
+  -- The library sends single messages this way. Subscripts are only safe for arrays that have exactly the element 1.
+  if array_dims(message_bodies) = '[1:1]' then
+    if num_nonnulls(delay_seconds, message_attributes, message_group_ids, message_deduplication_ids, trace_headers)
+      = cardinality(array_positions(array[
+        array_dims(delay_seconds), array_dims(message_attributes), array_dims(message_group_ids),
+        array_dims(message_deduplication_ids), array_dims(trace_headers)
+      ], '[1:1]'))
+    then
+      v_sent := trunkline._send_message(
+        queue_name, message_bodies[1]::text, delay_seconds[1], message_attributes[1], message_group_ids[1],
+        message_deduplication_ids[1], trace_headers[1]
+      );
+      message_id := v_sent.message_id;
+      sequence_number := v_sent.sequence_number;
+      return next;
+      return;
+    end if;
+  end if;
+
+  v_queue := trunkline._find_queue(queue_name, 'send');
   v_sent := trunkline._send_to_queue(
     v_queue,
     trunkline._message_batch(

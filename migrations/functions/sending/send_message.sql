@@ -1,0 +1,77 @@
+-- Validates and sends one message.
+--
+-- Wrapping a message in arrays costs more than storing it, so this inserts the usual message itself. Everything else,
+-- and with it every error, is left to _send_to_queue. test/sql/public/single-sends.test.ts checks that the two agree.
+create or replace function trunkline._send_message(
+  p_queue_name text,
+  p_body text,
+  p_delay_seconds bigint,
+  p_attributes anycompatible,
+  p_group_id text,
+  p_deduplication_id text,
+  p_trace_header text,
+  out message_id uuid,
+  out sequence_number text
+)
+language plpgsql
+set search_path = pg_catalog, pg_temp
+set plan_cache_mode = force_generic_plan
+as $$
+declare
+  v_queue constant trunkline.queues := trunkline._find_queue(p_queue_name, 'send');
+  v_is_usual boolean := not (v_queue.is_fifo or v_queue.has_noisy_groups)
+    and octet_length(p_body) between 1 and v_queue.maximum_message_size_bytes
+    and not trunkline._has_forbidden_characters(p_body);
+  v_attributes jsonb;
+  v_transaction_id xid8;
+  v_id bigint;
+  v_now timestamptz;
+  v_sent record;
+begin
+  if num_nonnulls(p_delay_seconds, p_attributes, p_group_id, p_deduplication_id, p_trace_header) > 0 then
+    if p_attributes is not null then
+      v_attributes := trunkline._json_value(p_attributes);
+      -- Attributes count for less than their size as jsonb, and this copy of them is not compressed.
+      v_is_usual := v_is_usual and trunkline._are_common_attributes(array[v_attributes])
+        and octet_length(p_body) + pg_column_size(v_attributes) <= v_queue.maximum_message_size_bytes;
+    end if;
+    -- Every queue allows a delay of 15 minutes.
+    v_is_usual := v_is_usual and p_deduplication_id is null and (
+      p_delay_seconds between 0 and 900
+      and trunkline._is_message_identifier(p_group_id)
+      and p_trace_header <> '' and not trunkline._has_forbidden_characters(p_trace_header)
+    ) is not false;
+  end if;
+
+  if v_is_usual then
+    -- The commit horizon requires this order: the transaction id, a write, the clock.
+    v_transaction_id := pg_current_xact_id();
+    insert into trunkline.count_deltas (queue_id, added, removed) values (v_queue.id, 1, 0);
+    v_now := clock_timestamp();
+    v_id := nextval('trunkline.messages_id_seq');
+    message_id := trunkline._message_id(gen_random_uuid(), v_queue.id, v_id);
+    insert into trunkline.messages (
+      queue_id, id, visible_at, sent_at, message_id, sender_id, group_id, trace_header, attributes, body
+    )
+    values (
+      v_queue.id, v_id, v_now + make_interval(secs => coalesce(p_delay_seconds, v_queue.delay_seconds)), v_now,
+      message_id, v_queue.account_id, p_group_id, p_trace_header, v_attributes, p_body
+    );
+    return;
+  end if;
+
+  v_sent := trunkline._send_to_queue(
+    v_queue,
+    trunkline._message_batch(
+      array[p_body],
+      p_delays_seconds => array[p_delay_seconds],
+      p_attributes => array[v_attributes],
+      p_group_ids => array[p_group_id],
+      p_deduplication_ids => array[p_deduplication_id],
+      p_trace_headers => array[p_trace_header]
+    )
+  );
+  message_id := v_sent.message_ids[1];
+  sequence_number := trunkline._sequence_number(v_sent.sequence_numbers[1]);
+end
+$$;
