@@ -32,17 +32,20 @@ export async function readHistory(
   hours: number,
 ): Promise<History> {
   const { accountId, name } = queue;
-  const [{ now, hasHourlyRows } = { now: new Date(), hasHourlyRows: false }] =
-    await statements.run<{
-      now: Date;
-      hasHourlyRows: boolean;
-    }>(
-      `select statement_timestamp() as now, exists (
+  const [clock] = await statements.run<{
+    now: Date;
+    hasHourlyRows: boolean;
+  }>(
+    `select statement_timestamp() as now, exists (
       select from trunkline.hourly_statistics
       where account_id = $1 and queue_name = $2 and sampled_at > statement_timestamp() - make_interval(hours => $3)
     ) as "hasHourlyRows"`,
-      [accountId, name, hours],
-    );
+    [accountId, name, hours],
+  );
+  if (clock === undefined) {
+    throw new Error('The database did not return the time.');
+  }
+  const { now, hasHourlyRows } = clock;
   // In shorter steps, an hourly row would look like a burst.
   const unitMinutes = hasHourlyRows ? 60 : 1;
   const stepMinutes = unitMinutes * Math.ceil((hours * 60) / unitMinutes / maxPoints);
