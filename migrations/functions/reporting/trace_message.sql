@@ -148,7 +148,8 @@ begin
         return v_traced;
       end if;
     elsif trunkline._spans_databases(v_place) then
-      v_has_left := v_has_left or v_place.name = any (trunkline._dead_letter_chain(p_queue));
+      -- The message took its sources along, and the redrive policies may have changed since.
+      v_has_left := true;
     end if;
   end loop;
 

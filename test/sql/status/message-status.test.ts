@@ -9,7 +9,7 @@ import { useServer } from '../../support/server.ts';
 import { openSession, openSessionAs } from '../../support/sessions.ts';
 import { call, createQueue, deleteMessage, receiveOne, send } from '../../support/sql-api-calls.ts';
 import * as earlierServer from '../../support/standard-calls.ts';
-import { createPair, transferAll } from '../../support/transfers.ts';
+import { createPair, nextTransfer, transferAll } from '../../support/transfers.ts';
 import { onlyItem } from '../../support/values.ts';
 import {
   createArchivedPair,
@@ -192,6 +192,17 @@ describe.each([false, true])('with isFifo %s', (isFifo) => {
     await expectEverywhere('dead_lettered');
     await deleteMessage(pool, last, (await receiveOne(pool, last)).receipt_handle);
     await expectEverywhere('deleted');
+  });
+
+  it('says that a dead letter has left for another database after the policy has changed', async () => {
+    const { queue, dead } = await createArchivedPair(pool, { isFifo, maxReceiveCount: 1 });
+    const id = await sendTo(queue);
+    await failNext(pool, queue, 'a');
+    await setPolicy(pool, queue, { RedrivePolicy: '' });
+    await pool.query(`update trunkline.queues set forwards_to = 'other' where name = $1`, [dead]);
+    await nextTransfer(pool, await idOf(dead));
+    await reapLocations(pool);
+    expect(await stateOf(queue, id)).toBe('other_database');
   });
 
   it('finds a forwarded message with its errors, and says that it has left its source', async () => {
