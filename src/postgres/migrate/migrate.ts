@@ -141,7 +141,7 @@ async function applyPlan(
   ].filter((message) => message !== false);
 }
 
-/** Advances the sequences of a logical copy. Returns what to tell the user about it. */
+/** Supplies what replication has not copied. Returns what to tell the user about it. */
 async function finishLogicalCopy(client: Client): Promise<string[]> {
   const replication = await readLogicalReplication(client);
   const { rows } = await client.query(
@@ -149,6 +149,12 @@ async function finishLogicalCopy(client: Client): Promise<string[]> {
   );
   // Tables that are still being copied do not agree with each other.
   const wereBehind = rows.length > 0 && !replication.isCopying && (await catchUpSequences(client));
+  const recount = await client.query(
+    `select where has_function_privilege(to_regprocedure('trunkline._recount_dead_letters()'), 'execute')`,
+  );
+  if (recount.rows.length > 0 && replication.subscriptions.length === 0) {
+    await client.query('select trunkline._recount_dead_letters()');
+  }
   return [wereBehind ? sequencesNotice : undefined, adviceForReplica(replication)].filter(
     (message) => message !== undefined,
   );
