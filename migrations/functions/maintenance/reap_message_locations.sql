@@ -32,7 +32,9 @@ begin
   left join lateral (
     select
       -- The location is all that shows that a dead letter has gone on to another database.
-      queue.forwards_to is not null and due.recorded_at > v_now - interval '14 days'
+      queue.forwards_to is not null and due.recorded_at > v_now - greatest(
+        interval '14 days', make_interval(secs => (queue.home_columns ->> 'message_retention_seconds')::integer)
+      )
         or (select true from trunkline.messages where queue_id = queue.id and id = due.id limit 1)
         or (select true from trunkline.messages where queue_id = queue.detour_id and id = due.id limit 1)
         or (select true from trunkline.archive_entries where archive_id = queue.archive_id and id = due.id limit 1)

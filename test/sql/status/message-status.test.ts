@@ -205,6 +205,29 @@ describe.each([false, true])('with isFifo %s', (isFifo) => {
     expect(await stateOf(queue, id)).toBe('other_database');
   });
 
+  it('says that a dead letter has left for another database as long as that retains it', async () => {
+    const { queue, dead } = await createArchivedPair(pool, { isFifo, maxReceiveCount: 1 });
+    const id = await sendTo(queue);
+    await failNext(pool, queue, 'a');
+    await pool.query(
+      `update trunkline.queues
+      set forwards_to = 'other', home_columns = jsonb_build_object('message_retention_seconds', 30 * 86400)
+      where name = $1`,
+      [dead],
+    );
+    await nextTransfer(pool, await idOf(dead));
+    const stateAfterTwentyDays = async () => {
+      await pool.query(
+        `update trunkline.message_locations set recorded_at = recorded_at - interval '20 days' where message_id = $1`,
+        [id],
+      );
+      await reapLocations(pool);
+      return stateOf(queue, id);
+    };
+    expect(await stateAfterTwentyDays()).toBe('other_database');
+    expect(await stateAfterTwentyDays()).toBe('gone');
+  });
+
   it('finds a forwarded message with its errors, and says that it has left its source', async () => {
     const kind = isFifo ? { FifoQueue: true, ContentBasedDeduplication: true } : {};
     const { from } = await createPair(pool, other.pool, async (connection) => {
