@@ -17,6 +17,17 @@ import { makeRelease } from './made-up-release.ts';
 
 const clusters = useClusters();
 
+/** Removes the rows that the upgrade converts, since the replica would stop at those before the history arrives. */
+async function setUpWithNothingToConvert(): Promise<{ primary: Database; replica: Database }> {
+  const databases = await setUp(clusters);
+  await databases.primary.pool.query(
+    `update trunkline.queues set dead_letter_target_arn = null, max_receive_count = null;
+    update trunkline.messages set dead_letter_source_arn = null;
+    delete from trunkline.count_deltas`,
+  );
+  return databases;
+}
+
 /** Waits for the primary's migration history on the replica. It cannot apply messages yet: they have a new column. */
 async function expectHistory(primary: Database, replica: Database): Promise<void> {
   const history = async ({ pool }: Database) =>
@@ -26,7 +37,7 @@ async function expectHistory(primary: Database, replica: Database): Promise<void
 
 describe('An upgrade with a logical replica', { timeout: 240_000 }, () => {
   it('is repaired on the replica when the primary went first, although the history has arrived', async () => {
-    const { primary, replica } = await setUp(clusters);
+    const { primary, replica } = await setUpWithNothingToConvert();
     await upgrade(primary);
     await expectHistory(primary, replica);
     await placeOrder(primary);
@@ -46,8 +57,17 @@ describe('An upgrade with a logical replica', { timeout: 240_000 }, () => {
     await refreshAndCompare(primary, replica);
   });
 
-  it('does not trust a later version that only the replicated history names, even after the subscription is gone', async () => {
+  it('catches up when the primary went first and converted rows', async () => {
     const { primary, replica } = await setUp(clusters);
+    const errors = await countErrors(replica);
+    await upgrade(primary);
+    await expect.poll(() => countErrors(replica)).toBeGreaterThan(errors);
+    await upgrade(replica);
+    await refreshAndCompare(primary, replica);
+  });
+
+  it('does not trust a later version that only the replicated history names, even after the subscription is gone', async () => {
+    const { primary, replica } = await setUpWithNothingToConvert();
     const next = await makeRelease({ version: '99.0.0' }, (files) =>
       files.write('9001_next.sql', 'create table trunkline.next (id integer primary key);'),
     );

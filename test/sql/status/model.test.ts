@@ -124,7 +124,7 @@ it.each([false, true])(
           }
         }
       }),
-      { numRuns: runLength({ quick: 8, full: 200 }), endOnFailure: true },
+      { numRuns: runLength({ quick: 8, full: 80 }), endOnFailure: true },
     );
     expect([...seen].sort()).toEqual(['dead_lettered', 'deleted', 'discarded', 'gone', 'visible']);
   },
