@@ -70,44 +70,57 @@ describe('An upgrade with a logical replica', { timeout: 240_000 }, () => {
     expect(await askDoctor(replica)).toBe('');
   });
 
-  it('counts and finds dead letters on a replica that takes over before its publisher is upgraded', async () => {
-    const { primary, replica } = await setUp(clusters);
-    const deadLetter = async ({ pool }: Database) => {
-      const { rows } = await pool.query(
-        `select message_id from trunkline.send_message('reports', 'a')`,
-      );
-      await pool.query(`select trunkline.receive_message('reports', 1, 0)`);
-      await pool.query(`select trunkline.receive_message('reports', 1, 0)`);
-      return rows[0].message_id;
-    };
-    await primary.pool.query(
-      `select trunkline.create_queue('dead-reports');
+  it.each(['all tables', 'no bookkeeping'])(
+    'counts and finds dead letters on a replica of %s that takes over before its publisher is upgraded',
+    async (published) => {
+      const { primary, replica } = await setUp(clusters);
+      if (published === 'no bookkeeping') {
+        const { rows } = await primary.pool.query(
+          `select string_agg(format('%I.%I', schemaname, tablename), ', ') as tables
+        from pg_publication_tables
+        where tablename not in ('initialized_roles', 'installed_files', 'schema_migrations', 'schema_version')`,
+        );
+        await primary.pool.query(`create publication listed for table ${rows[0].tables}`);
+        await expectReplicating(primary, replica);
+        await replica.pool.query('alter subscription copy set publication listed');
+      }
+      const deadLetter = async ({ pool }: Database) => {
+        const { rows } = await pool.query(
+          `select message_id from trunkline.send_message('reports', 'a')`,
+        );
+        await pool.query(`select trunkline.receive_message('reports', 1, 0)`);
+        await pool.query(`select trunkline.receive_message('reports', 1, 0)`);
+        return rows[0].message_id;
+      };
+      await primary.pool.query(
+        `select trunkline.create_queue('dead-reports');
       select trunkline.create_queue('reports', jsonb_build_object('RedrivePolicy', jsonb_build_object(
         'deadLetterTargetArn', format('arn:aws:sqs:%s:000000000000:dead-reports', region), 'maxReceiveCount', 1
       )::text))
       from trunkline.settings`,
-    );
-    const id = await deadLetter(primary);
-    await upgrade(replica);
-    await deadLetter(primary);
-    await expectReplicating(primary, replica);
-    await replica.pool.query('drop subscription copy');
-    // A client that starts early leaves a delta, which must not count twice.
-    await replica.pool.query('select trunkline._catch_up_sequences()');
-    await deadLetter(replica);
-    await upgrade(replica);
+      );
+      const id = await deadLetter(primary);
+      await upgrade(replica);
+      await deadLetter(primary);
+      await expectReplicating(primary, replica);
+      await replica.pool.query('drop subscription copy');
+      // A client that starts early leaves a delta, which must not count twice.
+      await replica.pool.query('select trunkline._catch_up_sequences()');
+      await deadLetter(replica);
+      await upgrade(replica);
 
-    const backlog = await replica.pool.query(
-      `select dead_letters::integer from trunkline.queue_backlog where queue_name = 'reports'`,
-    );
-    expect(backlog.rows).toEqual([{ dead_letters: 3 }]);
-    await replica.pool.query(
-      `select trunkline.set_queue_attributes('reports', '{"RedrivePolicy": ""}')`,
-    );
-    const status = await replica.pool.query(
-      `select state from trunkline.message_status('reports', $1)`,
-      [id],
-    );
-    expect(status.rows).toEqual([{ state: 'dead_lettered' }]);
-  });
+      const backlog = await replica.pool.query(
+        `select dead_letters::integer from trunkline.queue_backlog where queue_name = 'reports'`,
+      );
+      expect(backlog.rows).toEqual([{ dead_letters: 3 }]);
+      await replica.pool.query(
+        `select trunkline.set_queue_attributes('reports', '{"RedrivePolicy": ""}')`,
+      );
+      const status = await replica.pool.query(
+        `select state from trunkline.message_status('reports', $1)`,
+        [id],
+      );
+      expect(status.rows).toEqual([{ state: 'dead_lettered' }]);
+    },
+  );
 });

@@ -104,7 +104,12 @@ export async function prepareForPublisher(
   client: Client,
   before: LogicalReplication,
 ): Promise<void> {
-  for (const table of before.subscribedBookkeeping) {
+  const guarded = new Set(before.subscribedBookkeeping);
+  // _recount_dead_letters recognizes a former replica by this trigger, and a publication may leave the table out.
+  if (before.isReplica) {
+    guarded.add('schema_version');
+  }
+  for (const table of guarded) {
     // The condition outlasts ENABLE TRIGGER ALL, which makes a replica trigger fire for local changes.
     await client.query(
       `create or replace trigger ignore_replicated_changes
