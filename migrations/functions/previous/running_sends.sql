@@ -5,6 +5,13 @@ language sql
 stable
 return false;
 
+-- The same body calls this first, and then has no use for the result.
+create or replace function trunkline._message_id_seed()
+returns text
+language sql
+immutable
+return null::text;
+
 -- The bodies of 0.1.0 to 0.3.0 pass a batch as separate arrays.
 create or replace function trunkline._send_to_queue(
   p_queue trunkline.queues, p_bodies text[], p_delays_seconds bigint[], p_attributes jsonb[], p_group_ids text[],
