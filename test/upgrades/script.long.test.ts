@@ -13,8 +13,9 @@ const fixtures = readdirSync(import.meta.dirname, { recursive: true, encoding: '
 );
 
 describe.each(fixtures)('The script on %s', (file) => {
+  // Both databases need the same times, and migrations treat the last seconds differently.
+  const { dump, dumps } = readShifted<Fixture>(new URL(file, import.meta.url), 60_000);
   testScriptedUpgrade('its data', (url) => {
-    const { dump, dumps } = readShifted<Fixture>(new URL(file, import.meta.url), 0);
     const text = dump ?? dumps?.main ?? '';
     const roles = [...new Set(text.match(/\b(?:format_\d_[a-z]+|trunkline_app)\b/g))];
     return restoreDump(url, [...roles.map(createRole), text].join(';\n'));
