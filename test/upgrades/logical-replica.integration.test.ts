@@ -121,6 +121,18 @@ describe('An upgrade with a logical replica', { timeout: 240_000 }, () => {
         [id],
       );
       expect(status.rows).toEqual([{ state: 'dead_lettered' }]);
+
+      // Without any dead letters, the count must not be repeated either. It would take a lock.
+      await replica.pool.query(
+        `update trunkline.queues set dead_letter_target_arn = null, max_receive_count = null;
+        truncate trunkline.messages, trunkline.earlier_dead_letter_queues;
+        select trunkline._recount_dead_letters()`,
+      );
+      const locks = await replica.pool.query(
+        `select trunkline._recount_dead_letters(),
+          array(select 1 from pg_locks where pid = pg_backend_pid() and locktype = 'advisory') as held`,
+      );
+      expect(locks.rows[0].held).toEqual([]);
     },
   );
 });

@@ -61,6 +61,9 @@ begin
   select ltrim(account_id, '/'), name, split_part(dead_letter_target_arn, ':', 6)
   from trunkline.queues
   where dead_letter_target_arn is not null
+  -- This row matches no queue. It keeps a database without dead letters from counting at every startup.
+  union
+  select '', '', ''
   on conflict do nothing;
 end
 $$;
