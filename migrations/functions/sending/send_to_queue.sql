@@ -17,17 +17,11 @@ declare
 begin
   p_batch.attributes := trunkline._accept_messages(p_queue, p_batch);
   if not p_queue.is_fifo then
-    -- The most common call avoids the loop, since assigning array elements is comparatively slow.
-    if cardinality(p_batch.bodies) = 1 then
-      v_ids := array[nextval('trunkline.messages_id_seq')];
-      message_ids := array[trunkline._message_id(v_random, p_queue.id, v_ids[1])];
-    else
-      message_ids := '{}';
-      for v_number in 1..coalesce(cardinality(p_batch.bodies), 0) loop
-        v_ids[v_number] := nextval('trunkline.messages_id_seq');
-        message_ids[v_number] := trunkline._message_id(v_random, p_queue.id, v_ids[v_number]);
-      end loop;
-    end if;
+    message_ids := '{}';
+    for v_number in 1..coalesce(cardinality(p_batch.bodies), 0) loop
+      v_ids[v_number] := nextval('trunkline.messages_id_seq');
+      message_ids[v_number] := trunkline._message_id(v_random, p_queue.id, v_ids[v_number]);
+    end loop;
     p_batch.message_ids := message_ids;
     v_ignored := trunkline._insert_messages(p_queue, p_batch, null, v_ids);
   elsif cardinality(p_batch.bodies) > 0 then
