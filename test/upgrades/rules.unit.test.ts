@@ -53,3 +53,12 @@ it('leaves lock timeouts to the installer in every migration', () => {
     !file.includes('/') && text.includes('lock_timeout');
   expect(filesThat(isWrong)).toEqual([]);
 });
+
+it('selects from a sequence only where a value that is 32 too high does no harm', () => {
+  expect(filesThat(({ text }) => /\blast_value\b/.test(text)).sort()).toEqual([
+    '0033_message_status.sql',
+    'functions/counts/catch_up_sequences.sql',
+    'functions/groups/first_unseen_id.sql',
+    'functions/messages/message_ids.sql',
+  ]);
+});

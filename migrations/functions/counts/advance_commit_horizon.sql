@@ -69,8 +69,9 @@ begin
   end if;
 
   v_now := coalesce(p_now, clock_timestamp());
-  select last_value - (not is_called)::integer into v_last_delta_id from trunkline.count_deltas_id_seq;
-  select last_value - (not is_called)::integer into v_messages_last_id from trunkline.messages_id_seq;
+  -- A select from the sequence can return a value that is 32 too high, while a concurrent nextval writes its WAL record.
+  v_last_delta_id := coalesce(pg_sequence_last_value('trunkline.count_deltas_id_seq'), 0);
+  v_messages_last_id := coalesce(pg_sequence_last_value('trunkline.messages_id_seq'), 0);
   -- Read again under the lock: another server may have advanced it since.
   select * into v_horizon from trunkline.commit_horizon as horizon order by horizon.version desc limit 1;
   -- The clock was set back, or this is a copy on a machine whose clock is behind.

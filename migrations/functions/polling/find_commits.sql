@@ -78,10 +78,10 @@ declare
   v_filled_ids bigint[];
 begin
   -- Finding the last id in the index would pass every uncommitted delta.
-  select horizon.horizon_delta_id, greatest(horizon.horizon_delta_id, drawn.last_value - (not drawn.is_called)::integer)
+  select
+    horizon.horizon_delta_id, greatest(horizon.horizon_delta_id, pg_sequence_last_value('trunkline.count_deltas_id_seq'))
   into v_folded_through, v_last_id
-  from (select * from trunkline.commit_horizon order by version desc limit 1) as horizon
-  cross join trunkline.count_deltas_id_seq as drawn;
+  from (select * from trunkline.commit_horizon order by version desc limit 1) as horizon;
 
   unseen := unseen * '{[0,)}';
   -- After a restore or a failover, the cursor can be ahead of the database.
