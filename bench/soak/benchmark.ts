@@ -9,7 +9,8 @@ import { Peers } from '../harness/peers.ts';
 import { pgmqMissingNote } from '../sql/pgmq.ts';
 import { drawChart } from './chart.ts';
 import { type Contender, startContender } from './contender.ts';
-import { contenders, type Kind, type Phase, type Sample, summarize } from './samples.ts';
+import { contenders, type Kind, type Phase, type Sample } from './samples.ts';
+import { summarize } from './summary.ts';
 
 /** With a snapshot of 30 minutes, an interval is 30 seconds. */
 const intervals = { before: 2, held: 60, recovery: 6 };

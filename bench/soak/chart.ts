@@ -42,6 +42,7 @@ export function drawChart(samples: readonly Sample[]): string {
     const [x, y] = [76 + (index % 2) * 430, 104 + Math.floor(index / 2) * 228];
     return `<g transform="translate(${x} ${y})">\n${drawPanel(panel, samples, names)}\n</g>`;
   });
+  const hasDots = names.some((name) => earlyRelease(samples, name));
   return `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${width} ${height}" width="${width}" role="img">
 <title>${title}</title>
 <style>
@@ -53,7 +54,7 @@ text { font: 13px system-ui, sans-serif; fill: #1f2328 }
 <rect x="0.5" y="0.5" width="${width - 1}" height="${height - 1}" rx="6" fill="#fff" stroke="#d1d9e0"/>
 <text x="24" y="30" class="title" style="font-size: 16px">${title}</text>
 ${[...legend, ...plots].join('\n')}
-<text x="${width / 2}" y="${height - 14}" text-anchor="middle" class="tick">Minutes since the snapshot was taken. It is held in the shaded area.</text>
+<text x="${width / 2}" y="${height - 14}" text-anchor="middle" class="tick">Minutes since the snapshot was taken. It is held in the shaded area${hasDots ? ', or until the dot' : ''}.</text>
 </svg>
 `;
 }
@@ -91,9 +92,21 @@ function drawPanel(
       const points = samples.flatMap(({ contender, second, [measure]: value }) =>
         contender === name && value !== null ? `${x(second / 60)},${y(value)}` : [],
       );
-      return `<polyline points="${points.join(' ')}" class="line" ${strokes[name]}/>`;
+      const line = `<polyline points="${points.join(' ')}" class="line" ${strokes[name]}/>`;
+      const end = earlyRelease(samples, name);
+      const value = end?.[measure] ?? null;
+      return end === undefined || value === null
+        ? line
+        : `${line}<circle cx="${x(end.second / 60)}" cy="${y(value)}" r="4" fill="#1f2328"/>`;
     }),
   ].join('\n');
+}
+
+/** Returns the last sample under a contender's snapshot, if another contender's snapshot was held for longer. */
+function earlyRelease(samples: readonly Sample[], name: string): Sample | undefined {
+  const held = samples.filter(({ phase }) => phase === 'held');
+  const last = held.findLast(({ contender }) => contender === name);
+  return last && held.some(({ second }) => second > last.second) ? last : undefined;
 }
 
 function linearAxis(maximum: number): Axis {

@@ -103,6 +103,8 @@ export async function startContender(kind: Kind, run: Run): Promise<Contender> {
           0,
         ) / receives;
       return {
+        sent,
+        handled,
         sentPerSecond: sent / seconds,
         handledPerSecond: handled / seconds,
         ...traffic,
@@ -110,7 +112,7 @@ export async function startContender(kind: Kind, run: Run): Promise<Contender> {
         cpuMsPerReceive: perReceive('seconds') * 1000,
         percentOfCore: (100 * (now.cpuSeconds - before.cpuSeconds)) / seconds,
         diskMb: (now.databaseBytes - initialBytes) / 1e6,
-        walBytesPerMessage: (now.walBytes - before.walBytes) / sent,
+        walBytes: now.walBytes - before.walBytes,
         serverMemoryMb: now.serverMemoryMb ?? null,
         relationsMb: now.relationsMb ?? {},
       };

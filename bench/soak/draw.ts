@@ -1,9 +1,10 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { formatTable } from '../harness/table.ts';
 import { drawChart } from './chart.ts';
-import { type Sample, summarize } from './samples.ts';
+import type { Sample } from './samples.ts';
+import { summarize } from './summary.ts';
 
-/** Prints the tables and draws the chart from a results file, which may be that of an unfinished run. */
+/** Prints the tables and draws the chart from a results file, which may join several runs or be unfinished. */
 
 const [samplesFile, chartFile] = process.argv.slice(2);
 if (samplesFile === undefined || chartFile === undefined) {

@@ -1,6 +1,3 @@
-import { median } from '../harness/statistics.ts';
-import type { Table } from '../harness/table.ts';
-
 export const messagesPerSecond = 800;
 
 /** The contenders by the names that `--only` takes. Those in a pair share a core on a machine with two. */
@@ -21,6 +18,8 @@ export interface Sample {
   phase: Phase;
   /** The end of the interval, counted from the start of the snapshot. */
   second: number;
+  sent: number;
+  handled: number;
   sentPerSecond: number;
   handledPerSecond: number;
   /** Messages that were due to be sent and have not been handled. */
@@ -31,6 +30,8 @@ export interface Sample {
   /** The receives that returned messages. */
   receiveP50Ms: number | null;
   receiveP99Ms: number | null;
+  /** The slowest durable insert into a plain table of the same PostgreSQL. */
+  bareInsertMaxMs: number;
   /** All pages that the consumers' connections read, divided by those receives. */
   pagesPerReceive: number | null;
   /** The CPU time of the consumers' backends, divided by those receives. */
@@ -39,56 +40,8 @@ export interface Sample {
   percentOfCore: number | null;
   /** By how much the database has grown. */
   diskMb: number;
-  walBytesPerMessage: number | null;
+  walBytes: number;
   serverMemoryMb: number | null;
   /** The tables and indexes that exceed 1 MB. */
   relationsMb: Record<string, number>;
-}
-
-const measures = {
-  'Handled/s': 'handledPerSecond',
-  Backlog: 'backlog',
-  'Latency p50, ms': 'latencyP50Ms',
-  'Latency p99, ms': 'latencyP99Ms',
-  'Receive p50, ms': 'receiveP50Ms',
-  'Pages per receive': 'pagesPerReceive',
-  'CPU per receive, ms': 'cpuMsPerReceive',
-  '% of a core': 'percentOfCore',
-  'Disk, MB': 'diskMb',
-  'WAL per message, bytes': 'walBytesPerMessage',
-} as const;
-
-const captions: Record<Phase, string> = {
-  before: 'Before the snapshot',
-  held: 'At the end of the snapshot',
-  recovery: 'At the end of the recovery',
-};
-
-/** A table for each phase, with the medians of its last samples: five minutes of a full snapshot, or else a minute. */
-export function summarize(samples: readonly Sample[]): Table[] {
-  const names = Object.values(contenders).filter((name) =>
-    samples.some(({ contender }) => contender === name),
-  );
-  return Object.entries(captions).map(([phase, caption]) => {
-    const ofPhase = samples.filter((sample) => sample.phase === phase);
-    // A contender that failed earlier has no samples at these times.
-    const times = [...new Set(ofPhase.map(({ second }) => second))].slice(
-      phase === 'held' ? -10 : -2,
-    );
-    const last = ofPhase.filter(({ second }) => times.includes(second));
-    return {
-      caption,
-      columns: ['', ...names],
-      rows: Object.entries(measures).map(([title, measure]) => [
-        title,
-        ...names.map((name) =>
-          median(
-            last
-              .filter(({ contender }) => contender === name)
-              .flatMap((sample) => sample[measure] ?? []),
-          ),
-        ),
-      ]),
-    };
-  });
 }

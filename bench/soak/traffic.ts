@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { percentile } from '../harness/statistics.ts';
+import { startBareInserts } from './bare-insert.ts';
 import { batchSize, openQueue } from './queues.ts';
 import { type Kind, messagesPerSecond } from './samples.ts';
 
@@ -16,6 +17,7 @@ export interface TrafficReport {
   latencyP99Ms: number | null;
   receiveP50Ms: number | null;
   receiveP99Ms: number | null;
+  bareInsertMaxMs: number;
 }
 
 const [kind, connectionString = ''] = process.argv.slice(2);
@@ -31,6 +33,7 @@ const send = await openQueue(kind as Kind, connectionString, {
     latenciesMs.push(performance.now() - dueAtMs);
   },
 });
+const slowestBareInsertMs = await startBareInserts(connectionString);
 process.on('disconnect', () => process.exit());
 process.send?.('ready');
 // Traffic starts with the first request, so that the startup of other contenders leaves no backlog.
@@ -49,6 +52,7 @@ function report(): void {
     latencyP99Ms: percentile(latenciesMs, 0.99),
     receiveP50Ms: percentile(receivesMs, 0.5),
     receiveP99Ms: percentile(receivesMs, 0.99),
+    bareInsertMaxMs: slowestBareInsertMs(),
   } satisfies TrafficReport);
   sent = 0;
   latenciesMs = [];
