@@ -114,3 +114,24 @@ it('reports a dead letter when a message would expire during the delay of a Retr
   expect(await once(consumer, 'deadLettered')).toMatchObject([{ body: 'late' }, { cause }]);
   expect(history).toEqual(['deadLettered late']);
 });
+
+it('follows a redrive policy that is added while the consumer runs', async () => {
+  const [queueName, deadLetterQueue] = [await openQueue(), await openQueue()];
+  await send(queueName, ['good']);
+  const { saw } = startConsumer({
+    source: new DatabaseSource(trunkline, queueName),
+    async handler({ body }) {
+      if (body === 'bad') {
+        throw new Error('no');
+      }
+    },
+  });
+  await saw('deleted good');
+  await trunkline.setQueueAttributes({
+    queueName,
+    attributes: { RedrivePolicy: { deadLetterTargetArn: deadLetterQueue, maxReceiveCount: 2 } },
+  });
+  await send(queueName, ['bad']);
+  await saw('deadLettered bad');
+  expect(await counts(deadLetterQueue)).toEqual({ visible: 1, inFlight: 0 });
+});

@@ -65,7 +65,7 @@ begin
     end if;
   end if;
 
-  if (p_queue).has_noisy_groups or (p_queue).max_receive_count is not null or v_claim.tids <> '{}' then
+  if (p_queue).has_noisy_groups or (p_queue).max_receive_count is not null then
     if (p_queue).has_noisy_groups then
       v_claimed := trunkline._claim_fairly(
         p_queue, p_limit, v_start, v_preferred_from, v_now, p_now, coalesce(v_claim.tids, '{}')
@@ -78,7 +78,7 @@ begin
     v_claim.tids := v_claimed.tids;
     v_claim.dead_letter_queue_id := v_claimed.dead_letter_queue_id;
   else
-    v_claim.tids := array(
+    v_claim.tids := v_claim.tids || array(
       select message.ctid
       from trunkline.messages as message
       where message.queue_id = (p_queue).id
@@ -86,8 +86,9 @@ begin
         and message.visible_at >= v_start
         and message.visible_at <= v_now
         and message.sent_at > v_now - make_interval(secs => (p_queue).message_retention_seconds)
+        and (message.ctid = any (v_claim.tids)) is not true
       order by message.visible_at
-      limit p_limit
+      limit p_limit - coalesce(cardinality(v_claim.tids), 0)
       for update skip locked
     );
   end if;

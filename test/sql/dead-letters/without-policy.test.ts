@@ -49,3 +49,39 @@ it.each(kinds)(
     expect(await calledByTwoReceives()).toContain(claim);
   },
 );
+
+it("a Consumer's receive makes the dead-letter claim only once the queue has a policy", async () => {
+  const session = await openSession(database);
+  await session.query(
+    `set track_functions = 'all';
+    select trunkline.create_queue('jobs'), trunkline.create_queue('failed');
+    select trunkline.send_message_batch('jobs', array['a', 'b', 'c', 'd'])`,
+  );
+  const receive = (limit: number) =>
+    session.query(
+      `select body, receipt_handle
+      from trunkline._receive_messages_for_consumer('jobs', '{}', $1, $1, 30, 'single', false)
+      where message_id is not null`,
+      [limit],
+    );
+  const calls = `select coalesce(sum(calls), 0)::integer as claims
+    from pg_stat_xact_user_functions where funcname = '_claim_live_messages'`;
+
+  await session.query('begin');
+  const [first] = (await receive(1)).rows;
+  // Without its place kept, the message would be received last.
+  await session.query(`select trunkline._release_messages_for_consumer('jobs', $1, 0, true)`, [
+    [first.receipt_handle],
+  ]);
+  const bodies = (await receive(3)).rows.map(({ body }) => body);
+  expect(new Set(bodies).size).toBe(3);
+  expect(bodies).toContain(first.body);
+  expect((await session.query(calls)).rows).toEqual([{ claims: 0 }]);
+
+  await session.query(`select trunkline.set_queue_attributes('jobs', $1::jsonb)`, [
+    { RedrivePolicy: { deadLetterTargetArn: 'failed', maxReceiveCount: 3 } },
+  ]);
+  expect((await receive(3)).rows).toHaveLength(1);
+  expect((await session.query(calls)).rows).toEqual([{ claims: 1 }]);
+  await session.query('rollback');
+});
