@@ -28,7 +28,7 @@ interface Postgres {
 }
 
 const image = 'postgres:18-alpine';
-const settings = {
+const commonSettings = {
   // Tests do not outlive the machine, so nothing needs to reach the disk.
   fsync: 'off',
   synchronous_commit: 'off',
@@ -36,7 +36,17 @@ const settings = {
   max_prepared_transactions: '10',
 };
 
-async function startContainer(): Promise<Postgres | undefined> {
+/** Page counts must not depend on when a background process runs. A test that needs a vacuum runs it itself. */
+const costSettings = {
+  // Autovacuum replaces cached plans, and its snapshots keep dead rows from being pruned.
+  autovacuum: 'off',
+  // Until the WAL writer has flushed a commit, scans cannot mark index entries as dead, nor vacuum pages as all-visible.
+  synchronous_commit: 'on',
+};
+
+type Settings = Record<string, string>;
+
+async function startContainer(settings: Settings): Promise<Postgres | undefined> {
   try {
     await getContainerRuntimeClient();
   } catch (error) {
@@ -60,7 +70,7 @@ async function startContainer(): Promise<Postgres | undefined> {
   };
 }
 
-async function startEmbedded(): Promise<Postgres> {
+async function startEmbedded(settings: Settings): Promise<Postgres> {
   const directory = await mkdtemp(join(tmpdir(), 'trunkline-test-'));
   const embedded = await startEmbeddedPostgres({
     dataDirectory: directory,
@@ -77,16 +87,32 @@ async function startEmbedded(): Promise<Postgres> {
   };
 }
 
-async function startPostgres(): Promise<Postgres> {
+async function startPostgres(settings: Settings): Promise<Postgres> {
   const given = process.env.TEST_DATABASE_URL;
   if (given) {
     return { description: 'TEST_DATABASE_URL', url: given, stop: async () => {} };
   }
-  return (await startContainer()) ?? (await startEmbedded());
+  return (await startContainer(settings)) ?? (await startEmbedded(settings));
+}
+
+/** Comes close to `costSettings` on a server whose settings are not ours to change. */
+async function excludeFromAutovacuum(connectionString: string): Promise<void> {
+  const client = new Client({ connectionString });
+  await client.connect();
+  const { rows } = await client.query<{ name: string }>(
+    `select oid::regclass as name from pg_class where relnamespace = 'trunkline'::regnamespace and relkind = 'r'`,
+  );
+  for (const { name } of rows) {
+    await client.query(`alter table ${name} set (autovacuum_enabled = false)`);
+  }
+  await client.end();
 }
 
 export default async function setup(project: TestProject): Promise<() => Promise<void>> {
-  const postgres = await startPostgres();
+  const postgres = await startPostgres({
+    ...commonSettings,
+    ...(project.name === 'costs' && costSettings),
+  });
   // A signal ends vitest at once, without what is returned below, and a container would outlive it.
   for (const signal of ['SIGINT', 'SIGTERM'] as const) {
     process.once(signal, () => void postgres.stop());
@@ -112,6 +138,9 @@ export default async function setup(project: TestProject): Promise<() => Promise
   const templateUrl = new URL(postgres.url);
   templateUrl.pathname = `/${templateName}`;
   await migrate(templateUrl.href);
+  if (project.name === 'costs' && process.env.TEST_DATABASE_URL) {
+    await excludeFromAutovacuum(templateUrl.href);
+  }
   project.provide('administrationUrl', postgres.url);
   project.provide('templateName', templateName);
 
