@@ -1,5 +1,6 @@
 import { expect } from 'vitest';
 import type { Connection, Instant } from './sessions.ts';
+import { onlyItem } from './values.ts';
 
 /** The private SQL functions of background work, each as one run of its service. */
 
@@ -46,6 +47,20 @@ export async function foldCountDeltas(connection: Connection, queueId: string): 
 /** Folds everything, without a change of a queue. */
 export async function foldAllCountDeltas(connection: Connection): Promise<void> {
   await advanceUntilNoneLeft(connection, 'select from trunkline.count_deltas limit 1');
+}
+
+/**
+ * Returns the time for a receive that must use the in-flight sample of the last fold. After four seconds it would count
+ * instead, so this clock stops earlier.
+ */
+export async function timeOfFreshSample(connection: Connection, queueId: string): Promise<string> {
+  const { rows } = await connection.query<{ time: string }>(
+    `select least(clock_timestamp(), max(sampled_at) + interval '3 seconds')::text as time
+    from trunkline.queue_progress
+    where queue_id = $1`,
+    [queueId],
+  );
+  return onlyItem(rows).time;
 }
 
 /** Returns the queues whose mark was lowered. */

@@ -38,12 +38,15 @@ async function hide(queueId: string, { delayed, inFlight }: Hidden): Promise<voi
   );
 }
 
-async function sample(queueId: string, { delayed, inFlight }: Hidden): Promise<void> {
-  await pool.query(
+/** Returns the time of the sample. Receives run at that time, because a sample is only good for a few seconds. */
+async function sample(queueId: string, { delayed, inFlight }: Hidden): Promise<Date> {
+  const { rows } = await pool.query(
     `insert into trunkline.queue_progress (queue_id, in_flight_sample, hidden_sample, sampled_at)
-    values ($1, $2, $3, clock_timestamp())`,
+    values ($1, $2, $3, date_trunc('second', clock_timestamp() + interval '1 second'))
+    returning sampled_at`,
     [queueId, inFlight, delayed + inFlight],
   );
+  return rows[0].sampled_at;
 }
 
 const kinds = [
@@ -57,7 +60,8 @@ const kinds = [
         Array.from({ length: 30 }, () => 'body'),
       );
     },
-    receiveCall: 'trunkline._receive_messages(trunkline._require_queue($1), 10, 30, 20000)',
+    receiveCall:
+      'trunkline._receive_messages(trunkline._require_queue($1), 10, 30, 20000, p_now => $2)',
   },
   {
     name: 'a FIFO queue',
@@ -70,12 +74,17 @@ const kinds = [
       await fifo.sendAll(pool, queueId, messages);
     },
     receiveCall:
-      'trunkline._receive_fifo_messages(trunkline._require_queue($1), array[10], 30, 20000)',
+      'trunkline._receive_fifo_messages(trunkline._require_queue($1), array[10], 30, 20000, p_now => $2)',
   },
 ];
 
-async function pagesOfReceive(session: Client, call: string, queueId: string): Promise<number> {
-  const plan = await explain(session, `select ${call}`, [queueId]);
+async function pagesOfReceive(
+  session: Client,
+  call: string,
+  queueId: string,
+  now?: Date,
+): Promise<number> {
+  const plan = await explain(session, `select ${call}`, [queueId, now]);
   expect(plan).toMatch(/rows=10(\.00)? /);
   return pagesIn(plan);
 }
@@ -90,11 +99,11 @@ it.each(kinds)(
     await kind.send(queueId);
     const hidden = { delayed: 50_000, inFlight: 3_000 };
     await hide(queueId, hidden);
-    await sample(queueId, hidden);
+    const now = await sample(queueId, hidden);
     const session = await openSession(database);
     // The first one reads the catalogues too.
-    await pagesOfReceive(session, kind.receiveCall, queueId);
-    expect(await pagesOfReceive(session, kind.receiveCall, queueId)).toBeLessThan(500);
+    await pagesOfReceive(session, kind.receiveCall, queueId, now);
+    expect(await pagesOfReceive(session, kind.receiveCall, queueId, now)).toBeLessThan(500);
   },
 );
 
@@ -128,7 +137,8 @@ it.each(kinds)('polls $name that is idle without counting, until it delivers', a
     [queueId],
   );
   const session = await openSession(database);
-  const poll = async () => pagesIn(await explain(session, `select ${kind.receiveCall}`, [queueId]));
+  const poll = async () =>
+    pagesIn(await explain(session, `select ${kind.receiveCall}`, [queueId, null]));
   await poll();
   expect(await poll()).toBeLessThan(50);
 
@@ -136,7 +146,7 @@ it.each(kinds)('polls $name that is idle without counting, until it delivers', a
   await pool.query('delete from trunkline.count_deltas where queue_id = $1', [queueId]);
   await pagesOfReceive(session, kind.receiveCall, queueId);
   await hide(queueId, { delayed: 0, inFlight: 19_987 });
-  expect((await session.query(`select ${kind.receiveCall}`, [queueId])).rowCount).toBe(3);
+  expect((await session.query(`select ${kind.receiveCall}`, [queueId, null])).rowCount).toBe(3);
 });
 
 it('uses a sample where it cannot count all hidden messages', {
@@ -145,13 +155,13 @@ it('uses a sample where it cannot count all hidden messages', {
   const queueId = await createQueue(pool);
   const hidden = { delayed: 30_000, inFlight: 9_990 };
   await hide(queueId, hidden);
-  await sample(queueId, hidden);
   await send(
     pool,
     queueId,
     Array.from({ length: 50 }, () => 'body'),
   );
-  expect(await receive(pool, queueId, { limit: 50, inFlightLimit: 10_000 })).toHaveLength(10);
+  const now = await sample(queueId, hidden);
+  expect(await receive(pool, queueId, { limit: 50, inFlightLimit: 10_000, now })).toHaveLength(10);
 });
 
 it('counts all hidden messages for a low limit', { timeout: 60_000 }, async () => {

@@ -1,6 +1,6 @@
 import type { Client } from 'pg';
 import { describe, expect, it, vi } from 'vitest';
-import { foldCountDeltas } from '../../support/background-work.ts';
+import { foldCountDeltas, timeOfFreshSample } from '../../support/background-work.ts';
 import { useDatabase } from '../../support/database.ts';
 import { nameDeadLetterQueue } from '../../support/dead-letters.ts';
 import { pagesOf } from '../../support/pages.ts';
@@ -16,6 +16,7 @@ const { pool } = database;
 vi.setConfig({ testTimeout: 120_000 });
 
 const receiveCall = 'trunkline._receive_messages(trunkline._require_queue($1), 10, 600, 120000)';
+const timedReceiveCall = receiveCall.replace(/\)$/, ', p_now => $2)');
 const sendCall = `trunkline._send_standard_messages(
   trunkline._require_queue($1), array[gen_random_uuid()], array['body'], array[4], null, null, null, array['quiet'],
   array['sender']
@@ -144,9 +145,10 @@ describe.each([{ hasDeadLetterQueue: false }, { hasDeadLetterQueue: true }])(
       }
       async function pages(): Promise<number> {
         await foldCountDeltas(pool, queueId);
+        const values = [queueId, await timeOfFreshSample(pool, queueId)];
         await session.query('begin');
-        await pagesOf(session, receiveCall, [queueId]);
-        const again = await pagesOf(session, receiveCall, [queueId]);
+        await pagesOf(session, timedReceiveCall, values);
+        const again = await pagesOf(session, timedReceiveCall, values);
         await session.query('rollback');
         return again;
       }

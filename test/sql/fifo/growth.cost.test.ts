@@ -5,6 +5,7 @@ import {
   advanceCommitHorizon,
   foldCountDeltas,
   reapFifoHistory,
+  timeOfFreshSample,
 } from '../../support/background-work.ts';
 import { useDatabase } from '../../support/database.ts';
 import {
@@ -78,12 +79,13 @@ async function fill(contents: Contents): Promise<string> {
 }
 
 const receiveCall =
-  'trunkline._receive_fifo_messages(trunkline._require_queue($1), array[10], 30, 20000)';
+  'trunkline._receive_fifo_messages(trunkline._require_queue($1), array[10], 30, 20000, p_now => $2)';
 
 /** Pages that one receive of ten messages touches, which are left as they were. */
 async function explainReceive(session: Client, queueId: string, expectedMessages = 10) {
+  const now = await timeOfFreshSample(session, queueId);
   await session.query('begin');
-  const plan = await explain(session, `select * from ${receiveCall}`, [queueId]);
+  const plan = await explain(session, `select * from ${receiveCall}`, [queueId, now]);
   await session.query('rollback');
   expect(plan).toMatch(new RegExp(`rows=${expectedMessages}(\\.00)? `));
   return { pages: pagesIn(plan) };
@@ -190,11 +192,12 @@ describe('Groups that are emptied and used again', { timeout: 120_000 }, () => {
       }
 
       /** Pages that a send, a receive and a deletion of ten messages touch. */
-      async function measure() {
+      async function measureOnce() {
+        await foldCountDeltas(pool, queueId);
         const sent = sendParameters(queueId, messages(), { isAutocommit });
         const send = await pagesOf(session, sendCall, sent);
         await session.query('begin');
-        const receiving = await pagesOf(session, receiveCall, [queueId]);
+        const receiving = await pagesOf(session, receiveCall, [queueId, null]);
         await session.query('rollback');
         const handles = (await receive(session, queueId)).map(({ receiptHandle }) => receiptHandle);
         expect(handles).toHaveLength(10);
@@ -206,6 +209,13 @@ describe('Groups that are emptied and used again', { timeout: 120_000 }, () => {
         return { send, receiving, deletion };
       }
 
+      /** The cheapest of several calls has no page split, which random deduplication IDs cause at any time. */
+      async function measure() {
+        const runs = [await measureOnce(), await measureOnce(), await measureOnce()];
+        const least = (call: keyof (typeof runs)[number]) =>
+          Math.min(...runs.map((pages) => pages[call]));
+        return { send: least('send'), receiving: least('receiving'), deletion: least('deletion') };
+      }
       async function run(cycles: number): Promise<void> {
         for (let round = 1; round <= cycles; round += 1) {
           await cycle();
@@ -220,10 +230,8 @@ describe('Groups that are emptied and used again', { timeout: 120_000 }, () => {
       await report.query('begin isolation level repeatable read');
       await report.query('select from trunkline.queues');
       await run(20);
-      await foldCountDeltas(pool, queueId);
       const atFirst = await measure();
       await run(300);
-      await foldCountDeltas(pool, queueId);
       const later = await measure();
       await report.query('commit');
       expect(later.send).toBeLessThan(1.5 * atFirst.send);
