@@ -5,7 +5,7 @@ import { useDatabase } from '../../support/database.ts';
 import { openSession } from '../../support/sessions.ts';
 
 // Ten times the elements may cost 30 times the CPU; a quadratic function costs 100 times. Searching an array touches
-// no pages, so these tests use the backend's CPU time, which other processes hardly affect.
+// no pages, so these tests use the backend's CPU time, which excludes waiting for a core.
 
 const database = useDatabase();
 const [few, many] = [2_000, 20_000];
@@ -336,6 +336,19 @@ async function costsOf(scenario: Scenario, session: Client, count: number) {
   return trial.costsMs;
 }
 
+/** Returns the calls whose cost grows too fast, each with its figures. */
+async function findSteepCalls(scenario: Scenario, session: Client): Promise<Map<string, string>> {
+  const baseline = await costsOf(scenario, session, few);
+  const steep = new Map<string, string>();
+  for (const [label, costMs] of await costsOf(scenario, session, many)) {
+    const baselineMs = baseline.get(label) ?? 0;
+    if (costMs >= Math.max(baselineMs * maxRatio, negligibleMs)) {
+      steep.set(label, `${label}: ${baselineMs.toFixed(1)} ms, then ${costMs.toFixed(1)} ms`);
+    }
+  }
+  return steep;
+}
+
 it('covers every public function that takes an array or JSON', async () => {
   const session = await openMeasuredSession();
   const covered = new Set<string | undefined>();
@@ -363,11 +376,13 @@ it.each(Object.entries(scenarios))(
     const session = await openMeasuredSession();
     // Compiles the functions, and caches plans that were made for small arrays.
     await costsOf(scenario, session, 3);
-    const baseline = await costsOf(scenario, session, few);
-    for (const [label, costMs] of await costsOf(scenario, session, many)) {
-      const limitMs = Math.max((baseline.get(label) ?? 0) * maxRatio, negligibleMs);
-      expect.soft(costMs, label).toBeLessThan(limitMs);
-    }
+    const steep = await findSteepCalls(scenario, session);
+    // CPU time also includes page faults and, in a virtual machine, pauses of the host. Those hit one call at random,
+    // whereas a quadratic function is steep in every measurement.
+    const again = steep.size === 0 ? steep : await findSteepCalls(scenario, session);
+    expect([...again].filter(([label]) => steep.has(label)).map(([, figures]) => figures)).toEqual(
+      [],
+    );
   },
   600_000,
 );
