@@ -1,3 +1,4 @@
+import pRetry from 'p-retry';
 import { describe, expect, it } from 'vitest';
 import {
   describeOverBothProtocols,
@@ -197,7 +198,13 @@ describeOverBothProtocols('A receive with an attempt id', (sqs) => {
 
   it('returns no other messages when an attempt is repeated at the same time', async () => {
     const url = await queueOfTwoGroups();
-    const answers = await Promise.all(Array.from({ length: 6 }, () => take(sqs, url, attempt)));
+    // A repeat waits only briefly for the one in progress. Then it gets a 503, which the SDKs retry by default.
+    const takeWithRetries = () =>
+      pRetry(() => take(sqs, url, attempt), {
+        minTimeout: 50,
+        shouldRetry: async ({ error }) => (await refusal(Promise.reject(error))).status === 503,
+      });
+    const answers = await Promise.all(Array.from({ length: 6 }, takeWithRetries));
     const handles = answers.map((answer) => answer.map(({ ReceiptHandle }) => ReceiptHandle));
     expect(handles[0]).toHaveLength(2);
     expect(handles).toEqual(handles.map(() => handles[0]));
