@@ -23,51 +23,38 @@ as $$
 declare
   -- The transaction has its id before it reads the clock. The commit horizon rests on that order.
   v_transaction_id constant xid8 := pg_current_xact_id();
-  v_ids bigint[];
-  v_nonces bytea[];
+  v_group_ids text[];
   v_groups trunkline.locked_group[];
   v_now timestamptz;
   v_outcomes text[];
   v_tids tid[];
   v_ignored integer;
 begin
-  select array_agg(handle.id order by handle.ordinality), array_agg(handle.nonce order by handle.ordinality)
-  into v_ids, v_nonces
-  from trunkline._read_receipt_handles(p_receipt_handles) as handle;
-  v_groups := trunkline._lock_group_rows((p_queue).id, v_ids, p_is_autocommit);
+  select
+    array_agg(distinct message.group_id collate "default"),
+    array_agg(message.tid) filter (where message.receipt_nonce = handle.nonce)
+  into v_group_ids, v_tids
+  from trunkline._read_receipt_handles(p_receipt_handles) as handle
+  cross join lateral (
+    select stored.ctid as tid, stored.group_id, stored.receipt_nonce
+    from trunkline.messages as stored
+    where stored.queue_id = (p_queue).id and stored.id = handle.id
+    limit 1
+  ) as message;
+  v_groups := trunkline._lock_groups((p_queue).id, v_group_ids, p_is_autocommit);
   v_now := coalesce(p_now, clock_timestamp());
 
-  select
-    array_agg(judged.outcome order by judged.ordinality),
-    coalesce(array_agg(distinct judged.tid) filter (where judged.outcome = 'deleted'), '{}')
-  into v_outcomes, v_tids
-  from (
-    select
-      found.ordinality,
-      found.tid,
-      case
-        when (
-            found.receipt_nonce = found.nonce
-            or trunkline._is_receipt_nonce((p_queue).receipt_key, found.given_id, found.nonce)
-          ) is not true
-          then 'invalid'
-        when found.id is null then 'missing'
-        when found.group_id not in (select locked.group_id from unnest(v_groups) as locked)
-          -- As in _set_fifo_visibility: a group without a row has only expired messages, so there is nothing to
-          -- lock.
-          and exists (
-            select
-            from trunkline.message_group_names as name
-            where name.queue_id = (p_queue).id and name.group_id = found.group_id
-          )
-          then 'busy'
-        when found.visible_at > v_now and found.receipt_nonce = found.nonce then 'deleted'
-        else 'stale'
-      end as outcome
-    -- Side by side, because a join may become a nested loop.
-    from rows from (trunkline._find_messages((p_queue).id, v_ids), unnest(v_ids), unnest(v_nonces))
-      as found (ordinality, id, tid, group_id, receipt_nonce, visible_at, received_at, sent_at, given_id, nonce)
-  ) as judged;
+  -- A message that changed before its group was locked has another TID by now.
+  if cardinality(v_groups) = cardinality(v_group_ids) and cardinality(p_receipt_handles) = (
+    select count(*)
+    from trunkline.messages as message
+    where message.ctid = any (v_tids) and message.queue_id + 0 = (p_queue).id and message.visible_at > v_now
+  ) then
+    v_outcomes := array_fill('deleted'::text, array[cardinality(p_receipt_handles)]);
+  else
+    select * into v_outcomes, v_tids
+    from trunkline._judge_fifo_deletes(p_queue, p_receipt_handles, v_groups, v_now);
+  end if;
   if v_tids <> '{}' then
     if (p_queue).archive_id is not null then
       perform trunkline._archive_messages(p_queue, v_tids, 'deleted', p_now);
@@ -75,7 +62,58 @@ begin
     v_ignored := trunkline._remove_messages((p_queue).id, v_tids, null);
   end if;
 
-  perform trunkline._refresh_message_groups(p_queue, v_groups, p_is_autocommit, v_now);
+  v_ignored := trunkline._refresh_message_groups(p_queue, v_groups, p_is_autocommit, v_now);
   return coalesce(v_outcomes, '{}');
+end
+$$;
+
+-- Returns the outcome of each handle, and the messages to delete. The caller has locked p_groups.
+create or replace function trunkline._judge_fifo_deletes(
+  p_queue trunkline.queues,
+  p_receipt_handles text[],
+  p_groups trunkline.locked_group[],
+  p_now timestamptz,
+  out outcomes text[],
+  out tids tid[]
+)
+language plpgsql
+set search_path = pg_catalog, pg_temp
+as $$
+begin
+  select
+    array_agg(judged.outcome order by judged.ordinality),
+    array_agg(distinct judged.tid) filter (where judged.outcome = 'deleted')
+  into outcomes, tids
+  from (
+    select
+      handle.ordinality,
+      message.tid,
+      case
+        when (
+            message.receipt_nonce = handle.nonce
+            or trunkline._is_receipt_nonce((p_queue).receipt_key, handle.id, handle.nonce)
+          ) is not true
+          then 'invalid'
+        when message.tid is null then 'missing'
+        when message.group_id not in (select locked.group_id from unnest(p_groups) as locked)
+          -- As in _set_fifo_visibility: a group without a row has only expired messages, so there is nothing to
+          -- lock.
+          and exists (
+            select
+            from trunkline.message_group_names as name
+            where name.queue_id = (p_queue).id and name.group_id = message.group_id
+          )
+          then 'busy'
+        when message.visible_at > p_now and message.receipt_nonce = handle.nonce then 'deleted'
+        else 'stale'
+      end as outcome
+    from trunkline._read_receipt_handles(p_receipt_handles) as handle
+    left join lateral (
+      select stored.ctid as tid, stored.group_id, stored.receipt_nonce, stored.visible_at
+      from trunkline.messages as stored
+      where stored.queue_id = (p_queue).id and stored.id = handle.id
+      limit 1
+    ) as message on true
+  ) as judged;
 end
 $$;

@@ -1,9 +1,43 @@
--- Locks the rows of the groups of messages, and returns them. It waits for other transactions, in the order of group
--- ids; with p_is_autocommit it leaves out what they have locked. Every statement that may change the head of a group
--- locks the row of the group first and messages second.
---
--- `skip locked` cannot depend on an argument, so there are two branches, of which one returns nothing. The same is in
--- _delete_messages and _change_visibility.
+-- Locks the rows of groups, and returns them. Their IDs must be distinct, and sorted by the database's collation. It
+-- waits for other transactions; with p_is_autocommit it leaves out what they have locked. Every statement that may
+-- change the head of a group locks the row of the group first and messages second.
+create or replace function trunkline._lock_groups(p_queue_id bigint, p_group_ids text[], p_is_autocommit boolean)
+returns trunkline.locked_group[]
+language plpgsql
+set search_path = pg_catalog, pg_temp
+as $$
+begin
+  -- `skip locked` cannot depend on an argument.
+  if p_is_autocommit then
+    return array(
+      select row(locked.group_id, locked.head_id, locked.tid)::trunkline.locked_group
+      from unnest(p_group_ids) as wanted (group_id)
+      cross join lateral (
+        select known.group_id, known.head_id, known.ctid as tid
+        from trunkline.message_groups as known
+        where known.queue_id = p_queue_id and known.group_id = wanted.group_id
+        order by known.changed_at desc
+        limit 1
+        for update skip locked
+      ) as locked
+    );
+  end if;
+  return array(
+    select row(locked.group_id, locked.head_id, locked.tid)::trunkline.locked_group
+    from unnest(p_group_ids) as wanted (group_id)
+    cross join lateral (
+      select known.group_id, known.head_id, known.ctid as tid
+      from trunkline.message_groups as known
+      where known.queue_id = p_queue_id and known.group_id = wanted.group_id
+      order by known.changed_at desc
+      limit 1
+      for update
+    ) as locked
+  );
+end
+$$;
+
+-- Locks the rows of the groups of messages, like _lock_groups.
 create or replace function trunkline._lock_group_rows(
   p_queue_id bigint,
   p_ids bigint[],
@@ -16,35 +50,15 @@ set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_
 set enable_seqscan = off set enable_bitmapscan = off
 as $$
 begin
-  return array(
-    select row(locked.group_id, locked.head_id, locked.tid)::trunkline.locked_group
-    from (
+  return trunkline._lock_groups(
+    p_queue_id,
+    array(
       select distinct message.group_id
       from trunkline._find_messages(p_queue_id, p_ids) as message
       where message.id is not null
       order by message.group_id
-    ) as wanted
-    cross join lateral (
-      select skipping.*
-      from (
-        select known.group_id, known.head_id, known.ctid as tid
-        from trunkline.message_groups as known
-        where p_is_autocommit and known.queue_id = p_queue_id and known.group_id = wanted.group_id
-        order by known.changed_at desc
-        limit 1
-        for update skip locked
-      ) as skipping
-      union all
-      select waiting.*
-      from (
-        select known.group_id, known.head_id, known.ctid as tid
-        from trunkline.message_groups as known
-        where not p_is_autocommit and known.queue_id = p_queue_id and known.group_id = wanted.group_id
-        order by known.changed_at desc
-        limit 1
-        for update
-      ) as waiting
-    ) as locked
+    ),
+    p_is_autocommit
   );
 end
 $$;
