@@ -1,10 +1,12 @@
 -- Selects the messages for a FIFO receive and locks their groups. p_wanted is the number of messages that each
 -- requester wants, of those visible at p_claimed_at. The result arrays have one element per message, in order.
--- Groups whose head was given back come first, if p_given_back_from has the low-water mark of such messages.
+-- p_progress has the queue's low-water marks. Groups whose head was given back come first, if p_given_back_from has the
+-- mark of such messages.
 --
 -- Each round locks groups, picks their messages, dead-letters exhausted ones and defers groups that had none.
 create or replace function trunkline._claim_fifo_messages(
   p_queue trunkline.queues,
+  p_progress trunkline.queue_progress,
   p_wanted integer[],
   p_is_autocommit boolean,
   p_claimed_at timestamptz,
@@ -62,7 +64,7 @@ begin
     end;
     if p_given_back_from is null then
       v_groups := trunkline._claim_message_groups(
-        p_queue, cardinality(v_requesters), v_used || v_passed_over, v_from, p_claimed_at
+        p_queue, cardinality(v_requesters), v_used || v_passed_over, p_progress, v_from, p_claimed_at
       );
     else
       v_groups := trunkline._claim_given_back_groups(

@@ -21,43 +21,54 @@ create or replace function trunkline._pick_fifo_messages(
 language plpgsql
 set search_path = pg_catalog, pg_temp
 as $$
+declare
+  v_row record;
+  v_count integer := 0;
+  v_last_group_number bigint;
+  v_is_blocked boolean;
 begin
-  select
-    array_agg(examined.id order by examined.ordinality, examined.id) filter (where examined.is_taken),
-    array_agg(examined.tid order by examined.ordinality, examined.id) filter (where examined.is_taken),
-    array_agg(examined.group_tid order by examined.ordinality, examined.id) filter (where examined.is_taken),
-    array_agg(examined.requester_number order by examined.ordinality, examined.id) filter (where examined.is_taken),
-    array_agg(row(examined.group_id, examined.head_id, examined.group_tid)::trunkline.locked_group)
-      filter (where examined.id is null),
-    array_agg(distinct examined.group_id) filter (where examined.is_taken)
-  into ids, tids, group_tids, requester_numbers, idle_groups, used_groups
-  from (
-    select
-      claimed.*,
-      visible.id,
-      visible.tid,
-      visible.id is not null
-        and row_number() over (
-          partition by claimed.requester_number, visible.id is null order by claimed.ordinality, visible.id
-        ) <= p_wanted[claimed.requester_number] as is_taken
-    from unnest(p_groups, p_requesters, p_until_ids) with ordinality
-      as claimed (group_id, head_id, group_tid, requester_number, until_id, ordinality)
-    left join lateral trunkline._visible_messages(
-      (p_queue).id,
-      claimed.group_id,
-      claimed.head_id,
-      least(p_first_unseen_id, claimed.until_id),
-      p_claimed_at - make_interval(secs => (p_queue).message_retention_seconds),
-      p_wanted[claimed.requester_number],
-      p_claimed_at
-    ) as visible on true
-    where claimed.group_id is not null
-  ) as examined;
-
   still_wanted := p_wanted;
-  for v_number in 1..cardinality(p_wanted) loop
-    still_wanted[v_number] := p_wanted[v_number]
-      - coalesce(cardinality(array_positions(requester_numbers, v_number)), 0);
+  for v_row in
+    select claimed.*, leading_message.*
+    from unnest(p_groups, p_requesters, p_until_ids) with ordinality
+      as claimed (group_id, head_id, group_tid, requester_number, until_id, group_number)
+    left join lateral (
+      -- The range of (group_id, id) selects the index, as in _group_head.
+      select message.id, message.ctid as tid, message.visible_at
+      from trunkline.messages as message
+      where message.queue_id = (p_queue).id
+        and (message.group_id, message.id) >= (claimed.group_id, claimed.head_id)
+        and message.group_id <= claimed.group_id
+        and message.id < least(p_first_unseen_id, claimed.until_id)
+        and message.deduplication_id is not null
+        and message.sent_at > p_claimed_at - make_interval(secs => (p_queue).message_retention_seconds)
+      order by message.group_id, message.id
+      limit p_wanted[claimed.requester_number]
+    ) as leading_message on true
+    where claimed.group_id is not null
+    order by claimed.group_number, leading_message.id
+  loop
+    if v_row.group_number is distinct from v_last_group_number then
+      v_last_group_number := v_row.group_number;
+      v_is_blocked := (v_row.visible_at <= p_claimed_at) is not true;
+      if v_is_blocked then
+        idle_groups := idle_groups || row(v_row.group_id, v_row.head_id, v_row.group_tid)::trunkline.locked_group;
+      elsif still_wanted[v_row.requester_number] > 0 then
+        used_groups := used_groups || v_row.group_id;
+      end if;
+    else
+      v_is_blocked := v_is_blocked or v_row.visible_at > p_claimed_at;
+    end if;
+    continue when v_is_blocked or still_wanted[v_row.requester_number] = 0;
+
+    v_count := v_count + 1;
+    ids[v_count] := v_row.id;
+    tids[v_count] := v_row.tid;
+    group_tids[v_count] := v_row.group_tid;
+    requester_numbers[v_count] := v_row.requester_number;
+    still_wanted[v_row.requester_number] := still_wanted[v_row.requester_number] - 1;
+    -- Each of the remaining groups may have as many messages as were wanted in all.
+    exit when still_wanted = '{0}';
   end loop;
 end
 $$;

@@ -82,14 +82,12 @@ begin
 
   update trunkline.message_groups as known
   set changed_at = v_now, head_id = head.id, visible_at = v_now + v_timeout, emptied_at = null
-  from (
-    -- In the order of the claim, which is then the order among groups of the same time.
-    select received.group_tid, min(received.id) as id
-    from unnest(v_claim.ids, v_claim.group_tids) with ordinality as received (id, group_tid, ordinality)
-    group by received.group_tid
-    order by min(received.ordinality)
-  ) as head
-  where known.ctid = head.group_tid and known.queue_id + 0 = (p_queue).id;
+  -- In the order of the claim, which is then the order among groups of the same time.
+  from unnest(v_claim.ids, v_claim.group_tids) with ordinality as head (id, group_tid, ordinality)
+  -- A group's messages are adjacent in the claim.
+  where head.group_tid is distinct from v_claim.group_tids[head.ordinality - 1]
+    and known.ctid = head.group_tid
+    and known.queue_id + 0 = (p_queue).id;
   if p_attempt_id is not null then
     perform trunkline._keep_receive_attempt(
       p_queue, p_attempt_id, v_claim.ids, v_nonce_seed, v_now + v_timeout, v_now
@@ -105,11 +103,16 @@ begin
         receive_count = claimed.receive_count + 1,
         receipt_nonce = trunkline._receipt_nonce((p_queue).receipt_key, v_nonce_seed, claimed.id),
         precedence = null
-    where claimed.ctid = any (v_claim.tids) and claimed.queue_id + 0 = (p_queue).id
-    returning claimed.*
+    from unnest(v_claim.tids, v_claim.requester_numbers) with ordinality as received (tid, requester_number, ordinality)
+    where claimed.ctid = received.tid and claimed.queue_id + 0 = (p_queue).id
+    returning
+      received.requester_number, received.ordinality, claimed.id, claimed.message_id, claimed.receipt_nonce,
+      claimed.body, claimed.attributes, claimed.sender_id, claimed.sent_at, claimed.first_received_at,
+      claimed.receive_count, claimed.group_id, claimed.deduplication_id, claimed.trace_header,
+      claimed.dead_letter_source_arn
   )
   select
-    received.requester_number,
+    message.requester_number,
     message.message_id,
     trunkline._receipt_handle(message.id, message.receipt_nonce),
     message.body,
@@ -124,10 +127,8 @@ begin
     message.trace_header,
     message.dead_letter_source_arn,
     null::bigint
-  from unnest(v_claim.ids, v_claim.requester_numbers) with ordinality
-    as received (id, requester_number, ordinality)
-  join message using (id)
-  order by received.requester_number, received.ordinality;
+  from message
+  order by message.requester_number, message.ordinality;
   if v_claim.is_unfinished then
     return next v_last_row;
   end if;
@@ -171,7 +172,7 @@ begin
     v_headroom := v_headroom - p_limits[v_number];
   end loop;
   v_claimed := trunkline._claim_fifo_messages(
-    p_queue, p_limits, p_is_autocommit, v_now, p_now, v_progress.given_back_from
+    p_queue, v_progress, p_limits, p_is_autocommit, v_now, p_now, v_progress.given_back_from
   );
   if v_claimed.ids <> '{}' and coalesce(v_progress.watched_until < v_now, true) then
     perform trunkline._watch_queue((p_queue).id, v_progress.folded_through);

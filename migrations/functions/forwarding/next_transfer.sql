@@ -23,7 +23,8 @@ begin
   p_queue.max_receive_count := null;
   if (p_queue).is_fifo then
     v_claimed := trunkline._claim_fifo_messages(
-      p_queue, array[least(p_limit, trunkline._max_send_locks())], true, v_now, p_now
+      p_queue, (select progress from trunkline._latest_progress((p_queue).id)),
+      array[least(p_limit, trunkline._max_send_locks())], true, v_now, p_now
     );
   else
     select claimed.tids into v_claimed

@@ -1,8 +1,5 @@
--- Returns the smallest visible_at of a FIFO queue's groups at or after p_from (null: the low-water mark) and not after
--- p_until. The end matters under an old snapshot, where a scan would pass index entries of deleted rows.
---
--- The low-water mark is looked up by the same query here, in _claim_message_groups and in _latest_emptied_groups. A
--- function of its own would be one more call in each receive.
+-- Returns the smallest visible_at of a FIFO queue's groups from p_from to p_until. The end matters under an old
+-- snapshot, where a scan would pass index entries of deleted rows.
 create or replace function trunkline._oldest_ready_group(
   p_queue_id bigint,
   p_from timestamptz,
@@ -19,11 +16,7 @@ begin
     from trunkline.message_groups as ready
     where ready.queue_id = p_queue_id
       and ready.emptied_at is null
-      and ready.visible_at >= coalesce(
-        p_from,
-        (select (progress).visible_from from trunkline._latest_progress(p_queue_id)),
-        '-infinity'
-      )
+      and ready.visible_at >= p_from
       and ready.visible_at <= p_until
     order by ready.visible_at
     limit 1
@@ -38,6 +31,7 @@ create or replace function trunkline._claim_emptied_groups(
   p_queue trunkline.queues,
   p_limit integer,
   p_except text[],
+  p_emptied_from timestamptz,
   p_examined integer,
   p_now timestamptz
 )
@@ -51,7 +45,7 @@ begin
   return array(
     select row(locked.group_id, locked.head_id, locked.ctid)::trunkline.locked_group
     from trunkline._latest_emptied_heads(
-      (p_queue).id, p_examined, p_now - make_interval(secs => (p_queue).message_retention_seconds)
+      (p_queue).id, p_emptied_from, p_examined, p_now - make_interval(secs => (p_queue).message_retention_seconds)
     ) as head
     join trunkline.message_groups as locked
       on locked.ctid = head.tid and locked.queue_id + 0 = (p_queue).id
@@ -68,7 +62,7 @@ $$;
 
 -- Locks and returns up to p_limit groups of a FIFO queue that can be received from, the longest waiting first. Leaves
 -- out the groups in p_except, those that others have locked, and those that became visible before p_from, which is
--- null in the first call of a receive.
+-- null in the first call of a receive. p_progress has the queue's low-water marks.
 --
 -- An emptied group may have messages: those of a send that had not committed when the group was emptied. The first call
 -- looks into the 20 groups that were emptied last, and returns one of them if its head has been visible for longer than
@@ -78,6 +72,7 @@ create or replace function trunkline._claim_message_groups(
   p_queue trunkline.queues,
   p_limit integer,
   p_except text[],
+  p_progress trunkline.queue_progress,
   p_from timestamptz,
   p_now timestamptz
 )
@@ -86,22 +81,24 @@ language plpgsql
 set search_path = pg_catalog, pg_temp
 as $$
 declare
+  v_visible_from constant timestamptz := coalesce(greatest((p_progress).visible_from, p_from), '-infinity');
+  v_emptied_from constant timestamptz := (p_progress).emptied_from;
   v_groups trunkline.locked_group[];
   v_oldest_in_emptied timestamptz;
 begin
   -- Nearly always there are none, and this look is the cheaper one.
-  if p_from is null and exists (select from trunkline._latest_emptied_groups((p_queue).id, 1)) then
+  if p_from is null and exists (select from trunkline._latest_emptied_groups((p_queue).id, v_emptied_from, 1)) then
     v_oldest_in_emptied := (
       select min(head.visible_at)
       from trunkline._latest_emptied_heads(
-        (p_queue).id, 20, p_now - make_interval(secs => (p_queue).message_retention_seconds)
+        (p_queue).id, v_emptied_from, 20, p_now - make_interval(secs => (p_queue).message_retention_seconds)
       ) as head
     );
   end if;
   if v_oldest_in_emptied is not null
-    and v_oldest_in_emptied < coalesce(trunkline._oldest_ready_group((p_queue).id, null, p_now), p_now)
+    and v_oldest_in_emptied < coalesce(trunkline._oldest_ready_group((p_queue).id, v_visible_from, p_now), p_now)
   then
-    v_groups := trunkline._claim_emptied_groups(p_queue, 1, p_except, 20, p_now);
+    v_groups := trunkline._claim_emptied_groups(p_queue, 1, p_except, v_emptied_from, 20, p_now);
     if v_groups <> '{}' then
       return v_groups;
     end if;
@@ -112,11 +109,7 @@ begin
     from trunkline.message_groups as ready
     where ready.queue_id = (p_queue).id
       and ready.emptied_at is null
-      and ready.visible_at >= coalesce(
-        (select (progress).visible_from from trunkline._latest_progress((p_queue).id)),
-        '-infinity'
-      )
-      and ready.visible_at >= coalesce(p_from, '-infinity')
+      and ready.visible_at >= v_visible_from
       and ready.visible_at <= p_now
       and ready.group_id <> all (p_except)
     order by ready.visible_at
@@ -126,6 +119,6 @@ begin
   if v_groups <> '{}' then
     return v_groups;
   end if;
-  return trunkline._claim_emptied_groups(p_queue, p_limit, p_except, 1000, p_now);
+  return trunkline._claim_emptied_groups(p_queue, p_limit, p_except, v_emptied_from, 1000, p_now);
 end
 $$;

@@ -40,47 +40,10 @@ begin atomic
   limit 1;
 end;
 
--- Returns the first p_limit messages of a group from p_from_id on, before p_until_id, and sent after a time, up to the
--- first that is not visible. Written as _group_head.
-create or replace function trunkline._visible_messages(
-  p_queue_id bigint,
-  p_group_id text,
-  p_from_id bigint,
-  p_until_id bigint,
-  p_sent_after timestamptz,
-  p_limit integer,
-  p_now timestamptz
-)
-returns table (id bigint, tid tid)
-language sql
-stable
-begin atomic
-  select known.id, known.tid
-  from (
-    select
-      listed.id,
-      listed.tid,
-      bool_and(listed.visible_at <= p_now) over (order by listed.id) as is_visible
-    from (
-      select message.id, message.ctid as tid, message.visible_at
-      from trunkline.messages as message
-      where message.queue_id = p_queue_id
-        and (message.group_id, message.id) >= (p_group_id, p_from_id)
-        and message.group_id <= p_group_id
-        and message.id < p_until_id
-        and message.deduplication_id is not null
-        and message.sent_at > p_sent_after
-      order by message.group_id, message.id
-      limit p_limit
-    ) as listed
-  ) as known
-  where known.is_visible;
-end;
-
 -- Returns the groups of a FIFO queue that were emptied last, without those that are confirmed empty, from the low-water
--- mark on. They are the likeliest to have messages: a send that was under way when a group was emptied usually commits
--- soon after. Written as _group_head.
-create or replace function trunkline._latest_emptied_groups(p_queue_id bigint, p_limit integer)
+-- mark p_from on. They are the likeliest to have messages: a send that was under way when a group was emptied usually
+-- commits soon after. Written as _group_head.
+create or replace function trunkline._latest_emptied_groups(p_queue_id bigint, p_from timestamptz, p_limit integer)
 returns table (group_id text, head_id bigint, tid tid)
 language sql
 stable
@@ -89,10 +52,7 @@ begin atomic
   from trunkline.message_groups as emptied
   where emptied.queue_id = p_queue_id
     and not emptied.is_confirmed_empty
-    and emptied.emptied_at >= coalesce(
-      (select (progress).emptied_from from trunkline._latest_progress(p_queue_id)),
-      '-infinity'
-    )
+    and emptied.emptied_at >= coalesce(p_from, '-infinity')
   order by emptied.emptied_at desc
   limit p_limit;
 end;
@@ -103,6 +63,7 @@ end;
 -- All messages of a group have expired when its last one has. A scan from the head would pass each of them.
 create or replace function trunkline._latest_emptied_heads(
   p_queue_id bigint,
+  p_from timestamptz,
   p_examined integer,
   p_sent_after timestamptz
 )
@@ -111,7 +72,7 @@ language sql
 stable
 begin atomic
   select examined.tid, head.id, head.visible_at
-  from trunkline._latest_emptied_groups(p_queue_id, p_examined) as examined
+  from trunkline._latest_emptied_groups(p_queue_id, p_from, p_examined) as examined
   cross join lateral trunkline._last_of_group(p_queue_id, examined.group_id, examined.head_id) as last
   -- By last.group_id, so that groups without such messages are left out first.
   cross join lateral trunkline._group_head(p_queue_id, last.group_id, examined.head_id, p_sent_after) as head
@@ -122,6 +83,7 @@ end;
 -- p_sent_after do not count.
 create or replace function trunkline._oldest_in_emptied_groups(
   p_queue_id bigint,
+  p_from timestamptz,
   p_examined integer,
   p_sent_after timestamptz default '-infinity'
 )
@@ -132,7 +94,8 @@ set search_path = pg_catalog, pg_temp
 as $$
 begin
   return (
-    select min(head.visible_at) from trunkline._latest_emptied_heads(p_queue_id, p_examined, p_sent_after) as head
+    select min(head.visible_at)
+    from trunkline._latest_emptied_heads(p_queue_id, p_from, p_examined, p_sent_after) as head
   );
 end
 $$;

@@ -32,7 +32,9 @@ begin
   -- See _defers_dead_letters.
   perform set_config('trunkline.is_finishing_receive', 'on', true);
   if v_queue.is_fifo then
-    v_claimed := trunkline._claim_fifo_messages(v_queue, array[1], true, v_now, p_now);
+    v_claimed := trunkline._claim_fifo_messages(
+      v_queue, (select progress from trunkline._latest_progress(v_queue_id)), array[1], true, v_now, p_now
+    );
     -- The claim stops at the first deliverable message, which may be one that it has just unblocked.
     if v_claimed.ids <> '{}' and v_queue.max_receive_count is not null then
       if trunkline._unblock_groups(v_queue, v_now, p_now) or v_claimed.dead_letter_queue_id is not null then

@@ -35,14 +35,11 @@ begin
     on queue.id = waiting.queue_id
     and queue.xmin = coalesce(waiting.version, queue.xmin)
     and (queue.forwards_to is not null) = p_are_forwarding
+  left join lateral trunkline._latest_progress(queue.id) as latest on true
   cross join lateral (
-    select coalesce(
-      (
-        select trunkline._receive_start(progress, queue.message_retention_seconds)
-        from trunkline._latest_progress(queue.id)
-      ),
-      '-infinity'
-    ) as visible_from
+    select
+      trunkline._receive_start(latest.progress, queue.message_retention_seconds) as visible_from,
+      (latest.progress).emptied_from
   ) as start
   cross join lateral (
     select case
@@ -59,9 +56,9 @@ begin
           limit 1
         ),
         case
-          when exists (select from trunkline._latest_emptied_groups(queue.id, 1))
+          when exists (select from trunkline._latest_emptied_groups(queue.id, start.emptied_from, 1))
             then trunkline._oldest_in_emptied_groups(
-              queue.id, 1000, v_now - make_interval(secs => queue.message_retention_seconds)
+              queue.id, start.emptied_from, 1000, v_now - make_interval(secs => queue.message_retention_seconds)
             )
         end
       )
