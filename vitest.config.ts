@@ -75,6 +75,9 @@ export default defineConfig({
           // A session rereads the catalog when another test creates a database, which would add to its page counts.
           fileParallelism: false,
           sequence: { groupOrder: 1 },
+          // These tests fill large tables, which takes minutes on a busy machine.
+          testTimeout: 600_000,
+          hookTimeout: 600_000,
         },
       },
     ],

@@ -1,4 +1,4 @@
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import {
   advanceCommitHorizon,
   foldAllCountDeltas,
@@ -19,7 +19,6 @@ import {
   send,
 } from '../../support/standard-calls.ts';
 
-vi.setConfig({ testTimeout: 90_000 });
 const until = { timeout: 60_000, interval: 20 };
 
 const database = useDatabase();

@@ -91,9 +91,6 @@ async function pagesOfReceive(
 
 it.each(kinds)(
   'reads no hidden message in a receive from $name where a sample suffices',
-  {
-    timeout: 60_000,
-  },
   async (kind) => {
     const queueId = await kind.createQueue();
     await kind.send(queueId);
@@ -109,9 +106,6 @@ it.each(kinds)(
 
 it.each(kinds)(
   'counts a part of the hidden messages in a receive from $name without a sample',
-  {
-    timeout: 60_000,
-  },
   async (kind) => {
     const session = await openSession(database);
     const pages: number[] = [];
@@ -149,9 +143,7 @@ it.each(kinds)('polls $name that is idle without counting, until it delivers', a
   expect((await session.query(`select ${kind.receiveCall}`, [queueId, null])).rowCount).toBe(3);
 });
 
-it('uses a sample where it cannot count all hidden messages', {
-  timeout: 60_000,
-}, async () => {
+it('uses a sample where it cannot count all hidden messages', async () => {
   const queueId = await createQueue(pool);
   const hidden = { delayed: 30_000, inFlight: 9_990 };
   await hide(queueId, hidden);
@@ -164,7 +156,7 @@ it('uses a sample where it cannot count all hidden messages', {
   expect(await receive(pool, queueId, { limit: 50, inFlightLimit: 10_000, now })).toHaveLength(10);
 });
 
-it('counts all hidden messages for a low limit', { timeout: 60_000 }, async () => {
+it('counts all hidden messages for a low limit', async () => {
   const queueId = await createQueue(pool);
   await hide(queueId, { delayed: 40_000, inFlight: 90 });
   await send(
@@ -175,9 +167,7 @@ it('counts all hidden messages for a low limit', { timeout: 60_000 }, async () =
   expect(await receive(pool, queueId, { limit: 50, inFlightLimit: 100 })).toHaveLength(10);
 });
 
-it('tells how many messages wait without counting hidden ones by the ten thousand', {
-  timeout: 60_000,
-}, async () => {
+it('tells how many messages wait without counting hidden ones by the ten thousand', async () => {
   const queueId = await createQueue(pool);
   const hidden = { delayed: 140_000, inFlight: 20_000 };
   await hide(queueId, hidden);

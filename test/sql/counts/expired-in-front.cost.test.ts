@@ -1,4 +1,4 @@
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import {
   advanceCommitHorizon,
   foldCountDeltas,
@@ -10,8 +10,6 @@ import { openSession } from '../../support/sessions.ts';
 import { bodiesOf, createQueue, receive, send } from '../../support/standard-calls.ts';
 
 /** Messages past their retention that the reaper has not removed yet. Receives do not read them again and again. */
-
-vi.setConfig({ testTimeout: 90_000 });
 
 const database = useDatabase();
 const { pool } = database;

@@ -73,7 +73,7 @@ async function hasFinishedOne(connection: Connection): Promise<boolean> {
   return onlyItem(rows).had_one;
 }
 
-describe('A receive', { timeout: 120_000 }, () => {
+describe('A receive', () => {
   it.each(subjects)(
     'and the background move 20000 messages of $name, a bounded number at a time, up to the one behind',
     async (subject) => {

@@ -1,5 +1,5 @@
 import type { Client } from 'pg';
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { foldCountDeltas, timeOfFreshSample } from '../../support/background-work.ts';
 import { useDatabase } from '../../support/database.ts';
 import { nameDeadLetterQueue } from '../../support/dead-letters.ts';
@@ -12,8 +12,6 @@ import { findNoisyGroups, noisyGroups, sendMany } from './fair-calls.ts';
 
 const database = useDatabase();
 const { pool } = database;
-
-vi.setConfig({ testTimeout: 120_000 });
 
 const receiveCall = 'trunkline._receive_messages(trunkline._require_queue($1), 10, 600, 120000)';
 const timedReceiveCall = receiveCall.replace(/\)$/, ', p_now => $2)');

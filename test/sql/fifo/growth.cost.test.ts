@@ -103,7 +103,7 @@ async function pages(queueId: string): Promise<{ least: number; most: number }> 
   return { least: Math.min(...later), most: Math.max(...later) };
 }
 
-describe('The cost of a receive', { timeout: 120_000 }, () => {
+describe('The cost of a receive', () => {
   const queues = { few: '', blocked: '', many: '' };
 
   beforeAll(async () => {
@@ -114,7 +114,7 @@ describe('The cost of a receive', { timeout: 120_000 }, () => {
     for (let round = 0; round < 3; round += 1) {
       await advanceCommitHorizon(pool);
     }
-  }, 180_000);
+  });
 
   it('costs a receive no more with a blocked group of 1 000 000 messages', async () => {
     const without = await pages(queues.few);
@@ -168,7 +168,7 @@ describe('The cost of a receive', { timeout: 120_000 }, () => {
   });
 });
 
-describe('Groups that are emptied and used again', { timeout: 120_000 }, () => {
+describe('Groups that are emptied and used again', () => {
   it.each([
     { caller: 'the server', isAutocommit: true },
     { caller: 'SQL', isAutocommit: false },
@@ -241,9 +241,7 @@ describe('Groups that are emptied and used again', { timeout: 120_000 }, () => {
   );
 });
 
-it('reads each page with deduplication ids once to remove them, also under an old snapshot', {
-  timeout: 60_000,
-}, async () => {
+it('reads each page with deduplication ids once to remove them, also under an old snapshot', async () => {
   const queueId = await createFifoQueue(pool);
   const session = await openSession(database);
   const report = await openSession(database);

@@ -59,7 +59,7 @@ async function countEmptied(queueId: string): Promise<number> {
   return states.filter((state) => state === 'emptied').length;
 }
 
-describe('A receive that finds idle groups', { timeout: 60_000 }, () => {
+describe('A receive that finds idle groups', () => {
   it('reads a bounded number of idle groups, and locks no more', async () => {
     const queueId = await createFifoQueue(pool);
     await storeGroups(pool, queueId, { count: 5_000, isExpired: true });
@@ -174,7 +174,7 @@ describe('A receive that finds idle groups', { timeout: 60_000 }, () => {
   });
 });
 
-describe('Deferred idle groups', { timeout: 60_000 }, () => {
+describe('Deferred idle groups', () => {
   it('costs a receive nothing, and wakes no poll, for deferred groups with many expired messages', async () => {
     const queueId = await createFifoQueue(pool);
     const session = await openSession(database);

@@ -7,7 +7,7 @@ import { openSession } from '../../support/sessions.ts';
 const database = useDatabase();
 const { pool } = database;
 
-it('reads no other group, whatever the statistics say', { timeout: 60_000 }, async () => {
+it('reads no other group, whatever the statistics say', async () => {
   const queueId = await createFifoQueue(pool);
   await pool.query(`alter table trunkline.messages set (autovacuum_enabled = false)`);
   // Older than all else, but not there yet when the statistics are made.
@@ -62,7 +62,6 @@ it.each([
   ['during', 299],
 ])(
   'sends past no old version of a group, with statistics from %s an old snapshot',
-  { timeout: 60_000 },
   async (name, versionsAnalyzed) => {
     const queueName = `${name}.fifo`;
     const [writer, report] = [await openSession(database), await openSession(database)];

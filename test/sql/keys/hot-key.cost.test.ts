@@ -28,7 +28,7 @@ async function meter(queue: string) {
   };
 }
 
-it('uses a hot key at a flat cost under an old snapshot', { timeout: 120_000 }, async () => {
+it('uses a hot key at a flat cost under an old snapshot', async () => {
   const queue = await createQueue(pool);
   await pool.query('analyze');
   const measure = await meter(queue);
@@ -48,9 +48,7 @@ it('uses a hot key at a flat cost under an old snapshot', { timeout: 120_000 }, 
   expect(await measure()).toBeLessThan(early * 1.3);
 });
 
-it('copies an overdue message at a flat cost under an old snapshot', {
-  timeout: 120_000,
-}, async () => {
+it('copies an overdue message at a flat cost under an old snapshot', async () => {
   const queue = await createQueue(pool);
   const session = await openSession(database);
   // The statement's pages then include those of the merge.
@@ -78,7 +76,7 @@ it('copies an overdue message at a flat cost under an old snapshot', {
   expect(await measureAfter(3_000)).toBeLessThan(early * 1.3);
 });
 
-it('finds a key among many with statistics of an empty table', { timeout: 120_000 }, async () => {
+it('finds a key among many with statistics of an empty table', async () => {
   const queue = await createQueue(pool);
   await pool.query('truncate trunkline.messages, trunkline.message_keys; analyze');
   const measure = await meter(queue);

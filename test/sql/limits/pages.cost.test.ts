@@ -9,9 +9,7 @@ import { LimitedQueue } from './limited-queue.ts';
 const database = useDatabase();
 const { pool } = database;
 
-it('reads no more pages for its limits after thousands of receives under an old snapshot', {
-  timeout: 120_000,
-}, async () => {
+it('reads no more pages for its limits after thousands of receives under an old snapshot', async () => {
   const queue = await LimitedQueue.create(pool, { maxInFlight: 2, maxPerSecond: 2 }, 'standard', 0);
   const report = await openSession(database);
   await report.query('begin isolation level repeatable read');

@@ -58,7 +58,7 @@ async function createQueues({ create, groups }: Subject, count: number) {
   return { origin, dead };
 }
 
-describe('A task', { timeout: 240_000 }, () => {
+describe('A task', () => {
   it('moves 100000 messages in runs of 500, each of which reads the same number of pages', async () => {
     const { origin, dead } = await createQueues(standardSubject, 100_000);
     await startTask(pool, dead);

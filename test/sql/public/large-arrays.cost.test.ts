@@ -370,19 +370,15 @@ it('covers every public function that takes an array or JSON', async () => {
   expect(rows.filter(({ name }) => !covered.has(name))).toEqual([]);
 });
 
-it.each(Object.entries(scenarios))(
-  'has linear costs in %s',
-  async (_name, scenario) => {
-    const session = await openMeasuredSession();
-    // Compiles the functions, and caches plans that were made for small arrays.
-    await costsOf(scenario, session, 3);
-    const steep = await findSteepCalls(scenario, session);
-    // CPU time also includes page faults and, in a virtual machine, pauses of the host. Those hit one call at random,
-    // whereas a quadratic function is steep in every measurement.
-    const again = steep.size === 0 ? steep : await findSteepCalls(scenario, session);
-    expect([...again].filter(([label]) => steep.has(label)).map(([, figures]) => figures)).toEqual(
-      [],
-    );
-  },
-  600_000,
-);
+it.each(Object.entries(scenarios))('has linear costs in %s', async (_name, scenario) => {
+  const session = await openMeasuredSession();
+  // Compiles the functions, and caches plans that were made for small arrays.
+  await costsOf(scenario, session, 3);
+  const steep = await findSteepCalls(scenario, session);
+  // CPU time also includes page faults and, in a virtual machine, pauses of the host. Those hit one call at random,
+  // whereas a quadratic function is steep in every measurement.
+  const again = steep.size === 0 ? steep : await findSteepCalls(scenario, session);
+  expect([...again].filter(([label]) => steep.has(label)).map(([, figures]) => figures)).toEqual(
+    [],
+  );
+});

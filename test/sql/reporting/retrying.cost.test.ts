@@ -10,9 +10,7 @@ import { createQueue, receiveOne, send } from '../../support/sql-api-calls.ts';
 const database = useDatabase();
 const { pool } = database;
 
-it('reports the retrying messages of a long outage from a sample', {
-  timeout: 120_000,
-}, async () => {
+it('reports the retrying messages of a long outage from a sample', async () => {
   const queue = await createQueue(pool);
   await pool.query(
     `with queue as (select id from trunkline.queues where name = $1),

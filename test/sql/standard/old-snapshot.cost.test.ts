@@ -1,5 +1,5 @@
 import type { Client } from 'pg';
-import { beforeEach, describe, expect, it, vi } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 import { advanceCommitHorizon, foldCountDeltas } from '../../support/background-work.ts';
 import { useDatabase } from '../../support/database.ts';
 import { pagesOf } from '../../support/pages.ts';
@@ -13,8 +13,6 @@ import {
 } from '../../support/standard-calls.ts';
 
 /** What statements read while a report keeps every dead row and index entry where it is. */
-
-vi.setConfig({ testTimeout: 120_000 });
 
 const database = useDatabase();
 const { pool } = database;

@@ -92,7 +92,6 @@ async function fill(queueId: string): Promise<void> {
 
 it.each(kinds)(
   'reads no other messages of $name, though its plans were made when there was none',
-  { timeout: 60_000 },
   async ({ createQueue, send, receive, calls }) => {
     for (const table of ['messages', 'message_groups', 'message_group_names', 'deduplications']) {
       await pool.query(`alter table trunkline.${table} set (autovacuum_enabled = false)`);

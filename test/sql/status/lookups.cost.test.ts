@@ -67,7 +67,7 @@ beforeAll(async () => {
       `select message_id from trunkline.send_keyed_message('orders', 'key', 'a', 'replace', 900)`,
     );
   }
-}, 120_000);
+});
 
 describe.each(['empty', 'current'])('with %s statistics', (statistics) => {
   beforeAll(async () => {

@@ -98,7 +98,6 @@ async function findCostlyCalls(writer: Client, queueName: string): Promise<strin
 
 it.each(['worn', 'worn.fifo'])(
   'passes no dead rows in %s, whatever the statistics say',
-  { timeout: 120_000 },
   async (queueName) => {
     const [writer, report] = [await openSession(database), await openSession(database)];
     await writer.query(`

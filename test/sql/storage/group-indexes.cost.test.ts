@@ -1,11 +1,9 @@
 import type { Client } from 'pg';
-import { expect, it, vi } from 'vitest';
+import { expect, it } from 'vitest';
 import { advanceCommitHorizon } from '../../support/background-work.ts';
 import { useDatabase } from '../../support/database.ts';
 import { openSession } from '../../support/sessions.ts';
 import { onlyItem } from '../../support/values.ts';
-
-vi.setConfig({ testTimeout: 300_000 });
 
 const database = useDatabase();
 
