@@ -226,8 +226,8 @@ end;
 -- back. These can be received from then on.
 --
 -- A mark moves up to a message or group only, so that idle queues are not written to again and again. Waits for its
--- turn, which takes no longer than a run of _advance_commit_horizon.
-create or replace function trunkline._rescan_low_water_marks()
+-- turn, which takes no longer than a run of _advance_commit_horizon. It looks no further behind a mark than p_from.
+create or replace function trunkline._rescan_low_water_marks(p_from timestamptz default '-infinity')
 returns table (queue_id bigint, visible_from timestamptz)
 language plpgsql
 set search_path = pg_catalog, pg_temp
@@ -262,7 +262,13 @@ begin
         least(progress.visible_from, v_horizon_at) as visible_from,
         coalesce(progress.retention_seconds >= queue.message_retention_seconds, true) as is_valid
     ) as present
-    cross join lateral trunkline._low_water_marks(queue, v_horizon_at, '-infinity', '-infinity', 50000) as mark
+    cross join lateral trunkline._low_water_marks(
+      queue,
+      v_horizon_at,
+      least(p_from, trunkline._receive_start(progress, queue.message_retention_seconds)),
+      least(p_from, progress.emptied_from),
+      50000
+    ) as mark
   ),
   moved as (
     update trunkline.queue_progress as progress

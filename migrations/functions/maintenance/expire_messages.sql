@@ -4,9 +4,12 @@
 -- Of each queue it reads the messages with the smallest ids, since ids are nearly in the order of age. It steps from
 -- one queue that has messages to the next, so queues without any cost nothing. Without an expired message it takes no
 -- lock.
+--
+-- The queues in p_first_ids, which comes from _first_message_ids, are read from those ids on.
 create or replace function trunkline._expire_messages(
   p_limit integer,
   p_now timestamptz default null,
+  p_first_ids jsonb default null,
   out removed bigint,
   out due_in_seconds double precision
 )
@@ -21,26 +24,42 @@ declare
   v_queue trunkline.queues;
 begin
   removed := 0;
-  with recursive stored as (
-    (
-      select message.queue_id, message.sent_at
-      from trunkline.messages as message
-      order by message.queue_id, message.id
-      limit 1
-    )
+  with recursive resumed as (
+    select known.key::bigint as queue_id, known.value::bigint as from_id from jsonb_each_text(p_first_ids) as known
+  ),
+  -- These steps cover the gaps between the resumed queues.
+  stepped as (
+    select
+      lag(bound.queue_id, 1, -1::bigint) over (order by bound.queue_id) as queue_id,
+      bound.queue_id as before_id,
+      null::timestamptz as sent_at
+    from (select resumed.queue_id from resumed union all select 9223372036854775807) as bound
     union all
-    select next.queue_id, next.sent_at
-    from stored
+    select next.queue_id, stepped.before_id, next.sent_at
+    from stepped
     cross join lateral (
       select message.queue_id, message.sent_at
       from trunkline.messages as message
-      where message.queue_id > stored.queue_id
+      where message.queue_id > stepped.queue_id and message.queue_id < stepped.before_id
       order by message.queue_id, message.id
       limit 1
     ) as next
+  ),
+  stored as (
+    select stepped.queue_id, stepped.sent_at from stepped where stepped.sent_at is not null
+    union all
+    select resumed.queue_id, oldest.sent_at
+    from resumed
+    cross join lateral (
+      select message.sent_at
+      from trunkline.messages as message
+      where message.queue_id = resumed.queue_id and message.id >= resumed.from_id
+      order by message.id
+      limit 1
+    ) as oldest
   )
   select
-    array_agg(stored.queue_id) filter (where retained.until <= v_now),
+    array_agg(stored.queue_id order by stored.queue_id) filter (where retained.until <= v_now),
     extract(epoch from min(retained.until) filter (where retained.until > v_now) - v_now)
   into v_queue_ids, due_in_seconds
   from stored
@@ -62,19 +81,22 @@ begin
     cross join lateral (select * from trunkline.queues as known where known.id = due.queue_id limit 1) as queue
   loop
     exit when removed >= p_limit;
-    removed := removed + trunkline._expire_queue_messages(v_queue, p_limit - removed, v_now, p_now);
+    removed := removed + trunkline._expire_queue_messages(
+      v_queue, p_limit - removed, v_now, p_now, coalesce((p_first_ids ->> v_queue.id::text)::bigint, 0)
+    );
   end loop;
 end
 $$;
 
--- Removes the expired messages among the oldest p_limit of a queue, and returns their number.
+-- Removes the expired messages among the oldest p_limit of a queue from p_from_id on, and returns their number.
 --
 -- A message that holds a slot of max_in_flight stays, since its consumer is still working on it.
 create or replace function trunkline._expire_queue_messages(
   p_queue trunkline.queues,
   p_limit bigint,
   p_expired_by timestamptz,
-  p_now timestamptz default null
+  p_now timestamptz default null,
+  p_from_id bigint default 0
 )
 returns bigint
 language plpgsql
@@ -95,7 +117,9 @@ begin
   from (
     select message.id, message.group_id, message.sent_at
     from trunkline.messages as message
-    where message.queue_id = (p_queue).id and (message.receipt_nonce is null or message.visible_at <= v_held_after)
+    where message.queue_id = (p_queue).id
+      and message.id >= p_from_id
+      and (message.receipt_nonce is null or message.visible_at <= v_held_after)
     order by message.id
     limit p_limit
   ) as oldest

@@ -49,6 +49,10 @@ set search_path = pg_catalog, pg_temp
 as $$
 declare
   v_now constant timestamptz := clock_timestamp();
+  -- This bounds the size of the state, which run_maintenance_step writes in each step.
+  v_max_resumed_queues constant integer := 500;
+  v_horizon trunkline.commit_horizon;
+  v_is_resumed boolean;
   v_size integer;
   v_run record;
   v_count bigint;
@@ -59,6 +63,11 @@ begin
   where task.name = p_name;
   if not found then
     return;
+  end if;
+
+  if p_name in ('expire messages', 'rescan low-water marks') then
+    state := trunkline._resumable_state(p_state, v_now);
+    select * into v_horizon from trunkline.commit_horizon as horizon order by horizon.version desc limit 1;
   end if;
 
   case p_name
@@ -72,7 +81,17 @@ begin
       pause_ms := case when has_more then 0 else greatest(20, ceil(least(v_run.due_in_ms, pause_ms))) end;
       return;
     when 'expire messages' then
-      v_run := trunkline._expire_messages(v_size);
+      if state is not null then
+        v_is_resumed := state ? 'first_ids'
+          and (select count(*) from jsonb_object_keys(state -> 'first_ids')) < v_max_resumed_queues;
+        state := state || jsonb_build_object(
+          'first_ids',
+          trunkline._first_message_ids(state -> 'first_ids', (state ->> 'delta_id')::bigint, v_max_resumed_queues),
+          'delta_id',
+          v_horizon.horizon_delta_id
+        );
+      end if;
+      v_run := trunkline._expire_messages(v_size, null, state -> 'first_ids');
       has_more := v_run.removed >= v_size;
       pause_ms := greatest(10000, case when v_run.removed = 0 then least(1000 * v_run.due_in_seconds, pause_ms) end);
     when 'finish receives' then
@@ -131,7 +150,8 @@ begin
       -- The first sample of each hour reads all queues, not just those that are known to have changed.
       v_at := p_state ->> 'sampled_at';
       if date_trunc('hour', v_at) <> date_trunc('hour', v_now) then
-        p_state := null;
+        -- Null would also search each queue from its beginning, past all its dead rows.
+        p_state := case when trunkline._many_dead_rows() is not null then '{"delta_id": -1, "queue_id": -1}' end;
       end if;
       v_run := trunkline._sample_statistics(v_at, (p_state ->> 'delta_id')::bigint, (p_state ->> 'queue_id')::bigint);
       state := to_jsonb(v_run);
@@ -142,14 +162,21 @@ begin
     when 'reap events' then
       has_more := trunkline._reap_events(v_size) >= v_size;
     when 'rescan low-water marks' then
-      reports := array(select lowered.queue_id::text from trunkline._rescan_low_water_marks() as lowered);
+      v_is_resumed := state ? 'horizon_at';
+      -- A clock that is set back by more than the time between two runs of maintenance is noticed without a rescan.
+      v_at := coalesce((state ->> 'horizon_at')::timestamptz - interval '1 minute', '-infinity');
+      reports := array(select lowered.queue_id::text from trunkline._rescan_low_water_marks(v_at) as lowered);
+      state := state || jsonb_build_object('horizon_at', v_horizon.horizon_at);
     when 'trim archives' then
       v_count := trunkline._trim_archives(v_size);
       has_more := v_count >= v_size;
       pause_ms := case when v_count > 0 then 10000 else pause_ms end;
   end case;
-  -- Under an old snapshot these two pass every dead row, so they keep to a small share of a core.
-  if p_name in ('expire messages', 'rescan low-water marks') and clock_timestamp() > v_now + interval '1 second' then
+  -- Unless they resume, these two pass every dead row, so they keep to a small share of a core.
+  if p_name in ('expire messages', 'rescan low-water marks')
+    and v_is_resumed is not true
+    and clock_timestamp() > v_now + interval '1 second'
+  then
     pause_ms := least(200000 * extract(epoch from clock_timestamp() - v_now), 600000);
   end if;
   -- A short pause between batches leaves time for traffic.
