@@ -163,8 +163,8 @@ begin
       has_more := trunkline._reap_events(v_size) >= v_size;
     when 'rescan low-water marks' then
       v_is_resumed := state ? 'horizon_at';
-      -- A clock that is set back by more than the time between two runs of maintenance is noticed without a rescan.
-      v_at := coalesce((state ->> 'horizon_at')::timestamptz - interval '1 minute', '-infinity');
+      -- A server notices a larger step of the clock without a rescan.
+      v_at := coalesce((state ->> 'horizon_at')::timestamptz - interval '5 seconds', '-infinity');
       reports := array(select lowered.queue_id::text from trunkline._rescan_low_water_marks(v_at) as lowered);
       state := state || jsonb_build_object('horizon_at', v_horizon.horizon_at);
     when 'trim archives' then
@@ -178,6 +178,9 @@ begin
     and clock_timestamp() > v_now + interval '1 second'
   then
     pause_ms := least(200000 * extract(epoch from clock_timestamp() - v_now), 600000);
+  elsif v_is_resumed then
+    -- A resumed search passes the messages that were consumed during the pause.
+    pause_ms := least(pause_ms, 15000);
   end if;
   -- A short pause between batches leaves time for traffic.
   pause_ms := case when has_more then 20 else pause_ms end;

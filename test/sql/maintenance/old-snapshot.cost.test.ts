@@ -34,7 +34,7 @@ async function consume(queueId: string, count: number): Promise<void> {
 
 async function run(task: string, state: unknown = null) {
   const { rows } = await pool.query(
-    'select state, reports from trunkline._run_maintenance_task($1, $2)',
+    'select state, reports, pause_ms from trunkline._run_maintenance_task($1, $2)',
     [task, state],
   );
   return onlyItem(rows);
@@ -84,7 +84,9 @@ it('does not pass the same dead rows again, and still does its work', async () =
 
   for (const task of ['expire messages', 'rescan low-water marks']) {
     expect(await pagesOfTask(task, null), task).toBeGreaterThan(3_000);
-    expect(await pagesOfTask(task, (await run(task)).state), task).toBeLessThan(200);
+    const { state } = await run(task);
+    expect(await pagesOfTask(task, state), task).toBeLessThan(200);
+    expect((await run(task, state)).pause_ms, task).toBe(15_000);
   }
   await send(pool, busy, ['sampled']);
   const lastHour = { sampled_at: hoursAgo(1), delta_id: 0, queue_id: 0 };
@@ -101,7 +103,7 @@ it('does not pass the same dead rows again, and still does its work', async () =
 
   const rescan = (await run('rescan low-water marks')).state;
   // As a clock that was set back does.
-  await send(pool, busy, ['passed'], { now: new Date(Date.parse(rescan.horizon_at) - 30_000) });
+  await send(pool, busy, ['passed'], { now: new Date(Date.parse(rescan.horizon_at) - 3_000) });
   expect(await receive(pool, busy)).toEqual([]);
   expect((await run('rescan low-water marks', rescan)).reports).toEqual([busy]);
   expect(await bodiesOf(receive(pool, busy))).toEqual(['passed']);
