@@ -21,7 +21,7 @@ async function readManifest(directory: string): Promise<Manifest | undefined> {
 async function describePeers(): Promise<string[]> {
   const names = Object.keys((await readManifest(peersDirectory))?.dependencies ?? {});
   const peers: string[] = [];
-  for (const name of names.filter((name) => name !== 'node')) {
+  for (const name of names.filter((name) => name !== 'node' && name !== 'pg')) {
     const manifest = await readManifest(resolve(peersDirectory, 'node_modules', name));
     if (manifest !== undefined) {
       peers.push(`${name} ${manifest.version}`);

@@ -1,5 +1,7 @@
 /** A queue library, as the benchmark drives it. */
 export interface Adapter<Setup = unknown> {
+  /** Sends one message, in a transaction of its own. Adapters that are measured only as consumers lack it. */
+  send?(): Promise<void>;
   /** Sends so many messages, in calls of a thousand. */
   enqueue(count: number, setup: Setup): Promise<void>;
   /**

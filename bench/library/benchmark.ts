@@ -11,20 +11,38 @@ import { type LibraryProcess, startLibrary } from './library-process.ts';
 
 const ours = 'Trunkline';
 const warmUpCount = 1_000;
+/** About what the libraries reach, so that a round takes roughly as long as asked for. */
+const singleSendsPerSecond = 1_500;
 
-/** The Consumer with a handler that does nothing, and bulk sends, against job queues in the same database. */
+type LoopbackCell = (
+  run: Run,
+  libraries: readonly LibraryProcess[],
+  peers: Peers,
+  comparison: Comparison,
+) => Promise<void>;
+
+/** Single sends come last, because they leave their messages in the queues. */
+const loopbackCells: Record<string, LoopbackCell> = {
+  bulk: measureBulk,
+  single: measureSingleSends,
+};
+
+/** The Consumer with a handler that does nothing, and bulk and single sends, against job queues in the same database. */
 export const library: Benchmark = {
   seconds: 2,
   quickSeconds: 0.5,
-  cells: ['loopback', 'delayed', ...Object.keys(cells)],
+  cells: ['loopback', ...Object.keys(loopbackCells), 'delayed', ...Object.keys(cells)],
   async run(run) {
     const peers = new Peers([ours, 'plain loops']);
     const wants = (name: string) => run.only?.includes(name) ?? true;
     const delayed = Object.entries(cells)
       .filter(([name]) => wants('delayed') || wants(name))
       .map(([, cell]) => cell);
+    const loopback = Object.entries(loopbackCells)
+      .filter(([name]) => wants('loopback') || wants(name))
+      .map(([, cell]) => cell);
     const comparisons = [
-      ...(wants('loopback') ? [await measureOnLoopback(run, peers)] : []),
+      ...(loopback.length > 0 ? [await measureOnLoopback(run, loopback, peers)] : []),
       ...(delayed.length > 0 ? [await measureDelayed(run, delayed, peers)] : []),
     ];
     for (const comparison of comparisons) {
@@ -41,13 +59,29 @@ export const library: Benchmark = {
   },
 };
 
-async function measureOnLoopback(run: Run, peers: Peers): Promise<Comparison> {
+async function measureOnLoopback(
+  run: Run,
+  wanted: LoopbackCell[],
+  peers: Peers,
+): Promise<Comparison> {
   const libraries = await startLibraries(run, peers);
   const comparison = new Comparison(
     'Messages/s of the library',
     ours,
     libraries.map(({ name }) => name).filter((name) => name !== ours),
   );
+  for (const measureCell of wanted) {
+    await measureCell(run, libraries, peers, comparison);
+  }
+  return comparison;
+}
+
+async function measureBulk(
+  run: Run,
+  libraries: readonly LibraryProcess[],
+  peers: Peers,
+  comparison: Comparison,
+): Promise<void> {
   const counts = new Map<string, number>();
   for (const queue of libraries) {
     run.progress(`Warming up ${queue.name}`);
@@ -72,7 +106,29 @@ async function measureOnLoopback(run: Run, peers: Peers): Promise<Comparison> {
       });
     }
   }
-  return comparison;
+}
+
+/** Every library sends the same number of messages, so all have the same backlog in each round. */
+async function measureSingleSends(
+  run: Run,
+  libraries: readonly LibraryProcess[],
+  peers: Peers,
+  comparison: Comparison,
+): Promise<void> {
+  const count = Math.ceil(singleSendsPerSecond * run.seconds);
+  // Round 0 warms up.
+  for (let round = 0; round <= run.rounds; round += 1) {
+    for (const queue of libraries) {
+      const step = round === 0 ? 'warm-up' : `round ${round} of ${run.rounds}`;
+      run.progress(`Single sends, ${step}: ${queue.name}, ${count} messages`);
+      await peers.attempt(queue.name, async () => {
+        const seconds = await queue.perform('send', count);
+        if (round > 0) {
+          comparison.record('Send one at a time', queue.name, count / seconds);
+        }
+      });
+    }
+  }
 }
 
 async function measure(queue: LibraryProcess, count: number) {
@@ -89,7 +145,7 @@ async function startLibraries(run: Run, peers: Peers): Promise<LibraryProcess[]>
   const libraries = [
     await startLibrary(ours, compiledBench('library/trunkline.js'), oursUrl, run.closeAtEnd),
   ];
-  for (const peer of ['pg-boss', 'graphile-worker']) {
+  for (const peer of ['pg-boss', 'graphile-worker', 'bullmq']) {
     if (existsSync(resolve(peersDirectory, 'node_modules', peer))) {
       run.progress(`Starting ${peer}`);
       const url = await run.postgres.createDatabase(`library_${peer.replace('-', '_')}`);

@@ -11,6 +11,9 @@ export async function open(connectionString: string, nextJob: NextJob): Promise<
   await trunkline.createQueue({ queueName });
   let consumer: Consumer | undefined;
   return {
+    async send() {
+      await trunkline.sendMessage({ queueName, ...toMessage(nextJob()) });
+    },
     async enqueue(count) {
       for (let sent = 0; sent < count; sent += enqueueBatch) {
         const entries = Array.from({ length: Math.min(enqueueBatch, count - sent) }, () =>

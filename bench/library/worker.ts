@@ -17,10 +17,19 @@ const { open }: AdapterModule = await import(pathToFileURL(modulePath).href);
 const event: object = JSON.parse(messageBody);
 const adapter = await open(connectionString, () => ({ event, headers: nextValues() }));
 
+async function sendOneByOne(count: number): Promise<void> {
+  if (adapter.send === undefined) {
+    throw new Error(`${modulePath} has no single send.`);
+  }
+  for (let sent = 0; sent < count; sent += 1) {
+    await adapter.send();
+  }
+}
+
 async function perform({ what, count, setup }: Task, queue: Adapter): Promise<Answer> {
   const startedAtMs = performance.now();
   try {
-    const ownSeconds = await queue[what](count, setup);
+    const ownSeconds = await (what === 'send' ? sendOneByOne(count) : queue[what](count, setup));
     const seconds = (performance.now() - startedAtMs) / 1000;
     return { seconds: typeof ownSeconds === 'number' ? ownSeconds : seconds };
   } catch (error) {

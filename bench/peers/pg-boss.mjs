@@ -31,6 +31,9 @@ export async function open(connectionString, nextJob) {
   }
 
   return {
+    async send() {
+      await boss.send(queue, nextJob());
+    },
     /** @param {number} count */
     async enqueue(count) {
       for (let sent = 0; sent < count; sent += 1_000) {
