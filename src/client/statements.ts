@@ -33,6 +33,20 @@ from trunkline.send_message_batch(
 ) with ordinality as sent (message_id, sequence_number, position)
 order by sent.position`,
 
+  // The same for one message, without the subqueries and the sort, which are planned anew in a caller's transaction.
+  // Roles that send with the library may lack the privilege for send_message.
+  sendMessage: `
+select to_json(sent)::text as result
+from trunkline.send_message_batch(
+  queue_name => $1::text,
+  message_bodies => array[$2::text],
+  delay_seconds => array[json_array_element_text($3::text::json, 0)::numeric::bigint],
+  message_attributes => array[$4::text::jsonb],
+  message_group_ids => array[json_array_element_text($5::text::json, 0)],
+  message_deduplication_ids => array[json_array_element_text($6::text::json, 0)],
+  trace_headers => array[json_array_element_text($7::text::json, 0)]
+) as sent`,
+
   receiveMessages: `
 select
 ${messageColumns},

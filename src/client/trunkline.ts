@@ -147,7 +147,8 @@ export class Trunkline<Database extends DatabaseLike = DatabaseLike> extends Sch
     }
     const send = async (messages: readonly MessageToSend[]) => {
       const values = [queueName, ...toSendParameters(messages)];
-      const rows = await this.call<SentRow>(statements.sendMessages, values, transaction);
+      const statement = messages.length === 1 ? statements.sendMessage : statements.sendMessages;
+      const rows = await this.call<SentRow>(statement, values, transaction);
       return rows.map((row, index) => {
         const sent = toSentMessage(row);
         const message = messages[index];
