@@ -24,6 +24,7 @@ import { search } from './search.ts';
 import { soak } from './soak/benchmark.ts';
 import { sql } from './sql/benchmark.ts';
 import { fifo } from './sql/fifo.ts';
+import { fifoCycle } from './sql/fifo-cycle.ts';
 import { startup } from './startup.ts';
 import { topics } from './topics.ts';
 import { views } from './views.ts';
@@ -35,6 +36,7 @@ const benchmarks: Record<string, Benchmark> = {
   http,
   sql,
   fifo,
+  'fifo-cycle': fifoCycle,
   wal,
   library,
   batches,
