@@ -135,6 +135,22 @@ export async function send(
   return sent;
 }
 
+/** Sends through the SQL API, which has a path of its own for one message. */
+export async function sendInSql(
+  connection: Connection,
+  queueId: string,
+  { group, deduplicationId, body }: Outgoing,
+): Promise<Sent> {
+  const { rows } = await connection.query(
+    `select * from trunkline.send_message(
+      (trunkline._require_queue($1)).name, $2::text, message_group_id => $3, message_deduplication_id => $4
+    )`,
+    [queueId, body ?? deduplicationId ?? 'body', group, deduplicationId],
+  );
+  const [{ message_id: messageId, sequence_number: sequenceNumber }] = rows;
+  return { messageId, sequence: BigInt(sequenceNumber) - 10n ** 19n, outcome: null };
+}
+
 export async function receive(
   connection: Connection,
   queueId: string,

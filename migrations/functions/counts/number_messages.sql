@@ -1,5 +1,5 @@
--- Returns the ids of new messages of these groups, in order, and whether each group's row is in use. The caller holds
--- the send locks.
+-- Returns the ids of new messages of these groups, in order. The caller holds the send locks. are_in_use is true for a
+-- group whose row is in use, false for an emptied one, and null for one that is absent or confirmed empty.
 --
 -- After a copy by logical replication, the sequence is behind the stored ids until maintenance runs. A message with
 -- such an id would come before its group's head, where no receive looks. The statement draws its ids after taking its
@@ -27,10 +27,10 @@ begin
   into ids, are_in_use, v_last_head_id, v_has_later_message
   from (
     -- The arrays are in the order given, because no aggregate sorts.
-    select array_agg(drawn.id) as ids, array_agg(coalesce(latest.is_in_use, false)), max(latest.head_id)
+    select array_agg(drawn.id) as ids, array_agg(latest.is_in_use), max(latest.head_id)
     from (select nextval('trunkline.messages_id_seq') as id, unnest(p_group_ids) as group_id) as drawn
     left join lateral (
-      select known.head_id, known.emptied_at is null as is_in_use
+      select known.head_id, case when not known.is_confirmed_empty then known.emptied_at is null end as is_in_use
       from trunkline.message_groups as known
       where known.queue_id = p_queue_id and known.group_id = drawn.group_id
       order by known.changed_at desc

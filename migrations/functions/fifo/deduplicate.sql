@@ -1,3 +1,18 @@
+create or replace function trunkline._deduplication_interval()
+returns interval
+language sql
+immutable
+parallel safe
+return interval '5 minutes';
+
+-- Returns the scope under which a new deduplication id is stored: its group, or an empty string for the whole queue.
+create or replace function trunkline._deduplication_scope(p_queue trunkline.queues, p_group_id text)
+returns text
+language sql
+immutable
+parallel safe
+return case when (p_queue).deduplication_scope = 'messageGroup' then p_group_id else '' end;
+
 -- Claims deduplication ids for messages to send. Returns for each message, in order, the message id and the id (the
 -- sequence number) that its sender gets, and whether it is the first with its deduplication id and so has to be stored.
 -- A message without a message id claims nothing, and gets nulls.
@@ -25,38 +40,53 @@ language plpgsql
 set search_path = pg_catalog, pg_temp
 as $$
 declare
-  v_is_scoped_to_group constant boolean := (p_queue).deduplication_scope = 'messageGroup';
-  v_expires_at timestamptz := p_now + interval '5 minutes';
+  v_expires_at timestamptz := p_now + trunkline._deduplication_interval();
   v_earlier_message_ids uuid[];
   v_earlier_ids bigint[];
   v_claimed bigint;
 begin
-  select array_agg(known.message_id order by given.ordinality), array_agg(known.id order by given.ordinality)
-  into v_earlier_message_ids, v_earlier_ids
-  from unnest(p_deduplication_ids, p_group_ids, p_message_ids) with ordinality
-    as given (deduplication_id, group_id, message_id, ordinality)
-  left join lateral (
-    select earlier.message_id, earlier.id
+  -- Nearly always no id is known, which is much cheaper to find out.
+  perform
+  from (select unnest(p_deduplication_ids) as deduplication_id) as given
+  cross join lateral (
+    select
     from trunkline.deduplications as earlier
-    where earlier.queue_id = (p_queue).id
-      and earlier.deduplication_id = given.deduplication_id
-      and earlier.scope in ('', given.group_id)
-      and earlier.expires_at > p_now
-      and given.message_id is not null
-    order by earlier.scope desc
+    where earlier.queue_id = (p_queue).id and earlier.deduplication_id = given.deduplication_id
     limit 1
-  ) as known on true;
+  ) as known
+  limit 1;
+  if found then
+    select array_agg(known.message_id order by given.ordinality), array_agg(known.id order by given.ordinality)
+    into v_earlier_message_ids, v_earlier_ids
+    from unnest(p_deduplication_ids, p_group_ids, p_message_ids) with ordinality
+      as given (deduplication_id, group_id, message_id, ordinality)
+    left join lateral (
+      select earlier.message_id, earlier.id
+      from trunkline.deduplications as earlier
+      where earlier.queue_id = (p_queue).id
+        and earlier.deduplication_id = given.deduplication_id
+        and earlier.scope in ('', given.group_id)
+        and earlier.expires_at > p_now
+        and given.message_id is not null
+      order by earlier.scope desc
+      limit 1
+    ) as known on true;
+  end if;
 
   insert into trunkline.deduplications as known (
     queue_id, deduplication_id, scope, message_id, id, expires_at
   )
   select distinct on (given.deduplication_id, claimed.scope)
     (p_queue).id, given.deduplication_id, claimed.scope, given.message_id, given.id, v_expires_at
-  from unnest(p_deduplication_ids, p_group_ids, p_message_ids, p_ids, v_earlier_ids)
-    as given (deduplication_id, group_id, message_id, id, earlier_id)
-  cross join lateral (
-    select case when v_is_scoped_to_group then given.group_id else '' end as scope
-  ) as claimed
+  from (
+    select
+      unnest(p_deduplication_ids) as deduplication_id,
+      unnest(p_group_ids) as group_id,
+      unnest(p_message_ids) as message_id,
+      unnest(p_ids) as id,
+      unnest(v_earlier_ids) as earlier_id
+  ) as given
+  cross join lateral (select trunkline._deduplication_scope(p_queue, given.group_id) as scope) as claimed
   where given.earlier_id is null and given.message_id is not null
   order by given.deduplication_id, claimed.scope, given.id
   on conflict on constraint deduplications_pkey do update
@@ -84,7 +114,7 @@ begin
     from trunkline.deduplications as claimed
     where claimed.queue_id = (p_queue).id
       and claimed.deduplication_id = given.deduplication_id
-      and claimed.scope = case when v_is_scoped_to_group then given.group_id else '' end
+      and claimed.scope = trunkline._deduplication_scope(p_queue, given.group_id)
       and given.message_id is not null
     limit 1
   ) as known on true;
@@ -110,10 +140,10 @@ begin
   select
     (p_queue).id,
     given.deduplication_id,
-    case when (p_queue).deduplication_scope = 'messageGroup' then given.group_id else '' end,
+    trunkline._deduplication_scope(p_queue, given.group_id),
     given.message_id,
     given.id,
-    p_now + interval '5 minutes'
+    p_now + trunkline._deduplication_interval()
   from (
     select
       unnest(p_deduplication_ids) as deduplication_id,

@@ -1,6 +1,13 @@
 -- The two ways into a FIFO queue. Both take the send locks of the groups before sequence numbers are drawn, and hold
 -- them until commit, so a group's messages are in commit order. For a duplicate they return the ids of the first send.
 
+create or replace function trunkline._content_deduplication_id(p_body text)
+returns text
+language sql
+stable
+parallel safe
+return encode(sha256(convert_to(p_body, 'UTF8')), 'hex');
+
 -- Returns the deduplication ids, with the hash of the body in place of a missing one.
 create or replace function trunkline._content_deduplication_ids(p_batch trunkline.message_batch)
 returns text[]
@@ -10,7 +17,7 @@ set search_path = pg_catalog, pg_temp
 as $$
 begin
   return array(
-    select coalesce(given.deduplication_id, encode(sha256(convert_to(given.body, 'UTF8')), 'hex'))
+    select coalesce(given.deduplication_id, trunkline._content_deduplication_id(given.body))
     from (select unnest(p_batch.bodies) as body, unnest(p_batch.deduplication_ids) as deduplication_id) as given
   );
 end

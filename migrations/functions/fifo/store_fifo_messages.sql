@@ -14,7 +14,7 @@ set search_path = pg_catalog, pg_temp
 as $$
 declare
   v_now timestamptz;
-  -- Whether the row of a message's group is in use. Null: not known.
+  -- For each message, true if its group's row is in use, false if it is emptied, and null for _open_message_groups.
   v_is_in_use boolean[];
   v_numbered record;
   v_are_all_first boolean;
@@ -37,7 +37,11 @@ begin
   p_batch.message_ids := message_ids;
   -- Only a snapshot taken under the locks shows what others have changed.
   if current_setting('transaction_isolation') = 'read committed' then
-    v_is_in_use := v_numbered.are_in_use;
+    -- The server also reopens an emptied group that has earlier messages, which only _open_message_groups does.
+    v_is_in_use := case
+      when p_is_autocommit then array_replace(v_numbered.are_in_use, false, null)
+      else v_numbered.are_in_use
+    end;
     if p_is_autocommit and num_nulls(variadic message_ids) = 0 then
       v_are_all_first := trunkline._try_insert_deduplications(
         p_queue, p_batch.deduplication_ids, p_batch.group_ids, message_ids, ids, v_now
@@ -55,16 +59,34 @@ begin
     end if;
   end if;
 
-  if trunkline._insert_messages(p_queue, p_batch, v_now, ids) > 0 and (false = any (v_is_in_use)) is not false then
+  if trunkline._insert_messages(p_queue, p_batch, v_now, ids) = 0 then
+    return;
+  end if;
+  if num_nulls(variadic v_is_in_use) is distinct from 0 then
     perform trunkline._open_message_groups(
       p_queue, opened.groups, opened.ids, v_now + make_interval(secs => (p_queue).delay_seconds), p_is_autocommit, v_now
     )
     from (
       select array_agg(given.group_id) as groups, array_agg(given.id) as ids
       from unnest(p_batch.group_ids, ids, p_batch.message_ids, v_is_in_use) as given (group_id, id, message_id, is_in_use)
-      where given.message_id is not null and given.is_in_use is not true
+      where given.message_id is not null and given.is_in_use is null
     ) as opened
     where opened.ids is not null;
+  end if;
+  -- This comes last, because it locks rows in any order.
+  if false = any (v_is_in_use) then
+    v_ignored := trunkline._reopen_message_groups(
+      p_queue.id,
+      p_batch.group_ids,
+      array(
+        select case when given.message_id is not null and not given.is_in_use then given.id end
+        from (
+          select unnest(ids) as id, unnest(p_batch.message_ids) as message_id, unnest(v_is_in_use) as is_in_use
+        ) as given
+      ),
+      v_now + make_interval(secs => p_queue.delay_seconds),
+      v_now
+    );
   end if;
 end
 $$;

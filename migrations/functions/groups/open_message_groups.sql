@@ -128,3 +128,48 @@ begin
   end if;
 end
 $$;
+
+-- The usual case of _open_message_groups in one update: puts an empty row into use if a message just stored is the
+-- first of its group. Returns whether there was such a row. Null ids are ignored.
+--
+-- The caller holds the send locks under read committed, so no other message can appear in these groups. Locked rows are
+-- skipped, so the caller must pass a confirmed-empty one on to _open_message_groups. That waits, and could deadlock
+-- with a consumer if this had locked other rows out of order.
+create or replace function trunkline._reopen_message_groups(
+  p_queue_id bigint,
+  p_group_ids text[],
+  p_ids bigint[],
+  p_visible_at timestamptz,
+  p_now timestamptz
+)
+returns boolean
+language plpgsql
+set search_path = pg_catalog, pg_temp
+set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
+set enable_seqscan = off set enable_bitmapscan = off set enable_sort = off
+as $$
+begin
+  update trunkline.message_groups as known
+  set changed_at = p_now, head_id = sent.id, visible_at = p_visible_at, emptied_at = null, is_confirmed_empty = false
+  from (select unnest(p_group_ids) as group_id, unnest(p_ids) as id) as sent
+  cross join lateral (
+    select empty.ctid as tid
+    from trunkline.message_groups as empty
+    where empty.ctid = (
+        select latest.ctid
+        from trunkline.message_groups as latest
+        where latest.queue_id = p_queue_id and latest.group_id = sent.group_id
+        order by latest.changed_at desc
+        limit 1
+      )
+      and empty.queue_id + 0 = p_queue_id
+      and empty.emptied_at is not null
+      and sent.id = (
+        select head.id from trunkline._group_head(p_queue_id, sent.group_id, empty.head_id, '-infinity') as head
+      )
+    for update skip locked
+  ) as locked
+  where sent.id is not null and known.ctid = locked.tid and known.queue_id + 0 = p_queue_id;
+  return found;
+end
+$$;

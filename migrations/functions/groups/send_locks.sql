@@ -62,17 +62,23 @@ set search_path = pg_catalog, pg_temp
 as $$
 declare
   v_held bigint[] := trunkline._held_send_locks();
-  -- A transaction that waits for a held advisory lock has its row, so asking for that row would deadlock.
-  v_keys constant bigint[] := array(
-    select distinct hashtextextended(given.group_id, p_queue_id)
-    from (select unnest(p_group_ids) as group_id) as given
-    where hashtextextended(given.group_id, p_queue_id) <> all (v_held)
-    order by 1
-  );
+  v_keys bigint[];
   v_is_locked boolean := false;
   v_ignored text;
 begin
-  if v_keys = '{}' then
+  -- Held keys are left out: a transaction that waits for a held advisory lock has its row, so asking for that row would
+  -- deadlock. One group needs no query.
+  if array_dims(p_group_ids) = '[1:1]' then
+    v_keys := array[hashtextextended(p_group_ids[1], p_queue_id)];
+  else
+    v_keys := array(
+      select distinct hashtextextended(given.group_id, p_queue_id)
+      from (select unnest(p_group_ids) as group_id) as given
+      where hashtextextended(given.group_id, p_queue_id) <> all (v_held)
+      order by 1
+    );
+  end if;
+  if v_keys <@ v_held then
     return '{}';
   end if;
   v_held := array_remove(v_held, p_queue_id) || p_queue_id || v_keys;

@@ -31,6 +31,7 @@ set search_path = pg_catalog, pg_temp
 as $$
 declare
   v_queue trunkline.queues := trunkline._find_queue(p_queue_name, 'send');
+  v_ignored text;
 begin
   if coalesce(p_message_key, '') = '' then
     raise exception 'The request must contain the parameter MessageKey.' using errcode = 'TQ013';
@@ -42,7 +43,7 @@ begin
       using errcode = 'TQ012';
   end if;
 
-  perform pg_advisory_xact_lock_shared(trunkline._keyed_queue_lock(v_queue));
+  v_ignored := pg_advisory_xact_lock_shared(trunkline._keyed_queue_lock(v_queue));
   if current_setting('transaction_isolation') = 'read committed' then
     v_queue := trunkline._find_queue(p_queue_name, 'send');
   else

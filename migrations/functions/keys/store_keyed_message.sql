@@ -92,6 +92,8 @@ declare
   v_tid tid;
   v_visible_at timestamptz;
   v_is_preferred boolean;
+  -- An assignment is cheaper than `perform`.
+  v_ignored text;
 begin
   for v_waiting in select * from trunkline._keyed_messages(v_key) loop
     if v_waiting.sent_at > v_sent_after then
@@ -117,11 +119,13 @@ begin
     message_id := null;
   end if;
 
-  select * into v_message
-  from trunkline.messages as message
-  where message.queue_id = v_queue.id and message.id = v_newest_id
-  limit 1;
-  if found then
+  if v_newest_id is not null then
+    select * into v_message
+    from trunkline.messages as message
+    where message.queue_id = v_queue.id and message.id = v_newest_id
+    limit 1;
+  end if;
+  if v_message.id is not null then
     -- Lookups by message ID rely on rising ids, but a copied database can have a sequence that is behind.
     if v_id <= v_message.id then
       v_id := (trunkline._draw_ids_after(1, v_message.id))[1];
@@ -149,13 +153,23 @@ begin
   if v_tid is null then
     message_id := trunkline._message_id(gen_random_uuid(), v_queue.id, v_id);
     outcome := 'sent';
-    p_batch.message_ids := array[message_id];
-    p_batch.delays_seconds := array[least(v_delay_seconds, p_max_delay_seconds)];
-    perform trunkline._insert_messages(v_queue, p_batch, v_now, array[v_id], p_message_key => p_message_key);
+    v_visible_at := v_now + make_interval(secs => least(v_delay_seconds, p_max_delay_seconds));
+    if v_queue.has_noisy_groups then
+      v_is_preferred := trunkline._is_preferred(p_batch.group_ids[1], trunkline._noisy_groups(v_queue.id));
+    end if;
+    insert into trunkline.count_deltas (queue_id, added, removed) values (v_queue.id, 1, 0);
+    insert into trunkline.messages (
+      queue_id, id, visible_at, sent_at, message_id, sender_id, group_id, trace_header, attributes, is_preferred, body,
+      message_key
+    )
+    values (
+      v_queue.id, v_id, v_visible_at, v_now, message_id, v_queue.account_id, p_batch.group_ids[1],
+      p_batch.trace_headers[1], p_batch.attributes[1], v_is_preferred, p_batch.bodies[1], p_message_key
+    );
     v_key.first_sent_at := v_now;
     v_key.max_delay_seconds := p_max_delay_seconds;
     v_key.original_id := null;
-    perform trunkline._save_key(v_key, v_id, v_now + make_interval(secs => p_batch.delays_seconds[1]));
+    v_ignored := trunkline._save_key(v_key, v_id, v_visible_at);
     return;
   end if;
 

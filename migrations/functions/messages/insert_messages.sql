@@ -47,14 +47,13 @@ return trunkline._message_batch(
 -- p_ids are the row ids in the message IDs. Only earlier releases, whose message IDs are random, leave them out.
 --
 -- p_queue_ids names a queue for each message instead of p_queue. Then all messages need ids, delays and senders, and
--- only p_queue's noisy groups are known. p_message_key is for a batch of one.
+-- only p_queue's noisy groups are known.
 create or replace function trunkline._insert_messages(
   p_queue trunkline.queues,
   p_batch trunkline.message_batch,
   p_now timestamptz default null,
   p_ids bigint[] default null,
-  p_queue_ids bigint[] default null,
-  p_message_key text default null
+  p_queue_ids bigint[] default null
 )
 returns bigint
 language plpgsql
@@ -86,7 +85,7 @@ begin
 
   insert into trunkline.messages (
     queue_id, id, visible_at, sent_at, message_id, sender_id, group_id, deduplication_id, trace_header, attributes,
-    is_preferred, body, message_key
+    is_preferred, body
   )
   select
     coalesce(given.queue_id, p_queue.id),
@@ -100,8 +99,7 @@ begin
     given.trace_header,
     given.attributes,
     trunkline._is_preferred(given.group_id, v_noisy_groups),
-    given.body,
-    p_message_key
+    given.body
   from (
     select
       unnest(p_queue_ids) as queue_id,

@@ -203,3 +203,12 @@ begin
   return v_stored;
 end
 $$;
+
+-- As _is_usual_body, for the attributes of one message. They count for less than their size as jsonb, provided that
+-- the value is not compressed, as the result of _json_value never is.
+create or replace function trunkline._are_usual_attributes(p_attributes jsonb, p_body text, p_max_bytes integer)
+returns boolean
+language sql
+stable
+return trunkline._are_common_attributes(array[p_attributes])
+  and octet_length(p_body) + pg_column_size(p_attributes) <= p_max_bytes;

@@ -35,3 +35,23 @@ parallel safe
 begin atomic
   select length(p_text) between 1 and 128 and p_text !~ '[^!-~]';
 end;
+
+-- Single sends skip _accept_messages when this and the next function hold. They must accept nothing that it refuses.
+create or replace function trunkline._is_usual_body(p_body text, p_max_bytes integer)
+returns boolean
+language sql
+immutable
+parallel safe
+return octet_length(p_body) between 1 and p_max_bytes and not trunkline._has_forbidden_characters(p_body);
+
+-- Every standard queue allows a delay of 15 minutes.
+create or replace function trunkline._are_usual_options(p_delay_seconds bigint, p_group_id text, p_trace_header text)
+returns boolean
+language sql
+immutable
+parallel safe
+return (
+  p_delay_seconds between 0 and 900
+  and trunkline._is_message_identifier(p_group_id)
+  and p_trace_header <> '' and not trunkline._has_forbidden_characters(p_trace_header)
+) is not false;

@@ -16,12 +16,15 @@ language plpgsql
 security definer
 set search_path = pg_catalog, pg_temp
 as $$
-begin
-  return query
-  select * from trunkline._send_keyed_message(
+declare
+  v_sent constant record := trunkline._send_keyed_message(
     queue_name, message_key, message_body, on_conflict, delay_seconds, max_delay_seconds, message_attributes,
     message_group_id, trace_header
   );
+begin
+  message_id := v_sent.message_id;
+  outcome := v_sent.outcome;
+  return next;
 end
 $$;
 
@@ -42,12 +45,15 @@ language plpgsql
 security definer
 set search_path = pg_catalog, pg_temp
 as $$
-begin
-  return query
-  select * from trunkline._send_keyed_message(
+declare
+  v_sent constant record := trunkline._send_keyed_message(
     queue_name, message_key, message_body::text, on_conflict, delay_seconds, max_delay_seconds, message_attributes,
     message_group_id, trace_header
   );
+begin
+  message_id := v_sent.message_id;
+  outcome := v_sent.outcome;
+  return next;
 end
 $$;
 
@@ -68,12 +74,15 @@ language plpgsql
 security definer
 set search_path = pg_catalog, pg_temp
 as $$
-begin
-  return query
-  select * from trunkline._send_keyed_message(
+declare
+  v_sent constant record := trunkline._send_keyed_message(
     queue_name, message_key, message_body::text, on_conflict, delay_seconds, max_delay_seconds, message_attributes,
     message_group_id, trace_header
   );
+begin
+  message_id := v_sent.message_id;
+  outcome := v_sent.outcome;
+  return next;
 end
 $$;
 
@@ -95,13 +104,16 @@ set search_path = pg_catalog, pg_temp
 as $$
 declare
   v_queue constant trunkline.queues := trunkline._find_keyed_queue(p_queue_name, p_message_key);
+  v_attributes constant jsonb := case when p_attributes is not null then trunkline._json_value(p_attributes) end;
+  v_is_usual boolean := trunkline._is_usual_body(p_body, v_queue.maximum_message_size_bytes);
   v_batch trunkline.message_batch := trunkline._message_batch(
     array[p_body],
     p_delays_seconds => array[p_delay_seconds],
-    p_attributes => array[case when p_attributes is not null then trunkline._json_value(p_attributes) end],
+    p_attributes => array[v_attributes],
     p_group_ids => array[p_group_id],
     p_trace_headers => array[p_trace_header]
   );
+  v_sent record;
 begin
   if p_on_conflict not in ('keep', 'replace') then
     raise exception 'Value % for parameter OnConflict is invalid. Reason: It must be keep or replace.', p_on_conflict
@@ -111,11 +123,21 @@ begin
       p_max_delay_seconds
       using errcode = 'TQ012';
   end if;
-  v_batch.attributes := trunkline._accept_messages(v_queue, v_batch);
-  select * into message_id, outcome
-  from trunkline._store_keyed_message(
+  if num_nonnulls(p_delay_seconds, v_attributes, p_group_id, p_trace_header) > 0 then
+    v_is_usual := v_is_usual and trunkline._are_usual_options(p_delay_seconds, p_group_id, p_trace_header);
+    if v_attributes is not null then
+      v_is_usual := v_is_usual
+        and trunkline._are_usual_attributes(v_attributes, p_body, v_queue.maximum_message_size_bytes);
+    end if;
+  end if;
+  if v_is_usual is not true then
+    v_batch.attributes := trunkline._accept_messages(v_queue, v_batch);
+  end if;
+  v_sent := trunkline._store_keyed_message(
     v_queue, p_message_key, v_batch, (p_on_conflict = 'replace') is true, p_max_delay_seconds::integer
   );
+  message_id := v_sent.message_id;
+  outcome := v_sent.outcome;
 end
 $$;
 

@@ -1,7 +1,8 @@
 -- Validates and sends one message.
 --
--- Wrapping a message in arrays costs more than storing it, so this inserts the usual message itself. Everything else,
--- and with it every error, is left to _send_to_queue. test/sql/public/single-sends.test.ts checks that the two agree.
+-- Wrapping a message in arrays costs more than storing it, so the usual message is checked and stored without them.
+-- Everything else, and with it every error, is left to _send_to_queue. test/sql/public/single-sends.test.ts checks that
+-- the two agree.
 create or replace function trunkline._send_message(
   p_queue_name text,
   p_body text,
@@ -19,9 +20,8 @@ set plan_cache_mode = force_generic_plan
 as $$
 declare
   v_queue constant trunkline.queues := trunkline._find_queue(p_queue_name, 'send');
-  v_is_usual boolean := not (v_queue.is_fifo or v_queue.has_noisy_groups)
-    and octet_length(p_body) between 1 and v_queue.maximum_message_size_bytes
-    and not trunkline._has_forbidden_characters(p_body);
+  v_is_usual boolean := not v_queue.has_noisy_groups
+    and trunkline._is_usual_body(p_body, v_queue.maximum_message_size_bytes);
   v_attributes jsonb;
   v_transaction_id xid8;
   v_id bigint;
@@ -31,19 +31,13 @@ begin
   if num_nonnulls(p_delay_seconds, p_attributes, p_group_id, p_deduplication_id, p_trace_header) > 0 then
     if p_attributes is not null then
       v_attributes := trunkline._json_value(p_attributes);
-      -- Attributes count for less than their size as jsonb, and this copy of them is not compressed.
-      v_is_usual := v_is_usual and trunkline._are_common_attributes(array[v_attributes])
-        and octet_length(p_body) + pg_column_size(v_attributes) <= v_queue.maximum_message_size_bytes;
+      v_is_usual := v_is_usual
+        and trunkline._are_usual_attributes(v_attributes, p_body, v_queue.maximum_message_size_bytes);
     end if;
-    -- Every queue allows a delay of 15 minutes.
-    v_is_usual := v_is_usual and p_deduplication_id is null and (
-      p_delay_seconds between 0 and 900
-      and trunkline._is_message_identifier(p_group_id)
-      and p_trace_header <> '' and not trunkline._has_forbidden_characters(p_trace_header)
-    ) is not false;
+    v_is_usual := v_is_usual and trunkline._are_usual_options(p_delay_seconds, p_group_id, p_trace_header);
   end if;
 
-  if v_is_usual then
+  if v_is_usual and not v_queue.is_fifo and p_deduplication_id is null then
     -- The commit horizon requires this order: the transaction id, a write, the clock.
     v_transaction_id := pg_current_xact_id();
     insert into trunkline.count_deltas (queue_id, added, removed) values (v_queue.id, 1, 0);
@@ -58,6 +52,17 @@ begin
       message_id, v_queue.account_id, p_group_id, p_trace_header, v_attributes, p_body
     );
     return;
+  elsif v_is_usual and v_queue.is_fifo and p_group_id is not null and coalesce(p_delay_seconds, 0) = 0
+    and coalesce(trunkline._is_message_identifier(p_deduplication_id), v_queue.content_based_deduplication)
+  then
+    v_sent := trunkline._try_add_fifo_message(
+      v_queue, p_body, v_attributes, p_group_id, p_deduplication_id, p_trace_header
+    );
+    message_id := v_sent.message_id;
+    sequence_number := trunkline._sequence_number(v_sent.id);
+    if message_id is not null then
+      return;
+    end if;
   end if;
 
   v_sent := trunkline._send_to_queue(

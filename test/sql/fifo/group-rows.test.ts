@@ -14,8 +14,9 @@ import {
   receiveBodies,
   send,
   sendAll,
+  sendInSql,
 } from '../../support/fifo-calls.ts';
-import { openParty } from '../../support/sessions.ts';
+import { type Connection, openParty } from '../../support/sessions.ts';
 import { busy, handlesOf, queueWithHeadInFlight } from './interleavings.ts';
 
 const database = useDatabase();
@@ -25,6 +26,14 @@ describe('The row of a message group', () => {
   const callers = [
     { caller: 'the server', isAutocommit: true },
     { caller: 'an application', isAutocommit: false },
+  ];
+  const senders = [
+    { path: 'batch', sendOne: send },
+    {
+      path: 'single',
+      sendOne: (connection: Connection, queueId: string, group: string, deduplicationId: string) =>
+        sendInSql(connection, queueId, { group, deduplicationId }),
+    },
   ];
 
   it.each(callers)(
@@ -112,18 +121,23 @@ describe('The row of a message group', () => {
     expect(await receive(pool, queueId)).toEqual([]);
   });
 
-  it('does not delay a send for an emptied group that a consumer has locked', async () => {
-    const { queueId, head } = await queueWithHeadInFlight(pool, '1');
-    await deleteAll(pool, queueId, [head.receiptHandle]);
-    const ann = await openParty(database);
-    await ann.begin();
-    await ann.client.query('select from trunkline.message_groups where queue_id = $1 for update', [
-      queueId,
-    ]);
-    await send(pool, queueId, 'g', '2', { isAutocommit: true });
-    await ann.commit();
-    expect(await receiveBodies(pool, queueId)).toEqual(['2']);
-  });
+  it.each(senders)(
+    'does not delay a $path send for an emptied group that a consumer has locked',
+    async ({ sendOne }) => {
+      const { queueId, head } = await queueWithHeadInFlight(pool, '1');
+      await deleteAll(pool, queueId, [head.receiptHandle]);
+      const ann = await openParty(database);
+      await ann.begin();
+      await ann.client.query(
+        'select from trunkline.message_groups where queue_id = $1 for update',
+        [queueId],
+      );
+      await sendOne(pool, queueId, 'g', '2');
+      await send(pool, queueId, 'g', '3', { isAutocommit: true });
+      await ann.commit();
+      expect(await receiveBodies(pool, queueId)).toEqual(['2', '3']);
+    },
+  );
 
   /** Group g is emptied and has message 2, which was sent before and committed after. */
   async function queueWithEmptiedGroup() {
@@ -143,15 +157,18 @@ describe('The row of a message group', () => {
     expect(await receiveBodies(pool, queueId)).toEqual(['2']);
   });
 
-  it('gives consumers the messages of an emptied group while a send is open', async () => {
-    const queueId = await queueWithEmptiedGroup();
-    const bob = await openParty(database);
-    await bob.begin();
-    await send(bob.client, queueId, 'g', '3');
-    expect(await receiveBodies(pool, queueId)).toEqual(['2']);
-    await bob.commit();
-    expect(await receive(pool, queueId)).toEqual([]);
-  });
+  it.each(senders)(
+    'gives consumers the messages of an emptied group while a $path send is open',
+    async ({ sendOne }) => {
+      const queueId = await queueWithEmptiedGroup();
+      const bob = await openParty(database);
+      await bob.begin();
+      await sendOne(bob.client, queueId, 'g', '3');
+      expect(await receiveBodies(pool, queueId)).toEqual(['2']);
+      await bob.commit();
+      expect(await receive(pool, queueId)).toEqual([]);
+    },
+  );
 
   it('receives from an emptied group with a message on a busy queue', async () => {
     const queueId = await queueWithEmptiedGroup();
@@ -174,6 +191,26 @@ describe('The row of a message group', () => {
     expect(await receiveBodies(pool, queueId)).toEqual(['2']);
   });
 
+  it('reopens the empty groups of a batch at their first messages, but not for a duplicate', async () => {
+    const queueId = await createFifoQueue(pool);
+    const messages = (...ids: string[]) =>
+      ids.map((id) => ({ group: id.charAt(0), deduplicationId: id }));
+    await sendAll(pool, queueId, messages('a1', 'b1', 'c1', 'd1'));
+    const handles = handlesOf(await receive(pool, queueId));
+    await deleteAll(pool, queueId, handles.slice(0, 3));
+    await deleteAll(pool, queueId, handles.slice(3), { isAutocommit: true });
+    await sendAll(pool, queueId, messages('b2', 'a1', 'a2', 'c1', 'b3', 'd2', 'e1'));
+    expect(await groupRows(pool, queueId)).toEqual({
+      a: 'in use',
+      b: 'in use',
+      c: 'emptied',
+      d: 'in use',
+      e: 'in use',
+    });
+    const bodies = await receiveBodies(pool, queueId);
+    expect(bodies.sort()).toEqual(['a2', 'b2', 'b3', 'd2', 'e1']);
+  });
+
   it('uses a group that is confirmed empty again for a send, in order', async () => {
     const { queueId, head } = await queueWithHeadInFlight(pool, '1');
     await deleteAll(pool, queueId, [head.receiptHandle], { isAutocommit: true });
@@ -183,9 +220,11 @@ describe('The row of a message group', () => {
     expect(await receiveBodies(pool, queueId)).toEqual(['2', '3']);
   });
 
-  it.each(['commits', 'rolls back'] as const)(
-    'gives consumers the message of an empty group while a second deletion of its last message %s',
-    async (end) => {
+  it.each(
+    senders.flatMap((sender) => ['commits', 'rolls back'].map((end) => ({ ...sender, end }))),
+  )(
+    'gives consumers a $path send to an empty group while a second deletion of its last message $end',
+    async ({ sendOne, end }) => {
       const { queueId, head } = await queueWithHeadInFlight(pool, '1');
       const [ann, bob, eve] = [
         await openParty(database),
@@ -203,7 +242,7 @@ describe('The row of a message group', () => {
       await expect(send(pool, queueId, 'g', '2', { isAutocommit: true })).rejects.toMatchObject({
         code: '55P03',
       });
-      const sent = send(eve.client, queueId, 'g', '2');
+      const sent = sendOne(eve.client, queueId, 'g', '2');
       await eve.untilBlocked();
       await (end === 'commits' ? bob.commit() : bob.rollback());
       await sent;

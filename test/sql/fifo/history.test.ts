@@ -16,6 +16,7 @@ import {
   receive,
   type Sent,
   sendAll,
+  sendInSql,
 } from '../../support/fifo-calls.ts';
 import { runLength } from '../../support/run-length.ts';
 import type { Connection } from '../../support/sessions.ts';
@@ -91,7 +92,11 @@ class Recorder {
       } else {
         await client.query('begin');
         for (const message of messages) {
-          sent.push(...(await sendAll(client, this.queueId, [message])));
+          if (chance(0.5)) {
+            sent.push(await sendInSql(client, this.queueId, message));
+          } else {
+            sent.push(...(await sendAll(client, this.queueId, [message])));
+          }
           await sleep(Math.random() * 10);
         }
         isCommitted = chance(0.7);

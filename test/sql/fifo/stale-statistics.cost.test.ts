@@ -91,3 +91,36 @@ it.each([
     expect(pages).toBeLessThan(500);
   },
 );
+
+it.each([1, 10])(
+  'reopens %s of many emptied groups, with statistics of empty tables',
+  async (count) => {
+    const queueName = `reopened-${count}.fifo`;
+    const sender = await openSession(database);
+    const tables = 'trunkline.messages, trunkline.message_groups, trunkline.deduplications';
+    await sender.query(`truncate ${tables}`);
+    await sender.query(`vacuum (analyze) ${tables}`);
+    await sender.query(`select trunkline.create_queue($1, '{"FifoQueue": "true"}')`, [queueName]);
+    const sendToGroups = `trunkline.send_message_batch(
+    $1, array_fill('body'::text, array[$2::integer]), null, null,
+    array(select ($3::integer + number)::text from generate_series(1, $2) as number),
+    array(select gen_random_uuid()::text from generate_series(1, $2))
+  )`;
+    const emptyGroups = `with removed as (delete from trunkline.messages where group_id::integer <= $1)
+    update trunkline.message_groups set emptied_at = clock_timestamp() where group_id::integer <= $1`;
+    // The first two sends make the plans while the tables are small.
+    await sender.query(`select from ${sendToGroups}`, [queueName, count, 0]);
+    await sender.query(emptyGroups, [10]);
+    await sender.query(`select from ${sendToGroups}`, [queueName, count, 0]);
+    await pool.query(`select from ${sendToGroups}`, [queueName, 30_000, 10]);
+    await pool.query(emptyGroups, [15_000]);
+
+    expect(await pagesOf(sender, sendToGroups, [queueName, count, 9_000])).toBeLessThan(
+      60 + 60 * count,
+    );
+    const { rows } = await pool.query(
+      'select count(*)::integer from trunkline.message_groups where emptied_at is null and group_id::integer <= 15000',
+    );
+    expect(rows).toEqual([{ count }]);
+  },
+);

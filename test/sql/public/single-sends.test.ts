@@ -38,13 +38,16 @@ const anyMessage = fc.tuple(
 );
 
 const single = 'send_message($1, $2::text, $3::bigint, $4::jsonb, $5, $6, $7)';
+const keyed = `send_keyed_message(
+  $1, gen_random_uuid()::text, $2::text, 'keep', $3::bigint, null, $4::jsonb, $5, coalesce($6, $7)
+)`;
 const types = ['text', 'bigint', 'jsonb', 'text', 'text', 'text'];
 const batchOf = (count: number) =>
   `send_message_batch($1, ${types.map((type, index) => `array_fill($${index + 2}::${type}, '{${count}}')`)})`;
 
 /** Returns the error, or what was stored for the first message. */
 async function outcomeOf(call: string, queueName: string, values: unknown[]): Promise<unknown> {
-  let sent: { message_id: string; sequence_number: string | null };
+  let sent: { message_id: string; sequence_number?: string | null };
   try {
     [sent] = (await pool.query(`select * from trunkline.${call}`, [queueName, ...values])).rows;
   } catch (error) {
@@ -52,12 +55,13 @@ async function outcomeOf(call: string, queueName: string, values: unknown[]): Pr
     return { code, message, hint };
   }
   const { rows } = await pool.query(
-    `select to_jsonb(message) - '{id, message_id, sent_at, visible_at}'::text[] as row,
-      (visible_at - sent_at)::text as delay, trunkline._embedded_row_id(message_id) = id as has_its_id
+    `select to_jsonb(message) - '{queue_id, id, message_id, sent_at, visible_at, message_key}'::text[] as row,
+      (visible_at - sent_at)::text as delay, trunkline._embedded_row_id(message_id) = id as has_its_id,
+      trunkline._sequence_number(id) = $2 as has_its_number
     from trunkline.messages as message where message_id = $1`,
-    [sent.message_id],
+    [sent.message_id, sent.sequence_number],
   );
-  return { rows, sequenceNumber: sent.sequence_number };
+  return { rows };
 }
 
 it.each([false, true])(
@@ -78,7 +82,13 @@ it.each([false, true])(
         const expected = await outcomeOf(batchOf(2), queueName, values);
         expect(await outcomeOf(single, queueName, values)).toEqual(expected);
         expect(await outcomeOf(batchOf(1), queueName, values)).toEqual(expected);
-        accepted += Object.hasOwn(expected as object, 'rows') ? 4 : 0;
+        const isAccepted = Object.hasOwn(expected as object, 'rows');
+        accepted += isAccepted ? 4 : 0;
+        // A keyed send takes no deduplication ID.
+        if (values[4] === null) {
+          expect(await outcomeOf(keyed, queueName, values)).toEqual(expected);
+          accepted += isAccepted ? 1 : 0;
+        }
       }),
       { numRuns: isNoisy ? 40 : runLength({ quick: 200, full: 3_000 }) },
     );
@@ -88,6 +98,112 @@ it.each([false, true])(
     );
     expect(accepted).toBeGreaterThan(0);
     expect(Number(rows[0].stored)).toBe(accepted);
+  },
+);
+
+it.each([false, true])(
+  'treats one FIFO message like a batch; content-based deduplication: %s',
+  { timeout: 600_000 },
+  async (isContentBased) => {
+    // Each queue gets the same steps. The second message of the batch is a duplicate of the first.
+    const calls = [batchOf(2), single, batchOf(1)];
+    const attributes = {
+      FifoQueue: true,
+      ContentBasedDeduplication: isContentBased,
+      MaximumMessageSize: 1_024,
+      DelaySeconds: isContentBased ? 0 : 900,
+    };
+    const anyFifoMessage = fc
+      .tuple(
+        fc.oneof(
+          anyMessage,
+          fc.constantFrom(...['a', 'b'].map((body) => [body, 0, null, null, null, null])),
+        ),
+        mostly([null, 0], [1, -1]),
+        mostly(['g', 'h'], [null, '', 'two words']),
+        mostly([null, 'a', 'b', 'c', 'd', 'e', 'f'], ['', 'x'.repeat(129)]),
+      )
+      .map(([[body, , attributes, , , trace], delay, group, id]) => [
+        body,
+        delay,
+        attributes,
+        group,
+        id,
+        trace,
+      ]);
+    const ofQueue = 'queue_id = (select id from trunkline.queues where name = $1)';
+    const anyStep = fc.oneof(
+      { weight: 3, arbitrary: anyFifoMessage },
+      {
+        weight: 1,
+        arbitrary: fc.constantFrom(
+          'drain',
+          'drain',
+          `update trunkline.message_groups set is_confirmed_empty = emptied_at is not null where ${ofQueue}`,
+          `update trunkline.deduplications set expires_at = now() where ${ofQueue}`,
+          `select trunkline.set_queue_attributes($1, '{"DeduplicationScope": "queue"}')`,
+          `select trunkline.set_queue_attributes($1, '{"DeduplicationScope": "messageGroup"}')`,
+        ),
+      },
+    );
+    const drain = `select trunkline.delete_message_batch($1, array(
+      select receipt_handle
+      from trunkline._receive_messages(trunkline._find_queue($1, 'any'), 10, 30, 120000, now() + interval '900 seconds')
+      where message_id is not null
+    ))`;
+
+    async function perform(step: string | unknown[], call: string, queueName: string) {
+      let outcome: unknown;
+      if (typeof step !== 'string') {
+        outcome = await outcomeOf(call, queueName, step);
+      } else {
+        await pool.query(step === 'drain' ? drain : step, [queueName]);
+      }
+      const { rows } = await pool.query(
+        `select
+          (select sum(added) from trunkline.count_deltas where ${ofQueue}) as added,
+          array(select body from trunkline.messages where ${ofQueue} order by id) as bodies,
+          array(
+            select row(deduplication_id, scope, expires_at - sent_at)::text
+            from trunkline.deduplications as known
+            left join (select id, sent_at from trunkline.messages) as message using (id)
+            where ${ofQueue} and expires_at > now() order by 1
+          ) as deduplications,
+          array(
+            select row(group_id, emptied_at is null, is_confirmed_empty, (
+              select array[id = head_id, visible_at = known.visible_at]
+              from trunkline.messages where queue_id = known.queue_id and group_id = known.group_id
+              order by id limit 1
+            ))::text
+            from trunkline.message_groups as known where ${ofQueue} order by 1
+          ) as groups`,
+        [queueName],
+      );
+      return { outcome, ...rows[0] };
+    }
+
+    let reopened = 0;
+    await fc.assert(
+      fc.asyncProperty(
+        fc.noBias(fc.array(anyStep, { minLength: 30, maxLength: 30 })),
+        async (steps) => {
+          const queueNames = await Promise.all(calls.map(() => createQueue(pool, attributes)));
+          let empty = 0;
+          for (const step of steps) {
+            const states = [];
+            for (const [index, call] of calls.entries()) {
+              states.push(await perform(step, call, String(queueNames[index])));
+            }
+            expect(states.slice(1)).toEqual([states[0], states[0]]);
+            const stillEmpty = states[0].groups.filter((row: string) => /^\(.,f/.test(row)).length;
+            reopened += stillEmpty < empty ? 1 : 0;
+            empty = stillEmpty;
+          }
+        },
+      ),
+      { numRuns: runLength({ quick: 8, full: 50 }), endOnFailure: true },
+    );
+    expect(reopened).toBeGreaterThan(0);
   },
 );
 
