@@ -58,7 +58,6 @@ it('selects from a sequence only where a value that is 32 too high does no harm'
   expect(filesThat(({ text }) => /\blast_value\b/.test(text)).sort()).toEqual([
     '0033_message_status.sql',
     'functions/counts/catch_up_sequences.sql',
-    'functions/groups/first_unseen_id.sql',
     'functions/messages/message_ids.sql',
   ]);
 });

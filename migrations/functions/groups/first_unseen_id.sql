@@ -68,8 +68,7 @@ begin
   perform pg_advisory_xact_lock(hashtext('trunkline'), hashtext('raise message ids'));
   -- Others draw ids meanwhile, but never so many.
   perform setval('trunkline.messages_id_seq', p_last_id + 1000000)
-  from trunkline.messages_id_seq as present
-  where present.last_value <= p_last_id;
+  where pg_sequence_last_value('trunkline.messages_id_seq') <= p_last_id;
   return trunkline._draw_sequence_numbers(p_count);
 end
 $$;
