@@ -225,7 +225,7 @@ begin
     as entry
   cross join lateral trunkline._look_for_message(queue, p_message_id, entry.id, entry.id, v_now) as traced
   where queue.archive_id is not null
-    and (queue.purged_at is not null or queue.forwards_to is not null)
+    and num_nonnulls(queue.purged_at, queue.forwards_to, queue.previous_home) > 0
     and not starts_with(queue.account_id, '/')
     and entry.message_id = p_message_id
   limit 1;
