@@ -53,7 +53,7 @@ begin
   if (p_queue).is_fifo then
     v_dead_letter_queue := trunkline._take_detour(v_dead_letter_queue, false);
     perform trunkline._take_send_locks(v_dead_letter_queue.id, array[v_message.group_id], false);
-    v_ids := (trunkline._number_messages(v_dead_letter_queue.id, array[v_message.group_id])).ids;
+    v_ids := trunkline._number_dead_letters(v_dead_letter_queue.id, array[v_message.group_id], v_handle.id);
   end if;
   -- Read after the rows are locked, so after the transaction has its id. The commit horizon rests on that order.
   v_now := coalesce(p_now, clock_timestamp());

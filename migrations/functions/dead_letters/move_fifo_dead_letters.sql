@@ -55,6 +55,7 @@ declare
   -- The messages that move.
   v_tids tid[];
   v_group_ids text[];
+  v_last_id bigint;
   v_ids bigint[];
   v_left trunkline.locked_group[];
 begin
@@ -177,8 +178,9 @@ begin
     array(
       select examined.group_id from examined where examined.is_moving order by examined.ordinality, examined.id
     ),
-    (select coalesce(sum(examined.bytes), 0) from examined where examined.is_moving)
-  into groups, until_ids, passed_over, v_left, visible_from, has_more, v_tids, v_group_ids, moved_bytes
+    (select coalesce(sum(examined.bytes), 0) from examined where examined.is_moving),
+    (select max(examined.id) from examined where examined.is_moving)
+  into groups, until_ids, passed_over, v_left, visible_from, has_more, v_tids, v_group_ids, moved_bytes, v_last_id
   from listed;
 
   moved := cardinality(v_tids);
@@ -190,7 +192,7 @@ begin
   -- order.
   v_now := coalesce(p_now, clock_timestamp());
   -- Numbers are drawn in order, and under the send locks.
-  v_ids := (trunkline._number_messages(v_dead_letter_queue.id, v_group_ids)).ids;
+  v_ids := trunkline._number_dead_letters(v_dead_letter_queue.id, v_group_ids, v_last_id);
   perform trunkline._move_messages(p_queue, v_dead_letter_queue, v_tids, v_ids, false, v_now);
   perform trunkline._open_message_groups(v_dead_letter_queue, v_group_ids, v_ids, v_now, p_is_autocommit, v_now);
   perform trunkline._refresh_message_groups(p_queue, v_left, p_is_autocommit, v_now);

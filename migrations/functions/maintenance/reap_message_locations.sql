@@ -38,6 +38,10 @@ begin
         or (select true from trunkline.messages where queue_id = queue.id and id = due.id limit 1)
         or (select true from trunkline.messages where queue_id = queue.detour_id and id = due.id limit 1)
         or (select true from trunkline.archive_entries where archive_id = queue.archive_id and id = due.id limit 1)
+        -- A transaction that has not seen a purge can still delete the message, which archives it.
+        or queue.archive_id is not null and (queue.account_id, queue.name) in (
+          select tombstone.account_id, tombstone.name from trunkline.queue_tombstones as tombstone where not is_reaped
+        )
         as is_needed
     from trunkline.queues as queue
     where queue.account_id = due.account_id and queue.name = due.queue_name

@@ -194,6 +194,32 @@ describe.each([false, true])('with isFifo %s', (isFifo) => {
     await expectEverywhere('deleted');
   });
 
+  it('finds an archived dead letter whose delete was open during a purge', async () => {
+    const { queue, dead } = await createArchivedPair(pool, { isFifo, maxReceiveCount: 1 });
+    const [deleted, purged] = [await sendTo(queue), await sendTo(queue)];
+    await failNext(pool, queue, 'a');
+    await failNext(pool, queue, 'a');
+    const { receipt_handle } = await receiveOne(pool, dead);
+    const session = await openSession(database);
+    await session.query('begin');
+    await deleteMessage(session, dead, receipt_handle);
+    await pool.query('select trunkline.purge_queue($1)', [dead]);
+    await reapLocations(pool);
+    await session.query('commit');
+    expect([await stateOf(queue, deleted), await stateOf(queue, purged)]).toEqual([
+      'deleted',
+      'gone',
+    ]);
+
+    let removed: string;
+    do {
+      removed = await value('trunkline._reap_queue_tombstones(100)');
+    } while (removed !== '0');
+    await reapLocations(pool);
+    const located = `array(select message_id from trunkline.message_locations where queue_name = $1)`;
+    expect(await value(located, dead)).toEqual([deleted]);
+  });
+
   it('says that a dead letter has left for another database after the policy has changed', async () => {
     const { queue, dead } = await createArchivedPair(pool, { isFifo, maxReceiveCount: 1 });
     const id = await sendTo(queue);
@@ -366,6 +392,36 @@ it('follows a keyed message while a copied sequence is behind', async () => {
   await other.pool.query(replace);
   expect((await statusOf(other.pool, 'copied', id)).state).toBe('delayed');
 });
+
+it.each(['a failure', 'a receive'])(
+  'follows a FIFO dead letter that %s moves on while a copied sequence is behind',
+  async (cause) => {
+    const kind = { isFifo: true, maxReceiveCount: 1 };
+    const { queue: second, dead: third } = await createArchivedPair(other.pool, kind);
+    const { queue } = await createArchivedPair(other.pool, kind);
+    await setPolicy(other.pool, queue, redrivePolicy(second, 1));
+    const advance = (count: number) =>
+      other.pool.query(
+        `select setval('trunkline.messages_id_seq', nextval('trunkline.messages_id_seq') + $1)`,
+        [count],
+      );
+    await advance(1000);
+    const { message_id: id } = await send(other.pool, queue, 'a', { message_group_id: 'g' });
+    await failNext(other.pool, queue, 'a');
+    await advance(-500);
+    if (cause === 'a failure') {
+      await failNext(other.pool, second, 'b');
+    } else {
+      await other.pool.query('select trunkline.receive_message($1, 1, 0)', [second]);
+      await other.pool.query('select trunkline.receive_message($1, 1, 0)', [second]);
+    }
+    expect(await statusOf(other.pool, queue, id)).toMatchObject({
+      state: 'dead_lettered',
+      dead_letter_queue_name: third,
+    });
+    expect((await receiveOne(other.pool, third)).message_id).toBe(id);
+  },
+);
 
 it('answers a sender, and shows errors only with peek on the queue that has the message', async () => {
   const { queue, dead } = await createArchivedPair(pool);
