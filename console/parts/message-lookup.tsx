@@ -46,7 +46,7 @@ function describe({ found, isComplete }: MessageLocation): string {
       : 'The message was not found, but the search was incomplete: a database is down, or the ID is too old for a direct lookup. Search on the page of its queue.';
   }
   const { queueName, isArchived, otherDatabase } = found;
-  const state = stateNames[found.state].toLowerCase();
+  const state = found.isRetrying ? 'retrying' : stateNames[found.state].toLowerCase();
   const place = isArchived
     ? `The message was ${state}, and is in the archive of ${queueName}.`
     : `The message is ${state} in ${queueName}.`;

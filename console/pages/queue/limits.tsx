@@ -11,6 +11,10 @@ import type { TabProps } from './tab.ts';
 const unitSeconds = { second: 1, minute: 60, hour: 3600 };
 type Unit = keyof typeof unitSeconds;
 
+/** The database checks these too, but its errors name SQL arguments and give rates per second. */
+const highestLimit = 1_000_000;
+const lowestPerSecond = 0.00001;
+
 /** Returns a rate in the unit in which it reads best. */
 function toUnit(perSecond: number): { count: number; unit: Unit } {
   const slowUnit = perSecond * 60 >= 1 ? 'minute' : 'hour';
@@ -66,7 +70,9 @@ export function LimitsForm({ queue }: TabProps) {
   const changes = {
     ...(inFlight !== saved.inFlight && { maxInFlight: inFlight === '' ? null : Number(inFlight) }),
     ...((rate !== saved.rate || (rate !== '' && unit !== saved.unit)) && {
-      maxPerSecond: rate === '' ? null : Number(rate) / unitSeconds[unit],
+      // The division can round the lowest rate down.
+      maxPerSecond:
+        rate === '' ? null : Math.max(Number(rate) / unitSeconds[unit], lowestPerSecond),
     }),
   };
   // Another user's change must show, but not replace what somebody is typing.
@@ -99,6 +105,7 @@ export function LimitsForm({ queue }: TabProps) {
             label="Messages in flight, at most"
             type="number"
             min={1}
+            max={highestLimit}
             value={inFlight}
             onInput={(event) => setValues({ ...values, inFlight: event.currentTarget.value })}
             hint="Across all consumers. Empty: no limit."
@@ -107,7 +114,8 @@ export function LimitsForm({ queue }: TabProps) {
             <Field
               label="Messages received, at most"
               type="number"
-              min={0}
+              min={Number((lowestPerSecond * unitSeconds[unit]).toPrecision(7))}
+              max={highestLimit * unitSeconds[unit]}
               step="any"
               value={rate}
               onInput={(event) => setValues({ ...values, rate: event.currentTarget.value })}

@@ -45,7 +45,7 @@ export function ScheduleEditor({ schedule, onWarnings, onClose }: EditorProps) {
   const opened = useRef<Record<string, unknown>>({});
 
   async function save(form: FormData): Promise<void> {
-    const name = schedule?.name ?? String(form.get('scheduleName'));
+    const name = schedule?.name ?? String(form.get('scheduleName')).trim();
     const fields = Object.entries(readForm(form)).filter(([field, value]) =>
       schedule
         ? JSON.stringify(value) !== JSON.stringify(opened.current[field] ?? '')
@@ -81,7 +81,15 @@ export function ScheduleEditor({ schedule, onWarnings, onClose }: EditorProps) {
       onSubmit={save}
     >
       {!schedule && (
-        <Field label="Schedule name" name="scheduleName" required autofocus maxLength={256} />
+        <Field
+          label="Schedule name"
+          name="scheduleName"
+          required
+          autofocus
+          maxLength={256}
+          pattern=".*\S.*"
+          title="A name needs more than spaces."
+        />
       )}
       {error && <Failure error={error} />}
       <Loading data={initial} error={error} />

@@ -19,13 +19,13 @@ export async function locateMessage(
     if (found?.accountId !== access.accountId) {
       continue;
     }
-    const { accountId, queueName, state, isArchived } = found;
+    const { accountId, queueName, state, isRetrying, isArchived } = found;
     const queue = await databases.findQueue({ accountId, name: queueName });
     if (queue !== undefined && isAllowed(access, 'ReceiveMessage', queue)) {
       const otherDatabase = database === queue.home.name ? null : database;
       // During a transfer, both databases have the message.
       if (best === null || otherDatabase === null) {
-        best = { queueName, state, isArchived, otherDatabase };
+        best = { queueName, state, isRetrying, isArchived, otherDatabase };
       }
     }
   }

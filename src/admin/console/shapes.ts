@@ -244,6 +244,8 @@ export const messageLocation = Type.Object({
     Type.Object({
       queueName: Type.String(),
       state: message.properties.state,
+      /** Whether it has failed and waits for its next attempt. Its state is `in_flight` then. */
+      isRetrying: Type.Boolean(),
       isArchived: Type.Boolean(),
       /** The database that has the message, if that is not its queue's. The queue's own routes do not show it then. */
       otherDatabase: nullable(Type.String()),

@@ -7,6 +7,7 @@ interface MessageSearchResult {
     accountId: string;
     queueName: string;
     state: StoredMessage['state'];
+    isRetrying: boolean;
     isArchived: boolean;
   } | null;
   /** False if the ID is from before 0.8.0 and the database has too many messages to read them all. */
@@ -24,6 +25,7 @@ export async function findMessage(
         'accountId', (message).account_id,
         'queueName', (message).queue_name,
         'state', (message).state,
+        'isRetrying', (message).retry_at is not null,
         'isArchived', (message).archived_at is not null
       ) end as found,
       is_complete as "isComplete"

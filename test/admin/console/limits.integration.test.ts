@@ -45,6 +45,25 @@ it.skipIf(!hasBrowser)("shows another user's change, and keeps what is being typ
   await page.getByText('Limited to 7 in flight and 100 per minute.').waitFor();
 });
 
+it.skipIf(!hasBrowser)('checks the range of a limit in its own field and unit', async () => {
+  await createQueue(pool, 'fax');
+  const page = await browser.open(`${await consoleUrl(database)}queues/fax/settings`);
+  await page.getByLabel('Per', { exact: true }).selectOption('hour');
+  const invalid = page.locator('form', { hasText: 'Save limits' }).locator('input:invalid');
+  for (const [label, wrong, right] of [
+    ['Messages in flight, at most', '1000001', '1000000'],
+    ['Messages received, at most', '3600000001', '3600000000'],
+    ['Messages received, at most', '0', '0.036'],
+  ] as const) {
+    await page.getByLabel(label).fill(wrong);
+    expect(await invalid.count(), wrong).toBe(1);
+    await page.getByLabel(label).fill(right);
+    expect(await invalid.count(), right).toBe(0);
+  }
+  await page.getByRole('button', { name: 'Save limits' }).click();
+  await page.getByText('Limited to 1,000,000 in flight and 0.036 per hour.').waitFor();
+});
+
 it('keeps an omitted limit, and removes one only for null', async () => {
   await createQueue(pool, 'sms');
   const call = await openConsole(database);

@@ -50,6 +50,18 @@ it.runIf(hasBrowser)('finds a dead letter by its ID, and shows its attempts', as
   await expectNoBarriers(page);
 });
 
+it.runIf(hasBrowser)('says that a message which waits for its retry is retrying', async () => {
+  await createQueue(pool, 'push');
+  const { message_id: id } = await send(pool, 'push', 'hello');
+  await pool.query(
+    `select trunkline.fail_message('push', receipt_handle, 'Timeout', 600) from trunkline.receive_message('push')`,
+  );
+  const page = await browser.open(await consoleUrl(database));
+  await page.getByRole('button', { name: 'Find a queue or message' }).click();
+  await page.getByRole('combobox').fill(id);
+  await page.getByText('The message is retrying in push.').waitFor();
+});
+
 it('finds a message only for a key that may receive from its queue', async () => {
   await createQueue(pool, 'orders');
   const { message_id: id } = await send(pool, 'orders', 'secret');

@@ -47,7 +47,9 @@ it.runIf(hasBrowser)('creates a schedule, and edits only the changed fields', as
   const stored = async () =>
     (await database.pool.query(`select * from trunkline.schedules where name = 'digest'`)).rows[0];
   await page.getByRole('button', { name: 'Create a schedule' }).click();
-  await fill('Schedule name', 'digest');
+  await fill('Schedule name', ' ');
+  expect(await dialog.locator('[name=scheduleName]:invalid').count()).toBe(1);
+  await fill('Schedule name', ' digest ');
   await fill('Queue', 'mail');
   await fill('Body', 'run');
   await fill('Cron expression', '0 25 * * *');
