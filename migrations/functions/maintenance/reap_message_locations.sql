@@ -13,6 +13,13 @@ set enable_seqscan = off set enable_bitmapscan = off set enable_sort = off
 as $$
 declare
   v_now constant timestamptz := coalesce(p_now, clock_timestamp());
+  -- The tombstones have no index by name, so they are read once.
+  v_purged_ids constant jsonb := (
+    select jsonb_object_agg(purged.name, purged.ids)
+    from (
+      select name, jsonb_agg(queue_id) as ids from trunkline.queue_tombstones where not is_reaped group by name
+    ) as purged
+  );
   v_due record;
 begin
   select
@@ -39,8 +46,12 @@ begin
         or (select true from trunkline.messages where queue_id = queue.detour_id and id = due.id limit 1)
         or (select true from trunkline.archive_entries where archive_id = queue.archive_id and id = due.id limit 1)
         -- A transaction that has not seen a purge can still delete the message, which archives it.
-        or queue.archive_id is not null and (queue.account_id, queue.name) in (
-          select tombstone.account_id, tombstone.name from trunkline.queue_tombstones as tombstone where not is_reaped
+        or queue.archive_id is not null and exists (
+          select
+          from jsonb_array_elements(v_purged_ids -> queue.name) as purged (queue_id)
+          cross join lateral (
+            select from trunkline.messages where queue_id = purged.queue_id::bigint and id = due.id limit 1
+          ) as message
         )
         as is_needed
     from trunkline.queues as queue
