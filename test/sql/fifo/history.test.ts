@@ -144,6 +144,12 @@ class Recorder {
       limit: pick([1, 2, 5, 10, 10]),
       visibilityTimeoutSeconds: timeoutSeconds,
       attemptId,
+    }).catch((error) => {
+      // On a busy machine, a repeat can come after the messages have timed out and gone to another consumer.
+      if (error instanceof DatabaseError && error.code === 'TQ005') {
+        return [];
+      }
+      throw error;
     });
     if (!isKept) {
       await sleep(Math.random() * 30);
@@ -297,6 +303,8 @@ it('keeps every guarantee among many senders and receivers', {
       return client;
     }),
   );
+  const hasEnoughCalls = () =>
+    Object.values(recorder.history).every((calls) => calls.length > seconds);
   try {
     const sending = clients
       .slice(0, senders)
@@ -304,6 +312,11 @@ it('keeps every guarantee among many senders and receivers', {
     const receiving = clients.slice(senders).map((client) => receiveUntilOver(recorder, client));
     const background = [...receiving, maintainUntilOver(recorder)];
     await sleep(seconds * 1_000);
+    // A busy machine needs longer.
+    const lastCallMs = performance.now() + receiveRestMs / 2;
+    while (!hasEnoughCalls() && performance.now() < lastCallMs) {
+      await sleep(50);
+    }
     recorder.areSendersDone = true;
     await Promise.all(sending);
     const deadlineMs = performance.now() + receiveRestMs;
@@ -324,9 +337,5 @@ it('keeps every guarantee among many senders and receivers', {
     inFlight: 0,
     delayed: 0,
   });
-  // Enough happened to judge by.
-  const { sends, receives, deletions, changes } = recorder.history;
-  for (const calls of [sends, receives, deletions, changes]) {
-    expect(calls.length).toBeGreaterThan(seconds);
-  }
+  expect(hasEnoughCalls()).toBe(true);
 });
