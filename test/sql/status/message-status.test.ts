@@ -342,10 +342,13 @@ it('follows a keyed message whose copy is merged at the commit', async () => {
 it('scans for the random IDs of earlier releases, even one that has the new format', async () => {
   const { queue, dead } = await createArchivedPair(pool, { maxReceiveCount: 1 });
   const messageIds = [randomUUID(), '01234567-89ab-4a7c-8001-c0ffee123456', randomUUID()];
-  await pool.query(
-    `select ${earlierServer.sendCall}`,
-    earlierServer.sendParameters(await idOf(queue), ['a', 'b', 'c'], { messageIds }),
-  );
+  // The messages of one batch could be received in any order.
+  for (const messageId of messageIds) {
+    await pool.query(
+      `select ${earlierServer.sendCall}`,
+      earlierServer.sendParameters(await idOf(queue), ['body'], { messageIds: [messageId] }),
+    );
+  }
   await failNext(pool, queue, 'no');
   await deleteMessage(pool, queue, (await receiveOne(pool, queue)).receipt_handle);
   // An earlier release recorded no location for its dead letters.
