@@ -65,10 +65,16 @@ begin
   if v_ids[1] > p_last_id then
     return v_ids;
   end if;
-  perform pg_advisory_xact_lock(hashtext('trunkline'), hashtext('raise message ids'));
-  -- Others draw ids meanwhile, but never so many.
-  perform setval('trunkline.messages_id_seq', p_last_id + 1000000)
-  where pg_sequence_last_value('trunkline.messages_id_seq') <= p_last_id;
+  -- Callers hold send locks, so keeping this lock until the commit could deadlock.
+  begin
+    perform pg_advisory_xact_lock(hashtext('trunkline'), hashtext('raise message ids'));
+    -- Others draw ids meanwhile, but never so many.
+    perform setval('trunkline.messages_id_seq', p_last_id + 1000000)
+    where pg_sequence_last_value('trunkline.messages_id_seq') <= p_last_id;
+    raise exception 'The rollback releases the lock, and does not undo setval.';
+  exception when raise_exception then
+    null;
+  end;
   return trunkline._draw_sequence_numbers(p_count);
 end
 $$;

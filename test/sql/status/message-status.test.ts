@@ -426,6 +426,41 @@ it.each(['a failure', 'a receive'])(
   },
 );
 
+it('does not make a dead letter wait for an open transaction that has advanced a copied sequence', async () => {
+  const { queue, dead } = await createArchivedPair(other.pool, {
+    isFifo: true,
+    maxReceiveCount: 1,
+  });
+  const advance = (count: number) =>
+    other.pool.query(
+      `select setval('trunkline.messages_id_seq', nextval('trunkline.messages_id_seq') + $1)`,
+      [count],
+    );
+  // The IDs are so far apart that each move has to advance the sequence.
+  for (const group of ['g', 'h']) {
+    await advance(2_000_000);
+    await send(other.pool, queue, group, { message_group_id: group });
+  }
+  const messages = [await receiveOne(other.pool, queue), await receiveOne(other.pool, queue)];
+  await advance(-3_000_000);
+
+  const sessions = [await openSession(other), await openSession(other)];
+  for (const [index, session] of sessions.entries()) {
+    await session.query(`begin; set local lock_timeout = '5s'`);
+    await session.query(`select trunkline.dead_letter_message($1, $2, 'failed')`, [
+      queue,
+      messages[index]?.receipt_handle,
+    ]);
+  }
+  await Promise.all(sessions.map((session) => session.query('commit')));
+  for (const { message_id } of messages) {
+    expect(await statusOf(other.pool, queue, message_id)).toMatchObject({
+      state: 'dead_lettered',
+      dead_letter_queue_name: dead,
+    });
+  }
+});
+
 it('answers a sender, and shows errors only with peek on the queue that has the message', async () => {
   const { queue, dead } = await createArchivedPair(pool);
   const role = `asker_${randomUUID().slice(0, 8)}`;
