@@ -13,15 +13,15 @@ set enable_seqscan = off set enable_bitmapscan = off set enable_sort = off
 as $$
 declare
   v_now constant timestamptz := coalesce(p_now, clock_timestamp());
-  -- The tombstones have no index by name, so they are read once.
-  v_purged_ids constant jsonb := (
-    select jsonb_object_agg(purged.name, purged.ids)
+  v_due record;
+begin
+  -- The tombstones have no index by name, so they are read once, in the same snapshot as the queues.
+  with tombstones as materialized (
+    select jsonb_object_agg(purged.name, purged.ids) as ids_by_name
     from (
       select name, jsonb_agg(queue_id) as ids from trunkline.queue_tombstones where not is_reaped group by name
     ) as purged
-  );
-  v_due record;
-begin
+  )
   select
     count(*) as total,
     max(due.check_at) as last_at,
@@ -48,7 +48,7 @@ begin
         -- A transaction that has not seen a purge can still delete the message, which archives it.
         or queue.archive_id is not null and exists (
           select
-          from jsonb_array_elements(v_purged_ids -> queue.name) as purged (queue_id)
+          from jsonb_array_elements((select ids_by_name from tombstones) -> queue.name) as purged (queue_id)
           cross join lateral (
             select from trunkline.messages where queue_id = purged.queue_id::bigint and id = due.id limit 1
           ) as message
