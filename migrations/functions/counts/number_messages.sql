@@ -39,7 +39,15 @@ begin
   ) as numbered;
 
   if v_has_later_message or v_last_head_id >= ids[1] then
-    perform trunkline._catch_up_sequences();
+    -- Another sender that has caught up keeps this lock until its commit, and may need our send locks before then. So
+    -- the wait ends after a second, and leaves the other sequences to that sender or to maintenance.
+    for v_attempt in 1..100 loop
+      if pg_try_advisory_xact_lock(hashtext('trunkline'), hashtext('advance commit horizon')) then
+        perform trunkline._catch_up_sequences();
+        exit;
+      end if;
+      perform pg_sleep(0.01);
+    end loop;
     ids := trunkline._draw_ids_after(
       cardinality(ids),
       greatest(v_last_head_id, (select max(id) from trunkline.messages where queue_id = p_queue_id))

@@ -1,8 +1,10 @@
 import { expect, it } from 'vitest';
 import { useDatabase } from '../../support/database.ts';
+import { openSession } from '../../support/sessions.ts';
 import { createQueue, deleteMessage, receive, send } from '../../support/sql-api-calls.ts';
 
-const { pool } = useDatabase();
+const database = useDatabase();
+const { pool } = database;
 
 const attributes = { FifoQueue: true, ContentBasedDeduplication: true };
 const inGroup = { message_group_id: 'g' };
@@ -58,4 +60,24 @@ it('redrives behind the messages of the destination', async () => {
     queue,
   ]);
   expect(await drain(queue)).toEqual(['first', 'second']);
+});
+
+it('does not hold a send lock while waiting for another transaction to catch up', async () => {
+  const queue = await createQueue(pool, attributes);
+  await setMessageSequence(30_000_000);
+  await send(pool, queue, 'first', inGroup);
+  await setMessageSequence(25_000_000);
+
+  // This is the state of a sender that is about to catch up, and will then need the group.
+  const [holder, sender] = [await openSession(database), await openSession(database)];
+  await holder.query(
+    `begin; select pg_advisory_xact_lock(hashtext('trunkline'), hashtext('advance commit horizon'))`,
+  );
+  await sender.query(`set lock_timeout = '5s'`);
+  await send(sender, queue, 'second', inGroup);
+  await send(holder, queue, 'third', inGroup);
+  await holder.query('commit');
+
+  await pool.query('select trunkline._catch_up_sequences()');
+  expect(await drain(queue)).toEqual(['first', 'second', 'third']);
 });
