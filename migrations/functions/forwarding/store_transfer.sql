@@ -71,28 +71,31 @@ language plpgsql
 set search_path = pg_catalog, pg_temp
 as $$
 declare
+  -- No consumer sees the numbers in a forwarding queue.
+  v_last_id constant bigint :=
+    case when (p_queue).forwards_to is null then (p_messages -> -1 ->> 'id')::bigint else 0 end;
   v_now timestamptz;
+  v_group_ids text[];
   v_noisy_groups text[];
   v_ids bigint[];
   v_duplicates bigint[] := '{}';
   v_stored record;
 begin
   if (p_queue).is_fifo then
-    perform trunkline._take_send_locks(
-      (p_queue).id, array(select given.group_id from json_to_recordset(p_messages) as given (group_id text)), false
-    );
+    v_group_ids := array(select given.group_id from json_to_recordset(p_messages) as given (group_id text));
+    perform trunkline._take_send_locks((p_queue).id, v_group_ids, false);
   end if;
   -- Read after the transaction has its id. The commit horizon rests on that order.
   v_now := coalesce(p_now, clock_timestamp());
-  v_ids := trunkline._draw_ids_after(
-    json_array_length(p_messages),
-    -- No consumer sees the numbers in a forwarding queue.
-    case when (p_queue).forwards_to is null then (p_messages -> -1 ->> 'id')::bigint else 0 end
-  );
   if (p_queue).is_fifo then
+    -- Like dead letters, they must come after the stored messages of their groups even if the sequence is behind.
+    v_ids := trunkline._number_dead_letters((p_queue).id, v_group_ids, v_last_id);
     v_duplicates := trunkline._deduplicate_transfer(p_queue, p_messages, v_ids, v_now);
-  elsif (p_queue).has_noisy_groups then
-    v_noisy_groups := trunkline._noisy_groups((p_queue).id);
+  else
+    v_ids := trunkline._draw_ids_after(json_array_length(p_messages), v_last_id);
+    if (p_queue).has_noisy_groups then
+      v_noisy_groups := trunkline._noisy_groups((p_queue).id);
+    end if;
   end if;
   with stored as (
     insert into trunkline.messages (

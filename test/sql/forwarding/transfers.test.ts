@@ -3,6 +3,7 @@ import { useDatabase } from '../../support/database.ts';
 import { nameDeadLetterQueue, totalsOf } from '../../support/dead-letters.ts';
 import * as fifo from '../../support/fifo-calls.ts';
 import { type Connection, openParty } from '../../support/sessions.ts';
+import { receive, send } from '../../support/sql-api-calls.ts';
 import * as standard from '../../support/standard-calls.ts';
 import { createPair, nextTransfer, storeTransfer, transferAll } from '../../support/transfers.ts';
 import { requireDefined } from '../../support/values.ts';
@@ -144,4 +145,22 @@ it('tells SQL programs where a queue lives', async () => {
     code: 'TQ001',
     hint: `The queue ${name} lives in the database other. Messages sent to it here are forwarded. Receive from it there, or through a server.`,
   });
+});
+
+it('stores FIFO messages behind their group while the sequence of a copy is behind', async () => {
+  const { from, to } = await createPair(source, target, (connection) =>
+    fifo.createFifoQueue(connection),
+  );
+  const { rows } = await target.query('select name from trunkline.queues where id = $1', [to]);
+  const { name } = requireDefined(rows[0]);
+  const inGroup = (id: string) => ({ message_group_id: 'g', message_deduplication_id: id });
+  await target.query(`select setval('trunkline.messages_id_seq', 50000000)`);
+  await send(target, name, 'first', inGroup('1'));
+  await target.query(`select setval('trunkline.messages_id_seq', 1)`);
+
+  await send(source, name, 'second', inGroup('2'));
+  await transferAll(source, target, from);
+
+  const messages = await receive(target, name, { max_number_of_messages: 10 });
+  expect(messages.map(({ body }) => body)).toEqual(['first', 'second']);
 });
