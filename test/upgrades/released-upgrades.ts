@@ -116,6 +116,7 @@ export function testUpgradeFrom(previous: Released): void {
       `delete_message_batch('jobs', '{}')`,
       `change_message_visibility_batch('jobs', '{}', '{}')`,
       `tag_queue('jobs', '{"a": "b"}')`,
+      `_check_due_messages('{1, 2}')`,
     ].map((call) => `select from trunkline.${call}`);
     const callers = [];
     for (const call of calls) {
