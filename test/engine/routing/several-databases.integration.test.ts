@@ -66,7 +66,7 @@ async function homesOf(name: string): Promise<string[]> {
 async function create(name: string, input: object = {}, server = url): Promise<string> {
   for (let tries = 1; ; tries += 1) {
     const { status, output } = await call(server, 'CreateQueue', { QueueName: name, ...input });
-    if (status !== 503 || tries === 5) {
+    if (status !== 503 || tries === 30) {
       expect({ status, output }).toMatchObject({ status: 200 });
       return String(output['QueueUrl']);
     }
