@@ -79,8 +79,8 @@ $$;
 --
 -- It takes all this in the order in which it became due, over all queues, from p_from on (null: from the beginning).
 -- Returns how many rows it removed or set, whether more is due, and the p_from of the next call. That call does not see
--- what was locked now or is committed late with an earlier time. So the server passes null from time to time. Under an
--- old snapshot a call costs as much as was removed since p_from.
+-- what was locked now or is committed late with an earlier time. So a new pass starts from time to time. Under an old
+-- snapshot a call costs as much as was removed since p_from.
 create or replace function trunkline._reap_fifo_history(
   p_limit integer,
   p_from timestamptz default null,
@@ -219,5 +219,46 @@ begin
     has_more := has_more or v_unclear < v_examined;
     due_from := least(due_from, v_latest);
   end if;
+end
+$$;
+
+-- Returns a time before which nothing is due for _reap_fifo_history, or can still become due. It searches from p_from,
+-- its previous result, up to the commit horizon.
+create or replace function trunkline._fifo_history_start(p_from timestamptz, p_now timestamptz)
+returns timestamptz
+language plpgsql
+set search_path = pg_catalog, pg_temp
+set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
+set enable_seqscan = off set enable_bitmapscan = off set enable_sort = off
+as $$
+declare
+  v_from constant timestamptz := coalesce(p_from, '-infinity');
+  -- The margin covers a step of the clock that is too small for a server to notice.
+  v_until constant timestamptz := (
+    select trunkline._horizon_time(horizon, p_now) - interval '5 seconds'
+    from trunkline.commit_horizon as horizon
+    order by horizon.version desc
+    limit 1
+  );
+begin
+  return least(
+    v_until,
+    (
+      select min(expires_at) from trunkline.receive_attempts
+      where expires_at > '-infinity' and expires_at between v_from and v_until
+    ),
+    (
+      select min(expires_at) from trunkline.overflow_locks
+      where expires_at > '-infinity' and expires_at between v_from and v_until
+    ),
+    (
+      select min(emptied_at) from trunkline.message_groups
+      where emptied_at > '-infinity' and not is_confirmed_empty and emptied_at between v_from and v_until
+    ),
+    (
+      select min(emptied_at) + interval '1 minute' from trunkline.message_groups
+      where is_confirmed_empty and emptied_at between v_from - interval '1 minute' and v_until - interval '1 minute'
+    )
+  );
 end
 $$;

@@ -27,8 +27,6 @@ begin
     v_is_full := date_trunc('minute', v_state.last_full_run_at) is distinct from date_trunc('minute', v_now);
     if v_is_full then
       v_state.last_full_run_at := v_now;
-      -- Runs can be a minute apart here, so rows that were committed late must not wait for several of them.
-      v_state.task_states := v_state.task_states - 'reap FIFO history';
     end if;
     v_state.pending_tasks := v_state.pending_tasks || array(
       select task.name

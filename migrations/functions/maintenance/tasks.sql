@@ -119,15 +119,18 @@ begin
       select * into has_more, pause_ms, state from trunkline._examine_queues(v_size, pause_ms, p_state);
       return;
     when 'reap FIFO history' then
-      -- Only a pass from the beginning finds rows that were locked or committed late.
-      v_at := p_state ->> 'started_at';
-      if (v_at between v_now - interval '5 minutes' and v_now) is not true then
-        v_at := v_now;
-        p_state := null;
+      state := p_state;
+      -- Only a new pass finds rows that were locked or committed late.
+      if ((state ->> 'started_at')::timestamptz between v_now - interval '30 seconds' and v_now) is not true then
+        state := trunkline._resumable_state(state, v_now);
+        if state is not null then
+          v_at := trunkline._fifo_history_start((state ->> 'pass_from')::timestamptz, v_now);
+        end if;
+        state := coalesce(state, '{}') || jsonb_build_object('started_at', v_now, 'pass_from', v_at, 'due_from', v_at);
       end if;
-      v_run := trunkline._reap_fifo_history(v_size, (p_state ->> 'due_from')::timestamptz);
+      v_run := trunkline._reap_fifo_history(v_size, (state ->> 'due_from')::timestamptz);
       has_more := v_run.has_more;
-      state := jsonb_build_object('started_at', v_at, 'due_from', v_run.due_from);
+      state := state || jsonb_build_object('due_from', v_run.due_from);
     when 'reap queue tombstones' then
       has_more := trunkline._reap_queue_tombstones(v_size) > 0;
     when 'reap deduplication ids' then

@@ -1,6 +1,7 @@
 import { beforeAll, describe, expect, it, vi } from 'vitest';
 import { foldCountDeltas } from '../../support/background-work.ts';
 import { useDatabase } from '../../support/database.ts';
+import { createFifoQueue } from '../../support/fifo-calls.ts';
 import { pagesOf } from '../../support/pages.ts';
 import { openSession } from '../../support/sessions.ts';
 import { bodiesOf, createQueue, receive, send } from '../../support/standard-calls.ts';
@@ -107,6 +108,42 @@ it('does not pass the same dead rows again, and still does its work', async () =
   expect(await receive(pool, busy)).toEqual([]);
   expect((await run('rescan low-water marks', rescan)).reports).toEqual([busy]);
   expect(await bodiesOf(receive(pool, busy))).toEqual(['passed']);
+  await reader.query('commit');
+});
+
+it('starts a new pass over FIFO history behind its dead rows, but not behind a locked one', async () => {
+  const task = 'reap FIFO history';
+  const queueId = await createFifoQueue(pool);
+  const addEmptyGroups = (count: number, hours: number) =>
+    pool.query(
+      `insert into trunkline.message_groups (queue_id, group_id, changed_at, head_id, visible_at, emptied_at)
+      select $1, number::text, $2, 0, $2, $2 from generate_series(1, $3) as number`,
+      [queueId, hoursAgo(hours), count],
+    );
+  const later = (state: object) => ({ ...state, started_at: hoursAgo(1) });
+  const reader = await openSession(database);
+  await reader.query('begin isolation level repeatable read; select count(*) from pg_class');
+  await consume(queueId, 25_000);
+  await addEmptyGroups(50_000, 2);
+  await pool.query('delete from trunkline.message_groups');
+  await addEmptyGroups(1, 1);
+  await foldCountDeltas(pool, queueId);
+  expect(await pagesOfTask(task, null)).toBeGreaterThan(500);
+
+  await pool.query('update trunkline.message_groups set is_confirmed_empty = true');
+  await pool.query(
+    `insert into trunkline.message_groups (queue_id, group_id, changed_at, head_id, visible_at, emptied_at)
+    values ($1, 'locked', $2, 0, $2, $2)`,
+    [queueId, hoursAgo(1)],
+  );
+  const locker = await openSession(database);
+  await locker.query(`begin; select from trunkline.message_groups where group_id = 'locked' for update`);
+  const { state } = await run(task, later((await run(task)).state));
+  await locker.query('rollback');
+
+  expect(await pagesOfTask(task, later(state))).toBeLessThan(100);
+  const { rows } = await pool.query('select group_id, is_confirmed_empty from trunkline.message_groups');
+  expect(rows).toEqual([{ group_id: 'locked', is_confirmed_empty: true }]);
   await reader.query('commit');
 });
 
