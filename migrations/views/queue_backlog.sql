@@ -44,12 +44,13 @@ select
   queue.max_per_second,
   case
     when (backlog.counts).visible > 0 and queue.paused_at is null
-      and num_nonnulls(queue.max_in_flight, queue.max_per_second) > 0
+      and num_nonnulls(queue.max_in_flight, queue.max_per_second, queue.max_in_flight_per_group) > 0
       then trunkline._report_reached_limit(queue.id, statement_timestamp())
   end as limited_by,
   trunkline._report_dead_letters(queue.dead_letter_target_arn, queue.name) as dead_letters,
   trunkline._report_last_received_at(queue.id, statement_timestamp()) as last_received_at,
-  trunkline._report_unattended_for(queue.id, statement_timestamp()) as unattended_for
+  trunkline._report_unattended_for(queue.id, statement_timestamp()) as unattended_for,
+  queue.max_in_flight_per_group
 from trunkline.queues as queue
 -- The planner drops a subquery's unused columns, but never a function in FROM. OFFSET keeps it from repeating the call
 -- for each field.
@@ -93,7 +94,7 @@ comment on column trunkline.queue_backlog.paused_by is 'Role, access key or user
 comment on column trunkline.queue_backlog.max_in_flight is 'Limit on messages held by consumers, or null.';
 comment on column trunkline.queue_backlog.max_per_second is 'Limit on messages received per second, or null.';
 comment on column trunkline.queue_backlog.limited_by is
-  'max_in_flight or max_per_second if that limit holds back visible messages, otherwise null.';
+  'max_in_flight, max_per_second or max_in_flight_per_group if that limit holds back visible messages, otherwise null.';
 comment on column trunkline.queue_backlog.stuck_group_id is
   'A FIFO group whose first message has a recorded error or three receives. Checks up to 1,000 blocked groups.';
 comment on column trunkline.queue_backlog.retrying is 'Messages in flight that were failed or released, and are not due.';
@@ -103,3 +104,5 @@ comment on column trunkline.queue_backlog.last_received_at is
   'When a message was last received, to within a few seconds. Null if no receive is known.';
 comment on column trunkline.queue_backlog.unattended_for is
   'How long messages have been ready without any receive. Null below a minute, and for a paused, limited or dead-letter queue.';
+comment on column trunkline.queue_backlog.max_in_flight_per_group is
+  'Limit on the messages of one message group held by consumers, or null.';

@@ -237,6 +237,14 @@ export interface TrunklineFormerQueues {
   sampled: string | null;
 }
 
+export interface TrunklineGroupSlots {
+  group_id: string;
+  held_id: Int8 | null;
+  queue_id: Int8;
+  slot: number;
+  taken_at: Timestamp;
+}
+
 export interface TrunklineHourlyStatistics {
   account_id: string;
   added: Int8 | null;
@@ -422,6 +430,7 @@ export interface TrunklineMessages {
   received_at: Timestamp | null;
   sender_id: string;
   sent_at: Timestamp;
+  slot: number | null;
   trace_header: string | null;
   visible_at: Timestamp;
 }
@@ -435,6 +444,16 @@ export interface TrunklineNoisyGroups {
 export interface TrunklineOverflowLocks {
   expires_at: Timestamp;
   key: Int8;
+}
+
+export interface TrunklinePassedGroups {
+  group_froms: ArrayType<Timestamp>;
+  group_ids: string[];
+  level: number;
+  queue_id: Int8;
+  retention_seconds: number;
+  scan_from: Timestamp | null;
+  version: Int8;
 }
 
 export interface TrunklinePeekableArchives {
@@ -469,6 +488,7 @@ export interface TrunklineQueueBacklog {
   left_to_move: Int8 | null;
   limited_by: string | null;
   max_in_flight: number | null;
+  max_in_flight_per_group: number | null;
   max_per_second: number | null;
   noisy_groups: Int8 | null;
   oldest_in_flight_age: unknown | null;
@@ -577,6 +597,7 @@ export interface TrunklineQueueProgress {
   moved_out: Generated<Int8>;
   outcomes: string | null;
   preferred_from: Generated<Timestamp>;
+  priority_from: ArrayType<Timestamp> | null;
   queue_id: Int8;
   removed: Generated<Int8>;
   retention_seconds: number | null;
@@ -621,6 +642,7 @@ export interface TrunklineQueues {
   kms_master_key_id: string | null;
   limits_version: number | null;
   max_in_flight: number | null;
+  max_in_flight_per_group: number | null;
   max_per_second: number | null;
   max_receive_count: number | null;
   maximum_message_size_bytes: Generated<number>;
@@ -940,6 +962,7 @@ export interface DB {
   "trunkline.event_log": TrunklineEventLog;
   "trunkline.failed_deliveries": TrunklineFailedDeliveries;
   "trunkline.former_queues": TrunklineFormerQueues;
+  "trunkline.group_slots": TrunklineGroupSlots;
   "trunkline.hourly_statistics": TrunklineHourlyStatistics;
   "trunkline.in_flight_messages": TrunklineInFlightMessages;
   "trunkline.initialized_roles": TrunklineInitializedRoles;
@@ -957,6 +980,7 @@ export interface DB {
   "trunkline.messages": TrunklineMessages;
   "trunkline.noisy_groups": TrunklineNoisyGroups;
   "trunkline.overflow_locks": TrunklineOverflowLocks;
+  "trunkline.passed_groups": TrunklinePassedGroups;
   "trunkline.preference_scans": TrunklinePreferenceScans;
   "trunkline.queue_backlog": TrunklineQueueBacklog;
   "trunkline.queue_events": TrunklineQueueEvents;

@@ -69,6 +69,14 @@ function isNumber(text: string): boolean {
   return digits.length <= maxDigits && (digits === '' || power <= maxPower);
 }
 
+function isPriority(attribute: MessageAttribute): boolean {
+  return (
+    attribute.DataType.startsWith('Number') &&
+    'StringValue' in attribute &&
+    /^\+?0*[012](\.0*)?$/.test(attribute.StringValue ?? '')
+  );
+}
+
 const base64Characters = /^[A-Za-z0-9+/]*={0,2}$/;
 
 /** A pattern with a group for each four characters would overflow the stack for a text of some megabytes. */
@@ -150,7 +158,13 @@ export function requireMessageAttributes(
   return Object.fromEntries(
     entries.map(([name, value]) => {
       requireName(name);
-      return [name, requireValue(name, value, '(user)')];
+      const attribute = requireValue(name, value, '(user)');
+      if (name === 'Trunkline.Priority' && !isPriority(attribute)) {
+        throw invalid(
+          `The message (user) attribute '${name}' must be a Number with the value 0, 1 or 2.`,
+        );
+      }
+      return [name, attribute];
     }),
   );
 }

@@ -86,11 +86,18 @@ async function shiftTimes(client: PoolClient, seconds: number, table?: string): 
     `select format(
       'update %s set %s',
       name,
-      string_agg(format('%1$I = %1$I + make_interval(secs => %2$s)', attname, $1::float8), ', ')
+      string_agg(format(
+        case
+          when atttypid = 'timestamptz'::regtype then '%1$I = %1$I + make_interval(secs => %2$s)'
+          else '%1$I = array(select unnest(%1$I) + make_interval(secs => %2$s))'
+        end,
+        attname, $1::float8
+      ), ', ')
     ) as statement
     from (${allTables}) as known
     join pg_attribute on attrelid = known.oid
-    where nspname = 'trunkline' and name = coalesce($2, name) and atttypid = 'timestamptz'::regtype and attgenerated = ''
+    where nspname = 'trunkline' and name = coalesce($2, name)
+      and atttypid in ('timestamptz'::regtype, 'timestamptz[]'::regtype) and attgenerated = ''
     group by name`,
     [seconds, table],
   );

@@ -41,6 +41,9 @@ begin
       trunkline._add_outcomes(present.outcomes, taken.outcomes) as outcomes,
       marks.*,
       trunkline._given_back_low_water_mark(taken.queue_id, present.given_back_from, p_horizon_at) as given_back_from,
+      case when not (taken.queue).is_fifo
+        then trunkline._priority_low_water_marks(taken.queue_id, present.priority_from, p_horizon_at)
+      end as priority_from,
       sample.*
     from taken
     left join lateral (select *, (progress).* from trunkline._latest_progress(taken.queue_id)) as present on true
@@ -67,6 +70,7 @@ begin
         emptied_from = advanced.emptied_from,
         preferred_from = advanced.preferred_from,
         given_back_from = advanced.given_back_from,
+        priority_from = advanced.priority_from,
         retention_seconds = advanced.retention_seconds,
         in_flight_sample = advanced.in_flight_sample,
         hidden_sample = advanced.hidden_sample,
@@ -80,12 +84,12 @@ begin
     insert into trunkline.queue_progress (
       queue_id, version, added, removed, moved_in, moved_out, expired, folded_through, visible_from, emptied_from,
       preferred_from, given_back_from, retention_seconds, in_flight_sample, hidden_sample, retrying_sample, sampled_at,
-      watched_until, outcomes, last_received_at
+      watched_until, outcomes, last_received_at, priority_from
     )
     select
       queue_id, version, added, removed, moved_in, moved_out, expired, p_through, visible_from, emptied_from,
       preferred_from, given_back_from, retention_seconds, in_flight_sample, hidden_sample, retrying_sample, sampled_at,
-      trunkline._watched_until(hidden_sample, p_now), outcomes, last_received_at
+      trunkline._watched_until(hidden_sample, p_now), outcomes, last_received_at, priority_from
     from advanced
     where advanced.tid is null
   ),

@@ -161,8 +161,40 @@ begin
 end
 $$;
 
--- Gives a queue that mark, so that its receives look for such messages from now on. Only the first call for a queue
--- writes. It waits only briefly for a run of _advance_commit_horizon, because a later fold starts the mark too.
+-- Returns the low-water marks of the priority levels 1 and 2, advanced from p_from up to the commit horizon.
+create or replace function trunkline._priority_low_water_marks(
+  p_queue_id bigint,
+  p_from timestamptz[],
+  p_horizon_at timestamptz
+)
+returns timestamptz[]
+language plpgsql
+stable
+set search_path = pg_catalog, pg_temp
+set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
+set enable_seqscan = off set enable_bitmapscan = off set enable_sort = off
+as $$
+begin
+  return array(
+    select coalesce(
+      (
+        select message.visible_at
+        from trunkline.messages as message
+        where message.queue_id = p_queue_id and message.precedence = raised.level
+          and message.visible_at between coalesce(p_from[raised.level], '-infinity') and p_horizon_at
+        order by message.visible_at
+        limit 1
+      ),
+      p_horizon_at
+    )
+    from (values (1), (2)) as raised (level)
+  );
+end
+$$;
+
+-- Gives a queue the mark of the messages that were given back, so that its receives look for them from now on. Only the
+-- first call for a queue writes. It waits only briefly for a run of _advance_commit_horizon, because a later fold starts
+-- the mark too.
 create or replace function trunkline._start_given_back_mark(p_queue_id bigint)
 returns void
 language plpgsql

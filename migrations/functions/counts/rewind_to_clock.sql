@@ -14,12 +14,13 @@ begin
         emptied_from = '-infinity',
         preferred_from = '-infinity',
         given_back_from = case when progress.given_back_from is not null then timestamptz '-infinity' end,
+        priority_from = null,
         last_received_at = case when progress.last_received_at > p_now then p_now else progress.last_received_at end,
         sampled_at = null,
         watched_until = null
     where greatest(
       progress.visible_from, progress.emptied_from, progress.preferred_from, progress.given_back_from,
-      progress.sampled_at, progress.last_received_at
+      progress.priority_from[1], progress.priority_from[2], progress.sampled_at, progress.last_received_at
     ) > p_now
     returning progress.queue_id
   )

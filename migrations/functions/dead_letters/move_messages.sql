@@ -72,7 +72,7 @@ begin
     insert into trunkline.messages (
       queue_id, id, visible_at, sent_at, first_received_at, receive_count, receive_count_on_arrival, message_id,
       sender_id, group_id, deduplication_id, trace_header, dead_letter_source_arn, attributes, is_preferred, body,
-      last_error, last_error_at, last_error_attempt, earlier_errors, dead_lettered_at, earlier_sources
+      last_error, last_error_at, last_error_attempt, earlier_errors, dead_lettered_at, earlier_sources, precedence, slot
     )
     select
       (p_destination).id,
@@ -105,7 +105,9 @@ begin
         when not p_is_redrive and taken.dead_letter_source_arn is not null
           then array_remove(taken.earlier_sources, split_part(taken.dead_letter_source_arn, ':', 6))
             || split_part(taken.dead_letter_source_arn, ':', 6)
-      end
+      end,
+      case when not (p_destination).is_fifo then trunkline._precedence(taken.attributes) end,
+      trunkline._first_slot((p_destination).max_in_flight_per_group)
     from taken
     join (
       select tid, id, case when p_is_redrive then trunkline._message_id(gen_random_uuid(), (p_destination).id, id) end

@@ -24,7 +24,7 @@ language plpgsql
 set search_path = pg_catalog, pg_temp
 as $$
 declare
-  v_is_limited constant boolean := (p_queue).max_in_flight is not null or (p_queue).max_per_second is not null;
+  v_is_limited constant boolean := trunkline._has_limits(p_queue);
   v_message record;
   v_bytes bigint := 0;
   v_is_cut boolean := false;

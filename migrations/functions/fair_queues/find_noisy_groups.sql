@@ -1,5 +1,6 @@
--- Returns the queues that _find_noisy_groups has to look at: standard queues in use that have noisy groups, or a
--- message with a group among the first or the last ten visible ones; and queues whose messages are being flagged.
+-- Returns the queues that _find_noisy_groups has to look at: standard queues in use that have noisy groups, a limit
+-- per group, or a message with a group among the first or the last ten visible ones; and queues whose messages are being
+-- flagged.
 create or replace function trunkline._queues_to_examine(p_now timestamptz default null)
 returns setof bigint
 language plpgsql
@@ -19,6 +20,7 @@ begin
     and not queue.is_fifo
     and (
       queue.has_noisy_groups
+      or queue.max_in_flight_per_group is not null
       or exists (
         select
         from (
@@ -91,7 +93,10 @@ begin
   end if;
   v_progress := (select progress from trunkline._latest_progress(p_queue_id));
   v_known := trunkline._noisy_groups(p_queue_id);
-  v_noisy := trunkline._judge_groups(v_queue, v_progress, v_known, v_now);
+  -- Under a limit per group, the lanes keep receives fair.
+  if v_queue.max_in_flight_per_group is null then
+    v_noisy := trunkline._judge_groups(v_queue, v_progress, v_known, v_now);
+  end if;
   if v_noisy is not distinct from v_known then
     return v_noisy is not null and trunkline._flag_messages(p_queue_id, v_progress, v_noisy, p_limit, v_now);
   end if;

@@ -67,7 +67,7 @@ begin
   -- A pause and limits travel to the new home in home_columns. Here a pause would stop the transfers.
   update trunkline.queues as queue
   set forwards_to = p_database, moves_to = null, paused_at = null, paused_by = null,
-      max_in_flight = null, max_per_second = null
+      max_in_flight = null, max_per_second = null, max_in_flight_per_group = null
   where queue.id = p_queue_id;
   insert into trunkline.queue_moves (queue_id, started_at, handover_id, copy_until_id)
   values (p_queue_id, v_now, p_handover_id, case when v_queue.is_fifo then nextval('trunkline.messages_id_seq') end);

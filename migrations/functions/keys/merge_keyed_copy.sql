@@ -9,6 +9,7 @@ declare
   v_copy_tid tid;
   v_is_free boolean := false;
   v_original_tid tid;
+  v_copy record;
   v_original record;
 begin
   -- If the transaction has sent the key again, the copy has a new id, and a later run merges it.
@@ -44,18 +45,22 @@ begin
     return;
   end if;
 
+  select precedence, group_id into v_copy from trunkline.messages where ctid = v_copy_tid and queue_id + 0 = p_key.queue_id;
   delete from trunkline.messages as message
   where message.ctid = v_original_tid and message.queue_id + 0 = p_key.queue_id
-  returning message.message_id, message.visible_at, message.sent_at, message.is_preferred into v_original;
+  returning message.message_id, message.visible_at, message.sent_at, message.is_preferred, message.slot,
+    trunkline._changes_lane(message, v_copy.precedence, v_copy.group_id) as changes_lane
+  into v_original;
   update trunkline.messages as message
   set message_id = v_original.message_id,
+      slot = coalesce(message.slot, v_original.slot),
       visible_at = case
         when message.visible_at > message.sent_at then message.visible_at
         else trunkline._place_in_line(
           v_original.visible_at,
           v_original.sent_at,
           (select queue.message_retention_seconds from trunkline.queues as queue where queue.id = p_key.queue_id),
-          message.is_preferred and v_original.is_preferred is null,
+          v_original.changes_lane or message.is_preferred and v_original.is_preferred is null,
           message.sent_at
         )
       end

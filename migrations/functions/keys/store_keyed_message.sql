@@ -160,11 +160,12 @@ begin
     insert into trunkline.count_deltas (queue_id, added, removed) values (v_queue.id, 1, 0);
     insert into trunkline.messages (
       queue_id, id, visible_at, sent_at, message_id, sender_id, group_id, trace_header, attributes, is_preferred, body,
-      message_key
+      message_key, precedence, slot
     )
     values (
       v_queue.id, v_id, v_visible_at, v_now, message_id, v_queue.account_id, p_batch.group_ids[1],
-      p_batch.trace_headers[1], p_batch.attributes[1], v_is_preferred, p_batch.bodies[1], p_message_key
+      p_batch.trace_headers[1], p_batch.attributes[1], v_is_preferred, p_batch.bodies[1], p_message_key,
+      trunkline._precedence(p_batch.attributes[1]), trunkline._first_slot(v_queue.max_in_flight_per_group)
     );
     v_key.first_sent_at := v_now;
     v_key.max_delay_seconds := p_max_delay_seconds;
@@ -203,7 +204,12 @@ begin
   if p_replaces then
     update trunkline.messages as message
     set id = v_id,
-        visible_at = v_visible_at,
+        visible_at = case
+          when trunkline._changes_lane(message, trunkline._precedence(p_batch.attributes[1]), p_batch.group_ids[1])
+            then greatest(v_visible_at, v_now)
+          else v_visible_at
+        end,
+        precedence = trunkline._precedence(p_batch.attributes[1]),
         sent_at = v_now,
         body = p_batch.bodies[1],
         attributes = p_batch.attributes[1],

@@ -227,7 +227,10 @@ begin
   end if;
   v_queue.max_in_flight := null;
   v_queue.max_per_second := v_rate;
-  return case when v_rate / 20 >= (trunkline._measure_room(v_queue, 0, v_claims, p_now)).spare
-    then 'max_per_second' end;
+  return case
+    when v_rate / 20 >= (trunkline._measure_room(v_queue, 0, v_claims, p_now)).spare then 'max_per_second'
+    when v_queue.max_in_flight_per_group is null then null
+    when trunkline._holds_back_group(v_queue, p_now) then 'max_in_flight_per_group'
+  end;
 end
 $$;

@@ -90,7 +90,7 @@ $$;
 
 -- Removes the expired messages among the oldest p_limit of a queue from p_from_id on, and returns their number.
 --
--- A message that holds a slot of max_in_flight stays, since its consumer is still working on it.
+-- A message that holds a slot stays, since its consumer is still working on it.
 create or replace function trunkline._expire_queue_messages(
   p_queue trunkline.queues,
   p_limit bigint,
@@ -103,7 +103,7 @@ language plpgsql
 set search_path = pg_catalog, pg_temp
 as $$
 declare
-  v_held_after constant timestamptz := case when (p_queue).max_in_flight is null then 'infinity' else p_expired_by end;
+  v_held_after constant timestamptz := case when trunkline._has_slots(p_queue) then p_expired_by else 'infinity' end;
   v_ids bigint[];
   v_groups text[];
   v_locked_groups trunkline.locked_group[];

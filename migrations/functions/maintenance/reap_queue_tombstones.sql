@@ -22,6 +22,7 @@ declare
     array['message_groups', 'group_id', 'text', ''],
     array['message_group_names', 'group_id', 'text', ''],
     array['message_keys', 'message_key', 'text', ''],
+    array['passed_groups', 'level', 'integer', '0'],
     array['transfers', 'version', 'bigint', '0']
   ];
   v_table text[];

@@ -25,6 +25,7 @@ as $$
     ('reap message keys',      1000,  60000,  null,                               'each minute'),
     ('reap message locations', 2000,  60000,  null,                               'each minute'),
     ('reap spent tokens',      40,    60000,  null,                               'each minute'),
+    ('reap group slots',       40,    60000,  null,                               'each minute'),
     ('sample statistics',      null,  10000,  null,                               'each minute'),
     ('reap statistics',        2000,  600000, null,                               'each minute'),
     ('reap transfers',         2000,  600000, null,                               'each minute'),
@@ -147,6 +148,10 @@ begin
       state := jsonb_build_object('due_from', v_at);
     when 'reap spent tokens' then
       v_count := trunkline._reap_spent_tokens(v_size, coalesce((p_state ->> 'next_page')::bigint, 0));
+      has_more := v_count is not null;
+      state := jsonb_build_object('next_page', v_count);
+    when 'reap group slots' then
+      v_count := trunkline._reap_group_slots(v_size, coalesce((p_state ->> 'next_page')::bigint, 0));
       has_more := v_count is not null;
       state := jsonb_build_object('next_page', v_count);
     when 'sample statistics' then

@@ -47,7 +47,7 @@ return trunkline._message_batch(
 -- p_ids are the row ids in the message IDs. Only earlier releases, whose message IDs are random, leave them out.
 --
 -- p_queue_ids names a queue for each message instead of p_queue. Then all messages need ids, delays and senders, and
--- only p_queue's noisy groups are known.
+-- only p_queue's noisy groups and limit per group are known.
 create or replace function trunkline._insert_messages(
   p_queue trunkline.queues,
   p_batch trunkline.message_batch,
@@ -85,7 +85,7 @@ begin
 
   insert into trunkline.messages (
     queue_id, id, visible_at, sent_at, message_id, sender_id, group_id, deduplication_id, trace_header, attributes,
-    is_preferred, body
+    is_preferred, precedence, slot, body
   )
   select
     coalesce(given.queue_id, p_queue.id),
@@ -99,6 +99,8 @@ begin
     given.trace_header,
     given.attributes,
     trunkline._is_preferred(given.group_id, v_noisy_groups),
+    case when given.deduplication_id is null then trunkline._precedence(given.attributes) end,
+    trunkline._first_slot(p_queue.max_in_flight_per_group),
     given.body
   from (
     select

@@ -43,3 +43,10 @@ begin
     using errcode = 'TQ012';
 end
 $$;
+
+-- Returns the slot with which a queue stores a message. Inlined.
+create or replace function trunkline._first_slot(p_max_in_flight_per_group integer)
+returns smallint
+language sql
+immutable
+return case when p_max_in_flight_per_group is not null then 0::smallint end;

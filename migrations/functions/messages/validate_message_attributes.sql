@@ -117,6 +117,8 @@ begin
         )
       when v_prefix = 'Number' and not trunkline._is_attribute_number(v_value)
         then format('Can''t cast the value of message (user) attribute ''%s'' to a number.', v_name)
+      when v_name = 'Trunkline.Priority' and trunkline._read_priority(v_attribute) is null
+        then 'The message (user) attribute ''Trunkline.Priority'' must be a Number with the value 0, 1 or 2.'
     end;
     if v_reason is not null then
       raise exception using errcode = 'TQ012', message = v_reason;
@@ -165,6 +167,9 @@ begin
     || $re$|\u0003(?:[A-Za-z0-9+/]{4})*[A-Za-z0-9+/]{2}(?:==|[A-Za-z0-9+/][A-Za-z0-9+/=]))$re$
     || '"[}](?:, |[}][{]|[}]$))+$'
   ) or v_text ~* $re$"(?:aws|amazon)[.]|\u0002[^"]{39}$re$ then
+    return false;
+  end if;
+  if strpos(v_text, '"Trunkline.Priority') > 0 and v_text ~ $re$"Trunkline[.]Priority(?!\u0002[012]")$re$ then
     return false;
   end if;
   foreach v_attributes in array p_attributes loop

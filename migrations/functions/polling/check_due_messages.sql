@@ -62,6 +62,8 @@ begin
             )
         end
       )
+      when queue.max_in_flight_per_group is not null
+        then (trunkline._oldest_lane(queue, latest.progress, v_until, v_now, v_now)).visible_from
       else (
         select message.visible_at
         from trunkline.messages as message

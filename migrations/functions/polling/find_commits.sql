@@ -153,7 +153,7 @@ begin
   where queue.id = any (v_queue_ids)
     and queue.id not in (select unnest(p_ignored_ids))
     -- Removing a FIFO message unblocks its group, and removing any message frees its slot.
-    and (queue.is_fifo or queue.max_in_flight is not null or queue.id in (select unnest(v_filled_ids)))
+    and (queue.is_fifo or trunkline._has_slots(queue) or queue.id in (select unnest(v_filled_ids)))
     and (
       pg_has_role((select trunkline._caller()), current_user, 'usage')
       or trunkline._is_granted(queue.account_id, queue.name, 'receive')

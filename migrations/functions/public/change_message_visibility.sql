@@ -74,7 +74,7 @@ begin
     raise exception 'Value % for parameter ReceiptHandle is invalid. Reason: The receipt handle has expired.',
       v_failed.receipt_handle
       using errcode = 'TQ008',
-        hint = 'The visibility timeout has ended. In a queue with max_in_flight it cannot be extended afterwards.';
+        hint = 'The visibility timeout has ended. In a queue with max_in_flight or max_in_flight_per_group it cannot be extended afterwards.';
   elsif v_failed.outcome = 'stale' then
     raise exception 'Value % for parameter ReceiptHandle is invalid. Reason: The receipt handle has expired.',
       v_failed.receipt_handle

@@ -62,7 +62,7 @@ begin
   -- Locking messages that cannot be delivered would only keep them from others.
   if p_mode = 'look' or p_mode = 'single' and v_queue.max_receive_count = 1 then
     v_limit := 1;
-  elsif v_queue.max_in_flight is not null or v_queue.max_per_second is not null then
+  elsif trunkline._has_limits(v_queue) then
     v_limit := greatest(least(p_limit, p_free_slots), 1);
   end if;
   if v_queue.is_fifo then

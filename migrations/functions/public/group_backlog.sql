@@ -30,12 +30,19 @@ begin
     raise exception 'Value % for parameter max_groups is invalid. Reason: Must be between 1 and 10000.', max_groups
       using errcode = 'TQ012';
   end if;
-  if v_queue.paused_at is null and num_nonnulls(v_queue.max_in_flight, v_queue.max_per_second) > 0 then
-    v_limited_by := trunkline._report_reached_limit(v_queue.id, v_now);
+  if v_queue.paused_at is null and trunkline._has_limits(v_queue) then
+    v_limited_by := nullif(trunkline._report_reached_limit(v_queue.id, v_now), 'max_in_flight_per_group');
   end if;
 
   return query
-  select group_id, visible, in_flight, delayed, age, case when visible > 0 then v_limited_by end, is_estimate
+  select
+    group_id, visible, in_flight, delayed, age,
+    case
+      when visible = 0 or v_queue.paused_at is not null then null
+      when trunkline._is_group_full(v_queue, group_id, v_now) then 'max_in_flight_per_group'
+      else v_limited_by
+    end,
+    is_estimate
   from (
     select
       group_id,

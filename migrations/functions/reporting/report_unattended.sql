@@ -56,9 +56,7 @@ begin
   if v_received_at > v_until or trunkline._needs_no_consumer(v_queue) then
     return null;
   end if;
-  if num_nonnulls(v_queue.max_in_flight, v_queue.max_per_second) > 0
-    and trunkline._report_reached_limit(p_queue_id, p_now) is not null
-  then
+  if trunkline._has_limits(v_queue) and trunkline._report_reached_limit(p_queue_id, p_now) is not null then
     return null;
   end if;
   if v_queue.is_fifo then

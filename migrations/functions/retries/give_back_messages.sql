@@ -161,6 +161,8 @@ begin
   if v_held.tids = '{}' then
     return 0;
   end if;
+  -- Under a limit per group, receives do not look for such messages.
+  p_keeps_place := p_keeps_place and (p_queue).max_in_flight_per_group is null;
   update trunkline.messages as message
   set visible_at = v_held.locked_at + make_interval(secs => p_delay_seconds),
       receipt_nonce = null,
@@ -169,6 +171,7 @@ begin
       precedence = case
         when p_keeps_place and (not (p_queue).is_fifo or message.id in (select head_id from unnest(v_held.groups)))
           then 0
+        else message.precedence
       end,
       -- Without a delay, a first receive is forgotten. received_at stays, so that the message takes no key back.
       first_received_at = case

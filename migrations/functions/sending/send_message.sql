@@ -45,11 +45,12 @@ begin
     v_id := nextval('trunkline.messages_id_seq');
     message_id := trunkline._message_id(gen_random_uuid(), v_queue.id, v_id);
     insert into trunkline.messages (
-      queue_id, id, visible_at, sent_at, message_id, sender_id, group_id, trace_header, attributes, body
+      queue_id, id, visible_at, sent_at, message_id, sender_id, group_id, trace_header, attributes, precedence, slot, body
     )
     values (
       v_queue.id, v_id, v_now + make_interval(secs => coalesce(p_delay_seconds, v_queue.delay_seconds)), v_now,
-      message_id, v_queue.account_id, p_group_id, p_trace_header, v_attributes, p_body
+      message_id, v_queue.account_id, p_group_id, p_trace_header, v_attributes, trunkline._precedence(v_attributes),
+      trunkline._first_slot(v_queue.max_in_flight_per_group), p_body
     );
     return;
   elsif v_is_usual and v_queue.is_fifo and p_group_id is not null and coalesce(p_delay_seconds, 0) = 0

@@ -3,7 +3,7 @@
 --
 --   changed   the message is hidden for the timeout, or visible at once for a timeout of 0
 --   missing   the message is gone or expired
---   stale     its visibility timeout has ended in a queue with max_in_flight, so it has lost its slot
+--   stale     its visibility timeout has ended in a queue with slots, so it has lost its slot
 --   too_long  the message would be hidden for longer since its receive than the settings allow
 --   invalid   not a receipt handle of this queue
 --   busy      another transaction has the message; only with p_is_autocommit, which does not wait for it
@@ -107,7 +107,7 @@ begin
         ) then 'busy'
         when handle.tid is null then 'missing'
         -- The clock is read after the lock. A receive that gave the slot away has read it earlier.
-        when (p_queue).max_in_flight is not null and handle.seconds > 0 and exists (
+        when trunkline._has_slots(p_queue) and handle.seconds > 0 and exists (
           select
           from trunkline.messages as message
           where message.ctid = handle.tid

@@ -1,5 +1,6 @@
 -- The first step of a receive from a standard queue. Locks up to p_limit visible messages, as far as the queue's limits
--- allow: those that were given back, then preferred ones (_claim_fairly), then those that have been visible longest.
+-- allow: those that were given back, then those with a priority, then preferred ones (_claim_fairly), then those that
+-- have been visible longest. Under a limit per group, all messages come from _claim_from_lanes.
 --
 -- Skips messages that another transaction has locked, and moves exhausted ones to the dead-letter queue. Claims nothing
 -- from a paused queue. Raises TQ002 when p_in_flight_limit messages are in flight.
@@ -26,6 +27,7 @@ declare
   v_preferred_from timestamptz;
   v_is_watched boolean;
   v_folded_through bigint;
+  v_levels integer[];
   v_claimed record;
 begin
   select
@@ -34,18 +36,21 @@ begin
     (progress).given_back_from,
     (progress).preferred_from,
     (progress).watched_until >= v_now,
-    (progress).folded_through
-  into v_start, v_headroom, v_given_back_from, v_preferred_from, v_is_watched, v_folded_through
-  from trunkline._latest_progress((p_queue).id);
-  if not found then
-    v_start := '-infinity';
-  end if;
+    (progress).folded_through,
+    nullif(waiting.levels, '{}')
+  into v_start, v_headroom, v_given_back_from, v_preferred_from, v_is_watched, v_folded_through, v_levels
+  from (select) as always
+  left join trunkline._latest_progress((p_queue).id) on true
+  cross join lateral trunkline._waiting_levels((p_queue).id, (progress).priority_from, v_now) as waiting;
   p_limit := least(
     p_limit, coalesce(v_headroom, trunkline._counted_headroom((p_queue).id, p_in_flight_limit, v_now))
   );
   -- One condition for all that is rare, since each expression adds to every receive.
   if p_limit <= 0
-    or num_nonnulls((p_queue).paused_at, (p_queue).max_in_flight, (p_queue).max_per_second, v_given_back_from) > 0
+    or num_nonnulls(
+      (p_queue).paused_at, (p_queue).max_in_flight, (p_queue).max_per_second, (p_queue).max_in_flight_per_group,
+      v_given_back_from, v_levels
+    ) > 0
   then
     if (p_queue).paused_at is not null then
       return v_claim;
@@ -60,8 +65,23 @@ begin
         return v_claim;
       end if;
     end if;
-    if v_given_back_from is not null then
+    if v_given_back_from is not null and (p_queue).max_in_flight_per_group is null then
       v_claim.tids := trunkline._claim_given_back_messages(p_queue, p_limit, v_given_back_from, v_now);
+    end if;
+    if v_levels is not null or (p_queue).max_in_flight_per_group is not null then
+      v_claim.is_ordered := v_levels is not null;
+      v_claim := trunkline._claim_from_lanes(
+        p_queue, trunkline._receive_lanes(p_queue, coalesce(v_levels, '{}'), v_now), p_limit, v_claim, v_now, p_now
+      );
+    end if;
+    if (p_queue).max_in_flight_per_group is not null then
+      -- Maintenance passes full groups only in watched queues, so a receive that got nothing counts too.
+      if v_is_watched is not true then
+        perform trunkline._watch_queue((p_queue).id, v_folded_through)
+        from trunkline._front_of_level((p_queue).id, 0, v_start, v_now, 1)
+        limit 1;
+      end if;
+      return v_claim;
     end if;
   end if;
 
@@ -76,7 +96,7 @@ begin
       );
     end if;
     v_claim.tids := v_claimed.tids;
-    v_claim.dead_letter_queue_id := v_claimed.dead_letter_queue_id;
+    v_claim.dead_letter_queue_id := coalesce(v_claimed.dead_letter_queue_id, v_claim.dead_letter_queue_id);
   else
     v_claim.tids := v_claim.tids || array(
       select message.ctid

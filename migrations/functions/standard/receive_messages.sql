@@ -1,4 +1,4 @@
--- Receives up to p_limit messages of a standard queue, in no particular order. _claim_messages locks them, and this
+-- Receives up to p_limit messages of a standard queue, higher priorities first. _claim_messages locks them, and this
 -- function delivers them: it hides them for the visibility timeout (null: the queue's) and gives them the nonce of this
 -- receive. A caller that has to see the messages or the report first makes the claim itself, and passes it as p_claim.
 --
@@ -24,6 +24,7 @@ declare
   -- The commit horizon requires that the clock is read after the rows are locked.
   v_now constant timestamptz := coalesce(p_now, clock_timestamp());
   v_nonce_seed constant bytea := substring(trunkline._receipt_nonce_seed() for 5);
+  v_tids tid[];
   v_last_row trunkline.received_message;
 begin
   if (v_claim.room).messages > 0 then
@@ -32,7 +33,9 @@ begin
     perform trunkline._confirm_no_limits(p_queue);
   end if;
 
-  if v_claim.tids <> '{}' then
+  -- An update returns its rows in the order of their TIDs, so an ordered claim is delivered one by one.
+  v_tids := v_claim.tids;
+  while v_tids <> '{}' loop
     return query
     update trunkline.messages as message
     set visible_at = v_now
@@ -43,8 +46,10 @@ begin
         receipt_nonce = trunkline._receipt_nonce(
           (p_queue).receipt_key, v_nonce_seed || trunkline._message_mark(message.message_id), message.id
         ),
-        precedence = null
-    where message.ctid = any (v_claim.tids) and message.queue_id + 0 = (p_queue).id
+        precedence = case when message.precedence is not null then trunkline._precedence(message.attributes) end,
+        slot = v_claim.slots[array_position(v_claim.tids, message.ctid)]
+    where message.ctid = any (case when v_claim.is_ordered then v_tids[:1] else v_tids end)
+      and message.queue_id + 0 = (p_queue).id
     returning
       null::integer,
       message.message_id,
@@ -61,7 +66,9 @@ begin
       message.trace_header,
       message.dead_letter_source_arn,
       null::bigint;
-  end if;
+    exit when v_claim.is_ordered is not true;
+    v_tids := v_tids[2:];
+  end loop;
   if v_claim.dead_letter_queue_id is not null then
     v_last_row.dead_letter_queue_id := v_claim.dead_letter_queue_id;
     return next v_last_row;

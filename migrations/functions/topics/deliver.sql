@@ -66,7 +66,13 @@ begin
           case when row_id is null then random_id else trunkline._message_id(random_id, queue_id, row_id) end
         ),
         p_delays_seconds => v_target.delays_seconds,
-        p_attributes => array_agg(case when is_raw then p_notifications[number].attributes end),
+        p_attributes => array_agg(case
+          when is_raw then p_notifications[number].attributes
+          -- Receives do not look into envelopes.
+          when p_notifications[number].filter_attributes ? 'Trunkline.Priority' then jsonb_build_object(
+            'Trunkline.Priority', p_notifications[number].filter_attributes -> 'Trunkline.Priority'
+          )
+        end),
         p_group_ids => array_agg(p_notifications[number].group_id)
           filter (where not p_topic.is_fifo or (v_target.batch_queue).is_fifo),
         p_deduplication_ids => array_agg(case

@@ -149,7 +149,7 @@ begin
       select
         queue.delay_seconds::bigint,
         case
-          when queue.is_fifo or queue.has_noisy_groups then queue.id
+          when queue.is_fifo or queue.has_noisy_groups or queue.max_in_flight_per_group is not null then queue.id
           else -1 - ordinality * v_bytes / 4000000
         end as batch
       from trunkline.queues as queue

@@ -137,12 +137,16 @@ it('starts a new pass over FIFO history behind its dead rows, but not behind a l
     [queueId, hoursAgo(1)],
   );
   const locker = await openSession(database);
-  await locker.query(`begin; select from trunkline.message_groups where group_id = 'locked' for update`);
+  await locker.query(
+    `begin; select from trunkline.message_groups where group_id = 'locked' for update`,
+  );
   const { state } = await run(task, later((await run(task)).state));
   await locker.query('rollback');
 
   expect(await pagesOfTask(task, later(state))).toBeLessThan(100);
-  const { rows } = await pool.query('select group_id, is_confirmed_empty from trunkline.message_groups');
+  const { rows } = await pool.query(
+    'select group_id, is_confirmed_empty from trunkline.message_groups',
+  );
   expect(rows).toEqual([{ group_id: 'locked', is_confirmed_empty: true }]);
   await reader.query('commit');
 });

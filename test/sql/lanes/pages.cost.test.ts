@@ -1,0 +1,75 @@
+import type { ClientBase } from 'pg';
+import { expect, it, vi } from 'vitest';
+import { useDatabase } from '../../support/database.ts';
+import { pagesOf } from '../../support/pages.ts';
+import { openSession } from '../../support/sessions.ts';
+import { TenantQueue } from './tenant-queue.ts';
+
+vi.setConfig({ testTimeout: 120_000 });
+
+const database = useDatabase();
+const { pool } = database;
+
+/** Returns the most pages that a receive of one message and a due check read. The order of lanes is random. */
+async function worstPages(queue: TenantQueue, session: ClientBase): Promise<number> {
+  const id = await queue.id();
+  const pages = [];
+  for (let count = 0; count < 12; count += 1) {
+    await queue.maintain();
+    await session.query('begin');
+    pages.push(
+      await pagesOf(session, 'trunkline._check_due_messages(array[$1::bigint])', [id]),
+      await pagesOf(
+        session,
+        'trunkline._receive_messages(trunkline._require_queue($1), 1, 600, 120000)',
+        [id],
+      ),
+    );
+    await session.query('rollback');
+  }
+  // The first calls read the catalog.
+  return Math.max(...pages.slice(8));
+}
+
+it.each([
+  { priority: 0, isLimitedFirst: true },
+  { priority: 2, isLimitedFirst: false },
+])('passes the backlog of a full group at no cost: %j', async ({ priority, isLimitedFirst }) => {
+  const queue = await TenantQueue.create(pool, isLimitedFirst ? 2 : null);
+  await queue.fill(20_000, `case number when 10000 then 'between' else 'full' end`, { priority });
+  await queue.setLimit(2);
+  await queue.receive();
+  const session = await openSession(database);
+  expect(await worstPages(queue, session)).toBeLessThan(120);
+  await queue.send('behind', { group: 'quiet' });
+  expect(await worstPages(queue, session)).toBeLessThan(150);
+  expect(await queue.bodies()).toEqual(['behind']);
+});
+
+it('reads as little with many groups, visible or delayed', async () => {
+  const queue = await TenantQueue.create(pool, 2);
+  const session = await openSession(database);
+  await queue.fill(10_000, `'delayed' || number`, { delay: 900 });
+  expect(await worstPages(queue, session)).toBeLessThan(50);
+  await queue.fill(10_000, 'number');
+  expect(await worstPages(queue, session)).toBeLessThan(150);
+});
+
+it.each([null, 50])('stays flat under an old snapshot, with a limit of %s', async (limit) => {
+  const queue = await TenantQueue.create(pool, limit);
+  const report = await openSession(database);
+  await report.query('begin isolation level repeatable read; select from trunkline.queues');
+  await queue.fill(51, `'stuck'`);
+  await queue.receive(50);
+  const session = await openSession(database);
+  for (let round = 0; round < 10; round += 1) {
+    await queue.fill(500, 'number % 2', { priority: 1 + (round % 2) });
+    for (let batch = 0; batch < 5; batch += 1) {
+      await queue.delete(await queue.receive(100));
+    }
+    await queue.maintain();
+  }
+  await queue.send('urgent', { group: '0', priority: 1 });
+  // Finding the stuck group full takes about eight pages for each of its slots.
+  expect(await worstPages(queue, session)).toBeLessThan(150 + 16 * (limit ?? 0));
+});
