@@ -23,16 +23,23 @@ export function limitsCommand(parser: Argv<{ json: boolean }>) {
           describe: 'Messages that consumers may receive per second, such as 5 or 0.5, or "off"',
           coerce: toLimit('--max-per-second', /^\d{0,15}\.?\d{1,20}$/, 'a number'),
         },
+        'max-in-flight-per-group': {
+          type: 'string',
+          requiresArg: true,
+          describe: 'Messages of one message group that consumers may hold at once, or "off"',
+          coerce: toLimit('--max-in-flight-per-group', /^\d{1,15}$/, 'a whole number'),
+        },
       }),
-    ({ queue, maxInFlight, maxPerSecond, json }) =>
+    ({ queue, maxInFlight, maxPerSecond, maxInFlightPerGroup, json }) =>
       withDatabases({ queue }, async ({ findQueue, actor }) => {
         const { id, home } = await findQueue(queue);
-        if (maxInFlight !== undefined || maxPerSecond !== undefined) {
+        if (maxInFlight || maxPerSecond || maxInFlightPerGroup) {
           await home.store.setLimits(
             id,
             {
               maxInFlight: maxInFlight?.limit,
               maxPerSecond: maxPerSecond?.limit,
+              maxInFlightPerGroup: maxInFlightPerGroup?.limit,
             },
             actor,
           );
@@ -53,7 +60,11 @@ function toLimit(option: string, form: RegExp, expected: string) {
   };
 }
 
-function describeLimits({ maxInFlight, maxPerSecond }: QueueLimits): string {
+function describeLimits({ maxInFlight, maxPerSecond, maxInFlightPerGroup }: QueueLimits): string {
   const rate = maxPerSecond === null ? 'no limit' : Number(maxPerSecond.toPrecision(7));
-  return `In flight:  ${maxInFlight ?? 'no limit'}\nPer second: ${rate}`;
+  return [
+    `In flight:  ${maxInFlight ?? 'no limit'}`,
+    `Per second: ${rate}`,
+    `Per group:  ${maxInFlightPerGroup === null ? 'no limit' : `${maxInFlightPerGroup} in flight`}`,
+  ].join('\n');
 }

@@ -54,11 +54,13 @@ export abstract class QueueAdministration {
     { queueName, ...limits }: SetQueueLimitsRequest,
     transaction?: TransactionLike,
   ): Promise<void> {
-    await this.call(
-      statements.setQueueLimits,
-      [queueName, ...toLimitParameters(limits)],
-      transaction,
-    );
+    const parameters = [queueName, ...toLimitParameters(limits)];
+    if (limits.maxInFlightPerGroup === undefined) {
+      // Schemas before 0.9.0 lack the last argument.
+      await this.call(statements.setQueueLimits, parameters.slice(0, -1), transaction);
+    } else {
+      await this.call(statements.setQueueAndGroupLimits, parameters, transaction);
+    }
   }
 
   /** Ends a pause. Returns false if the queue was not paused. */

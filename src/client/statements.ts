@@ -173,6 +173,15 @@ from trunkline.set_queue_limits(
   max_per_second => $3::text::double precision
 )`,
 
+  setQueueAndGroupLimits: `
+select 'true' as result
+from trunkline.set_queue_limits(
+  queue_name => $1::text,
+  max_in_flight => $2::text::bigint,
+  max_per_second => $3::text::double precision,
+  max_in_flight_per_group => $4::text::bigint
+)`,
+
   pauseQueue: `select trunkline.pause_queue(queue_name => $1::text)::text as result`,
 
   resumeQueue: `select trunkline.resume_queue(queue_name => $1::text)::text as result`,

@@ -18,7 +18,11 @@ export interface QueueDeclaration {
   /** Zero deletes the archive. */
   archiveRetentionSeconds?: number;
   /** Null removes a limit, and an omitted one stays as it is. */
-  limits?: { maxInFlight?: number | null; maxPerSecond?: number | null };
+  limits?: {
+    maxInFlight?: number | null;
+    maxPerSecond?: number | null;
+    maxInFlightPerGroup?: number | null;
+  };
 }
 
 export interface TopicDeclaration {

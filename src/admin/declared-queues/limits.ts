@@ -7,6 +7,7 @@ import { membersOf } from './declaration.ts';
 const forms = {
   maxInFlight: { isValid: Number.isSafeInteger, expected: 'a whole number' },
   maxPerSecond: { isValid: Number.isFinite, expected: 'a number' },
+  maxInFlightPerGroup: { isValid: Number.isSafeInteger, expected: 'a whole number' },
 };
 
 type LimitName = keyof QueueLimits;
@@ -106,7 +107,8 @@ async function readStoredLimits(
   queueName: string,
 ): Promise<StoredLimits> {
   const { rows } = await executor.query(
-    `select max_in_flight as "maxInFlight", max_per_second as "maxPerSecond", declared_limits as declared
+    `select max_in_flight as "maxInFlight", max_per_second as "maxPerSecond",
+      max_in_flight_per_group as "maxInFlightPerGroup", declared_limits as declared
     from trunkline.queues
     where account_id = $1 and name = $2`,
     [accountId, queueName],

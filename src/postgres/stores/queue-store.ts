@@ -1,5 +1,5 @@
 import { sql } from 'kysely';
-import { toLimitParameters } from '../../client/queue-limits.ts';
+import { type SetQueueLimitsRequest, toLimitParameters } from '../../client/queue-limits.ts';
 import type { QueueAddress } from '../../sqs/queue-address.ts';
 import type { StatementRunner } from '../statements/statement.ts';
 import type { TypedDatabase } from '../statements/typed-database.ts';
@@ -10,6 +10,7 @@ import { type Queue, type QueueId, QueueLookups } from './queue-lookups.ts';
 export interface QueueLimits {
   maxInFlight: number | null;
   maxPerSecond: number | null;
+  maxInFlightPerGroup: number | null;
 }
 
 export type { Queue, QueueId } from './queue-lookups.ts';
@@ -108,13 +109,13 @@ export class QueueStore {
   /** Null removes a limit, and undefined keeps it. */
   async setLimits(
     queueId: QueueId,
-    { maxInFlight, maxPerSecond }: Record<keyof QueueLimits, number | null | undefined>,
+    limits: Omit<SetQueueLimitsRequest, 'queueName'>,
     actor?: Actor,
   ): Promise<void> {
     await this.#changes.run(
       queueId,
-      '_set_queue_limits($1, $2, $3)',
-      [queueId, ...toLimitParameters({ maxInFlight, maxPerSecond })],
+      '_set_queue_limits($1, $2, $3, $4)',
+      [queueId, ...toLimitParameters(limits)],
       actor,
     );
   }
@@ -122,10 +123,14 @@ export class QueueStore {
   async readLimits(queueId: QueueId): Promise<QueueLimits> {
     const limits = await this.#database
       .selectFrom('trunkline.queues')
-      .select(['max_in_flight as maxInFlight', 'max_per_second as maxPerSecond'])
+      .select([
+        'max_in_flight as maxInFlight',
+        'max_per_second as maxPerSecond',
+        'max_in_flight_per_group as maxInFlightPerGroup',
+      ])
       .where('id', '=', queueId)
       .executeTakeFirst();
-    return limits ?? { maxInFlight: null, maxPerSecond: null };
+    return limits ?? { maxInFlight: null, maxPerSecond: null, maxInFlightPerGroup: null };
   }
 
   async readPause(queueId: QueueId): Promise<{ pausedAt: Date | null; pausedBy: string | null }> {
