@@ -33,8 +33,13 @@ async function openQueue(run: Run, purpose: string) {
   await startTrunkline(databaseUrl, run.closeAtEnd);
   const client = await openClient(databaseUrl, run.closeAtEnd);
   const queueName = await createQueue(client);
-  const setLimits = (maxInFlight: number | null, maxPerSecond: number | null) =>
-    new Trunkline(client).setQueueLimits({ queueName, maxInFlight, maxPerSecond });
+  const setLimits = (inFlight: number | null, perSecond: number | null, perGroup?: number) =>
+    client.query('select trunkline.set_queue_limits($1, $2, $3, $4)', [
+      queueName,
+      inFlight,
+      perSecond,
+      perGroup,
+    ]);
   const connections = await Promise.all(
     Array.from({ length: 4 }, () => openClient(databaseUrl, run.closeAtEnd)),
   );
@@ -129,6 +134,7 @@ async function measureUnreached(run: Run): Promise<Comparison> {
     ['max_in_flight 1,000', 1_000, null],
     ['max_per_second', null, 1_000_000],
     ['no limit', null, null],
+    ['max_in_flight_per_group 10', null, null, 10],
     ['max_in_flight 100', 100, null],
     ['both', 1_000, 1_000_000],
   ] as const;
@@ -137,9 +143,9 @@ async function measureUnreached(run: Run): Promise<Comparison> {
       run.progress(`Round ${round}: batches of ${batchSize}`);
       const count = run.isQuick ? 300 : batchSize === 1 ? 2_000 : 10_000;
       const rates = new Map<string, number>();
-      for (const [name, maxInFlight, maxPerSecond] of round % 2 ? cases : cases.toReversed()) {
-        await fillStandard(client, count);
-        await setLimits(maxInFlight, maxPerSecond);
+      for (const [name, inFlight, perSecond, perGroup] of round % 2 ? cases : cases.toReversed()) {
+        await setLimits(inFlight, perSecond, perGroup);
+        await fillStandard(client, count, { groups: 1_000 });
         rates.set(name, (await drain(batchSize, run.seconds, count)).messagesPerSecond);
       }
       for (const [name, limited] of rates) {

@@ -31,7 +31,11 @@ export async function createQueue(client: Client, isFifo = false): Promise<strin
 export async function fillStandard(
   client: Client,
   count: number,
-  { delaySeconds = 0, groupId }: { delaySeconds?: number; groupId?: string | undefined } = {},
+  {
+    delaySeconds = 0,
+    groupId,
+    groups,
+  }: { delaySeconds?: number; groupId?: string | undefined; groups?: number } = {},
 ): Promise<void> {
   await inBatches(count, (from, to) =>
     client.query(
@@ -43,16 +47,16 @@ export async function fillStandard(
           array_agg(256) as sizes,
           array_agg($6::text) as attributes,
           array_agg($4::integer) as delays,
-          array_agg($5::text) as groups,
+          array_agg(coalesce($5, (number % $7)::text)) as groups,
           array_agg('000000000000'::text) as senders
-        from generate_series($1::integer, $2::integer)
+        from generate_series($1::integer, $2::integer) as number
       ) as given
       cross join trunkline.queues as queue
       cross join lateral trunkline._send_standard_messages(
         queue, given.message_ids, given.bodies, given.sizes, given.delays, given.attributes, null,
         given.groups, given.senders
       )`,
-      [from, to, messageBody, delaySeconds, groupId, nextAttributes()],
+      [from, to, messageBody, delaySeconds, groupId, nextAttributes(), groups],
     ),
   );
 }

@@ -16,7 +16,7 @@ create or replace function trunkline._free_slot(
 returns table (slot smallint, taken_at timestamptz, lapsed_id bigint)
 language sql
 stable
-as $$
+begin atomic
   select numbered.slot::smallint, latest.taken_at, held.id
   from generate_series(p_after + 1, p_max_slots) as numbered (slot)
   left join lateral (
@@ -37,8 +37,8 @@ as $$
     when held.visible_at > p_now then false
     else not trunkline._is_locked(trunkline._slot_hint(p_queue_id, p_group_id, numbered.slot))
   end
-  limit 1
-$$;
+  limit 1;
+end;
 
 -- Returns whether a group has no free slot. Messages without a group, or with the empty string, are not limited.
 create or replace function trunkline._is_group_full(p_queue trunkline.queues, p_group_id text, p_now timestamptz)

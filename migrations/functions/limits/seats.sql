@@ -40,14 +40,6 @@ language sql
 immutable
 return hashint4extended(p_seat, p_key);
 
--- Returns whether another transaction holds a lock. The lock is released within the same expression, where nothing can
--- interrupt it.
-create or replace function trunkline._is_locked(p_lock bigint)
-returns boolean
-language sql
-volatile
-return case when pg_try_advisory_lock_shared(p_lock) then not pg_advisory_unlock_shared(p_lock) else true end;
-
 -- Returns true if no other transaction has a seat above 8 or claims more than 15 messages.
 create or replace function trunkline._is_quiet(p_key bigint)
 returns boolean

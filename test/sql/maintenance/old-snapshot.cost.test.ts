@@ -126,20 +126,12 @@ it('starts a new pass over FIFO history behind its dead rows, but not behind a l
   await consume(queueId, 25_000);
   await addEmptyGroups(50_000, 2);
   await pool.query('delete from trunkline.message_groups');
-  await addEmptyGroups(1, 1);
   await foldCountDeltas(pool, queueId);
   expect(await pagesOfTask(task, null)).toBeGreaterThan(500);
 
-  await pool.query('update trunkline.message_groups set is_confirmed_empty = true');
-  await pool.query(
-    `insert into trunkline.message_groups (queue_id, group_id, changed_at, head_id, visible_at, emptied_at)
-    values ($1, 'locked', $2, 0, $2, $2)`,
-    [queueId, hoursAgo(1)],
-  );
+  await addEmptyGroups(1, 1);
   const locker = await openSession(database);
-  await locker.query(
-    `begin; select from trunkline.message_groups where group_id = 'locked' for update`,
-  );
+  await locker.query('begin; select from trunkline.message_groups for update');
   const { state } = await run(task, later((await run(task)).state));
   await locker.query('rollback');
 
@@ -147,7 +139,7 @@ it('starts a new pass over FIFO history behind its dead rows, but not behind a l
   const { rows } = await pool.query(
     'select group_id, is_confirmed_empty from trunkline.message_groups',
   );
-  expect(rows).toEqual([{ group_id: 'locked', is_confirmed_empty: true }]);
+  expect(rows).toEqual([{ group_id: '1', is_confirmed_empty: true }]);
   await reader.query('commit');
 });
 
