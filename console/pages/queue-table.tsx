@@ -147,7 +147,7 @@ function Row({ queue, isNarrow, rowIndex }: RowProps) {
         </a>
         {queue.database !== null && <span class="tag">{queue.database}</span>}
         {queue.pausedAt !== null && <span class="tag">paused</span>}
-        {(queue.maxInFlight ?? queue.maxPerSecond) !== null && (
+        {(queue.maxInFlight ?? queue.maxPerSecond ?? queue.maxInFlightPerGroup) !== null && (
           <span class="tag">{queue.limitedBy === null ? 'has a limit' : 'at its limit'}</span>
         )}
         {queue.unattendedSeconds !== null && (

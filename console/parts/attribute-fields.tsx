@@ -1,10 +1,13 @@
 import { useState } from 'preact/hooks';
 import { ApiError } from '../api.ts';
+import { priorityAttribute, priorityNames, readPriority } from '../priority.ts';
 import { Choice, Field, TextField } from './field.tsx';
 
 const dataTypes = { String: 'String', Number: 'Number', Binary: 'Binary, in base64' };
 
 interface AttributeFieldsProps {
+  /** Offers the priority as a choice of its own. */
+  hasPriority?: boolean;
   moreTypes?: Record<string, string>;
   initial?:
     | Record<string, { DataType: string; StringValue?: string; BinaryValue?: string }>
@@ -12,12 +15,28 @@ interface AttributeFieldsProps {
   onRemove?(): void;
 }
 
-export function AttributeFields({ moreTypes, initial = {}, onRemove }: AttributeFieldsProps) {
-  const entries = Object.entries(initial);
+export function AttributeFields({
+  hasPriority,
+  moreTypes,
+  initial = {},
+  onRemove,
+}: AttributeFieldsProps) {
+  const priority = hasPriority ? readPriority(initial[priorityAttribute]) : 0;
+  const entries = Object.entries(initial).filter(
+    ([name]) => name !== priorityAttribute || priority === 0,
+  );
   const [attributeKeys, setAttributeKeys] = useState([...entries.keys()]);
   const usedTypes = Object.fromEntries(entries.map(([, { DataType }]) => [DataType, DataType]));
   return (
     <>
+      {hasPriority && (
+        <Choice
+          label="Priority"
+          name="priority"
+          options={priorityNames}
+          initial={String(priority)}
+        />
+      )}
       {attributeKeys.map((key) => (
         <fieldset key={key} class="attribute">
           <legend>Attribute</legend>
@@ -66,8 +85,14 @@ export function AttributeFields({ moreTypes, initial = {}, onRemove }: Attribute
  */
 export function readAttributeFields(form: FormData): Record<string, unknown> {
   const all = (name: string) => form.getAll(name).map(String);
-  const [types, values] = [all('type'), all('value')];
-  const attributes = all('name').map((name, index, names) => {
+  const [names, types, values] = [all('name'), all('type'), all('value')];
+  const priority = String(form.get('priority') ?? '0');
+  if (priority !== '0') {
+    names.push(priorityAttribute);
+    types.push('Number');
+    values.push(priority);
+  }
+  const attributes = names.map((name, index) => {
     if (names.indexOf(name) !== index) {
       throw new ApiError(400, 'InvalidParameterValue', `Two attributes are named ${name}.`);
     }

@@ -59,6 +59,7 @@ export function LargestGroups({ queue }: TabProps) {
                       {id}
                     </a>
                     {noisyIds.has(id) && <span class="tag">noisy</span>}
+                    <Limit group={groups.get(id)} />
                   </th>
                   <Counts group={groups.get(id)} />
                 </tr>
@@ -76,6 +77,14 @@ export function LargestGroups({ queue }: TabProps) {
       {groups.size === limit && <p class="muted footnote">These are the {limit} largest groups.</p>}
     </>
   );
+}
+
+function Limit({ group }: { group: Group | undefined }) {
+  return group?.limitedBy ? (
+    <span class="tag">
+      {group.limitedBy === 'max_in_flight_per_group' ? 'at its limit' : "held by the queue's limit"}
+    </span>
+  ) : null;
 }
 
 function Counts({ group }: { group: Group | undefined }) {

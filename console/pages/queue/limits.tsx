@@ -1,4 +1,5 @@
 import { useLayoutEffect, useState } from 'preact/hooks';
+import { queueAddress } from '../../addresses.ts';
 import { change } from '../../api.ts';
 import { plural } from '../../format.ts';
 import { Choice, Field } from '../../parts/field.tsx';
@@ -13,6 +14,7 @@ type Unit = keyof typeof unitSeconds;
 
 /** The database checks these too, but its errors name SQL arguments and give rates per second. */
 const highestLimit = 1_000_000;
+const highestPerGroup = 100;
 const lowestPerSecond = 0.00001;
 
 /** Returns a rate in the unit in which it reads best. */
@@ -33,27 +35,37 @@ function describeRate(perSecond: number): string {
 }
 
 export function LimitsNotice({
-  queue: { maxInFlight, maxPerSecond, limitedBy, visible },
+  queue: { name, maxInFlight, maxPerSecond, maxInFlightPerGroup, limitedBy, visible },
 }: TabProps) {
   const limits = {
     max_in_flight: maxInFlight !== null && `${maxInFlight.toLocaleString('en')} in flight`,
     max_per_second: maxPerSecond !== null && describeRate(maxPerSecond),
+    max_in_flight_per_group:
+      maxInFlightPerGroup !== null && `${maxInFlightPerGroup} in flight per group`,
   };
-  const all = Object.values(limits).filter(Boolean);
+  const all = Object.values(limits).filter((limit) => limit !== false);
   return all.length === 0 ? null : (
     <p class="notice">
-      <b>Limited</b> to {all.join(' and ')}.{' '}
-      {limitedBy &&
+      <b>Limited</b> to {new Intl.ListFormat('en-GB').format(all)}.{' '}
+      {limitedBy === 'max_in_flight_per_group' ? (
+        <>
+          Messages are waiting in{' '}
+          <a href={queueAddress(name, 'groups')}>groups that are at their limit</a>.
+        </>
+      ) : (
+        limitedBy &&
         limits[limitedBy] &&
-        `The limit of ${limits[limitedBy]} is holding back ${plural(visible, 'message')}.`}
+        `The limit of ${limits[limitedBy]} is holding back ${plural(visible, 'message')}.`
+      )}
     </p>
   );
 }
 
-function toValues({ maxInFlight, maxPerSecond }: TabProps['queue']) {
+function toValues({ maxInFlight, maxPerSecond, maxInFlightPerGroup }: TabProps['queue']) {
   const { count, unit } = toUnit(maxPerSecond ?? 0);
   return {
     inFlight: String(maxInFlight ?? ''),
+    perGroup: String(maxInFlightPerGroup ?? ''),
     rate: maxPerSecond === null ? '' : String(count),
     unit,
   };
@@ -64,11 +76,14 @@ export function LimitsForm({ queue }: TabProps) {
   const [values, setValues] = useState(saved);
   const { run, isRunning, error } = useTask();
   const canChange = useCan(queue)('SetQueueAttributes');
-  const { inFlight, rate, unit } = values;
+  const { inFlight, perGroup, rate, unit } = values;
 
   // An untouched limit is left out, so that it is neither rounded nor reset after another user's change.
   const changes = {
     ...(inFlight !== saved.inFlight && { maxInFlight: inFlight === '' ? null : Number(inFlight) }),
+    ...(perGroup !== saved.perGroup && {
+      maxInFlightPerGroup: perGroup === '' ? null : Number(perGroup),
+    }),
     ...((rate !== saved.rate || (rate !== '' && unit !== saved.unit)) && {
       // The division can round the lowest rate down.
       maxPerSecond:
@@ -82,9 +97,10 @@ export function LimitsForm({ queue }: TabProps) {
     setValues({
       ...present,
       ...('maxInFlight' in changes && { inFlight }),
+      ...('maxInFlightPerGroup' in changes && { perGroup }),
       ...('maxPerSecond' in changes && { rate, unit }),
     });
-  }, [queue.maxInFlight, queue.maxPerSecond]);
+  }, [queue.maxInFlight, queue.maxPerSecond, queue.maxInFlightPerGroup]);
   const save = () =>
     run(async () => {
       await change(`queues/${encodeURIComponent(queue.name)}/limits`, changes);
@@ -110,6 +126,17 @@ export function LimitsForm({ queue }: TabProps) {
             onInput={(event) => setValues({ ...values, inFlight: event.currentTarget.value })}
             hint="Across all consumers. Empty: no limit."
           />
+          {queue.type !== 'fifo' && (
+            <Field
+              label="In flight per group, at most"
+              type="number"
+              min={1}
+              max={highestPerGroup}
+              value={perGroup}
+              onInput={(event) => setValues({ ...values, perGroup: event.currentTarget.value })}
+              hint="For each message group, or tenant. Empty: no limit."
+            />
+          )}
           <div class="rate">
             <Field
               label="Messages received, at most"

@@ -5,6 +5,7 @@ import { queueAddress, queueNameOf } from '../../addresses.ts';
 import { formatBytes, formatTime } from '../../format.ts';
 import { CopyButton } from '../../parts/copy-button.tsx';
 import { detectFormat, prettify, type Token, toHexDump } from '../../pretty.ts';
+import { priorityOf } from '../../priority.ts';
 import { useCan } from '../../session.ts';
 import { ReplayButton, RetryNowButton } from './matching-actions.tsx';
 import { MessageActions } from './message-actions.tsx';
@@ -86,7 +87,7 @@ export function MessageDetails({ queue, message, onClose }: MessageDetailsProps)
       <section>
         <h3>More</h3>
         <dl class="pairs">
-          {describeMore(message).map(([name, value]) => (
+          {describeMore(message, queue).map(([name, value]) => (
             <div key={name}>
               <dt>{name}</dt>
               <dd>{value}</dd>
@@ -187,9 +188,11 @@ function colour(tokens: readonly Token[], bodyLength: number) {
       ));
 }
 
-function describeMore(message: Message): [string, string][] {
+function describeMore(message: Message, queue: QueueDetails): [string, string][] {
+  const priority = priorityOf(message, queue);
   const pairs: [string, string | null][] = [
     ['Key', message.messageKey],
+    ['Priority', priority === 0 ? null : String(priority)],
     ['Message group', message.messageGroupId],
     ['Deduplication id', message.messageDeduplicationId],
     ['Sequence number', message.sequenceNumber],

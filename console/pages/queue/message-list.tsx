@@ -3,6 +3,7 @@ import type { Message, QueueDetails } from '../../../src/admin/console/shapes.ts
 import { innerMessage } from '../../../src/admin/envelope.ts';
 import { queueAddress, useFilters } from '../../addresses.ts';
 import { formatDuration, secondsSince } from '../../format.ts';
+import { priorityOf } from '../../priority.ts';
 
 export const stateNames = {
   visible: 'Visible',
@@ -19,6 +20,11 @@ export function State({ message: { state, retryAt } }: { message: Message }) {
       <span>{retryAt ? 'Retrying' : stateNames[state]}</span>
     </span>
   );
+}
+
+function Priority({ message, queue }: { message: Message; queue: QueueDetails }) {
+  const level = priorityOf(message, queue);
+  return level === 0 ? null : <span class="priority tag">priority {level}</span>;
 }
 
 const previewLength = 160;
@@ -94,6 +100,7 @@ export function MessageList({ messages, queue, openId, selected, onSelect }: Mes
             )}
             <th scope="row">
               <State message={message} />
+              <Priority message={message} queue={queue} />
               <a
                 href={queueAddress(queue.name, isArchive ? 'archive' : 'messages', {
                   ...filters,

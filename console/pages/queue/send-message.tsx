@@ -28,7 +28,7 @@ export function SendMessage({ queue, onClose }: { queue: QueueDetails; onClose()
           hint={
             isFifo
               ? 'Its messages are received one after the other.'
-              : 'The tenant, for fair queues. Optional.'
+              : 'The tenant, for fairness and limits. Optional.'
           }
         />
         {isFifo ? (
@@ -48,7 +48,7 @@ export function SendMessage({ queue, onClose }: { queue: QueueDetails; onClose()
           />
         )}
       </div>
-      <AttributeFields />
+      <AttributeFields hasPriority={!isFifo} />
     </FormDialog>
   );
 }

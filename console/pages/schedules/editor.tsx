@@ -152,6 +152,7 @@ function Fields({ initial, onShown }: { initial: ScheduleFields; onShown(form: F
         )}
       </div>
       <AttributeFields
+        hasPriority
         initial={initial.messageAttributes}
         moreTypes={kind === 'topic' ? { 'String.Array': 'String.Array, in JSON' } : {}}
       />

@@ -53,7 +53,10 @@ export function Publish({ name, topic, onClose }: PublishProps) {
           />
         )}
       </div>
-      <AttributeFields moreTypes={{ 'String.Array': 'String.Array, in JSON' }} />
+      <AttributeFields
+        hasPriority={!topic.isFifo}
+        moreTypes={{ 'String.Array': 'String.Array, in JSON' }}
+      />
     </FormDialog>
   );
 }

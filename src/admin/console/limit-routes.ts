@@ -25,8 +25,10 @@ export function addLimitRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): voi
       schema: {
         summary: 'Set the limits of a queue',
         params: queuePath,
-        body: Type.Object({ maxInFlight: limit, maxPerSecond: limit }),
-        response: { 200: Type.Pick(queueSummary, ['maxInFlight', 'maxPerSecond']) },
+        body: Type.Object({ maxInFlight: limit, maxPerSecond: limit, maxInFlightPerGroup: limit }),
+        response: {
+          200: Type.Pick(queueSummary, ['maxInFlight', 'maxPerSecond', 'maxInFlightPerGroup']),
+        },
       },
     },
     async (request) => {
@@ -35,6 +37,11 @@ export function addLimitRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): voi
       const limits = {
         maxInFlight: readLimit('maxInFlight', body.maxInFlight, 'an integer'),
         maxPerSecond: readLimit('maxPerSecond', body.maxPerSecond, 'a number'),
+        maxInFlightPerGroup: readLimit(
+          'maxInFlightPerGroup',
+          body.maxInFlightPerGroup,
+          'an integer',
+        ),
       };
       const use = { name: request.params.name, actions: ['SetQueueAttributes'] };
       return await withQueue(calls, request, use, async (queue) => {

@@ -74,6 +74,7 @@ export async function listLargestGroups(
       in_flight::double precision as "inFlight",
       delayed::double precision,
       date_part('epoch', oldest_visible_age) as "oldestVisibleSeconds",
+      limited_by as "limitedBy",
       is_estimate as "isEstimate"
     from account, trunkline.group_backlog(account.queue_name, $3)`,
     [accountId, name, limit],

@@ -285,6 +285,7 @@ function summarize(
     pausedBy: queue.pausedBy,
     maxInFlight: queue.maxInFlight,
     maxPerSecond: queue.maxPerSecond,
+    maxInFlightPerGroup: queue.maxInFlightPerGroup,
     limitedBy: queue.limitedBy,
     lastHour,
   };

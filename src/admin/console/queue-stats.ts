@@ -28,7 +28,8 @@ export interface QueueStats extends Resource {
   pausedBy: string | null;
   maxInFlight: number | null;
   maxPerSecond: number | null;
-  limitedBy: 'max_in_flight' | 'max_per_second' | null;
+  maxInFlightPerGroup: number | null;
+  limitedBy: 'max_in_flight' | 'max_per_second' | 'max_in_flight_per_group' | null;
 }
 
 interface Row extends Omit<QueueStats, 'database' | 'accountId' | 'policy' | 'deadLetterQueue'> {
@@ -141,8 +142,10 @@ export class QueueStatsReader {
         own.paused_by as "pausedBy",
         own.max_in_flight as "maxInFlight",
         own.max_per_second as "maxPerSecond",
+        own.max_in_flight_per_group as "maxInFlightPerGroup",
         case
-          when visible > 0 and own.paused_at is null and num_nonnulls(own.max_in_flight, own.max_per_second) > 0
+          when visible > 0 and own.paused_at is null
+            and num_nonnulls(own.max_in_flight, own.max_per_second, own.max_in_flight_per_group) > 0
             then trunkline._report_reached_limit(own.id, statement_timestamp())
         end as "limitedBy",
         is_fifo as "isFifo",
@@ -167,7 +170,7 @@ export class QueueStatsReader {
         left_to_move::double precision as "leftToMove"
       from trunkline._list_queue_figures($1, $2, $3, null)
       cross join lateral (
-        select id, tags, paused_at, paused_by, max_in_flight, max_per_second
+        select id, tags, paused_at, paused_by, max_in_flight, max_per_second, max_in_flight_per_group
         from trunkline.queues where account_id = $1 and name = queue_name limit 1
       ) as own`,
       [accountId, search, name],

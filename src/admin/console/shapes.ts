@@ -39,6 +39,11 @@ const outcomeCounts = Type.Object({
 });
 
 /** A line in the table of queues. */
+/** The limit that holds back visible messages. */
+const limitedBy = nullable(
+  Type.Enum(['max_in_flight', 'max_per_second', 'max_in_flight_per_group']),
+);
+
 export const queueSummary = Type.Object({
   name: Type.String(),
   url: Type.String(),
@@ -76,8 +81,8 @@ export const queueSummary = Type.Object({
   pausedBy: nullable(Type.String()),
   maxInFlight: nullable(count),
   maxPerSecond: nullable(Type.Number()),
-  /** The limit that holds back visible messages. */
-  limitedBy: nullable(Type.Enum(['max_in_flight', 'max_per_second'])),
+  maxInFlightPerGroup: nullable(count),
+  limitedBy,
   /** Visible messages during the last hour, one figure for every two minutes, the latest last. */
   lastHour: Type.Array(count),
 });
@@ -170,6 +175,7 @@ export const groupBacklog = Type.Object({
       inFlight: count,
       delayed: count,
       oldestVisibleSeconds: nullable(seconds),
+      limitedBy,
       /** Whether the counts come from a sample. */
       isEstimate: Type.Boolean(),
     }),

@@ -32,6 +32,37 @@ it.skipIf(!hasBrowser)('shows which limit holds a backlog, and edits the limits'
   await page.getByText('Limited to 2 per minute.').waitFor();
 });
 
+it.skipIf(!hasBrowser)('limits each group, and sends a message with a priority', async () => {
+  await createQueue(pool, 'hooks');
+  await pool.query(
+    `select trunkline.send_message('hooks', 'import', message_group_id => tenant)
+    from unnest(array['busy', 'busy', 'quiet']) as tenant`,
+  );
+  const page = await browser.open(`${await consoleUrl(database)}queues/hooks/settings`);
+  await page.getByLabel('In flight per group, at most').fill('1');
+  await page.getByRole('button', { name: 'Save limits' }).click();
+  await page.getByText('Limited to 1 in flight per group.').waitFor();
+  await pool.query(`select trunkline.receive_message('hooks', visibility_timeout => 600)`);
+
+  await page.getByRole('button', { name: /^Send/ }).click();
+  const dialog = page.getByRole('dialog');
+  await dialog.getByLabel('Body').fill('fraud alert');
+  await dialog.getByLabel('Priority').selectOption('2');
+  await dialog.getByRole('button', { name: 'Send', exact: true }).click();
+
+  await page.getByRole('link', { name: 'groups that are at their limit' }).click();
+  const held = page.getByRole('rowheader').filter({ hasText: 'at its limit' }).getByRole('link');
+  await expect.poll(() => held.allTextContents()).toEqual(['busy']);
+
+  await page.getByRole('link', { name: /^Messages/ }).click();
+  await page
+    .getByRole('rowheader')
+    .filter({ hasText: 'priority 2' })
+    .getByText('fraud alert')
+    .click();
+  await page.getByRole('article').getByText('Priority', { exact: true }).waitFor();
+});
+
 it.skipIf(!hasBrowser)("shows another user's change, and keeps what is being typed", async () => {
   await createQueue(pool, 'push');
   const page = await browser.open(`${await consoleUrl(database)}queues/push/settings`);
@@ -52,6 +83,7 @@ it.skipIf(!hasBrowser)('checks the range of a limit in its own field and unit', 
   const invalid = page.locator('form', { hasText: 'Save limits' }).locator('input:invalid');
   for (const [label, wrong, right] of [
     ['Messages in flight, at most', '1000001', '1000000'],
+    ['In flight per group, at most', '101', '100'],
     ['Messages received, at most', '3600000001', '3600000000'],
     ['Messages received, at most', '0', '0.036'],
   ] as const) {
@@ -61,18 +93,25 @@ it.skipIf(!hasBrowser)('checks the range of a limit in its own field and unit', 
     expect(await invalid.count(), right).toBe(0);
   }
   await page.getByRole('button', { name: 'Save limits' }).click();
-  await page.getByText('Limited to 1,000,000 in flight and 0.036 per hour.').waitFor();
+  await page
+    .getByText('Limited to 1,000,000 in flight, 0.036 per hour and 100 in flight per group.')
+    .waitFor();
 });
 
 it('keeps an omitted limit, and removes one only for null', async () => {
   await createQueue(pool, 'sms');
   const call = await openConsole(database);
   const set = (body: object) => call('queues/sms/limits', { body });
-  await set({ maxInFlight: 5, maxPerSecond: 0.5 });
+  await set({ maxInFlight: 5, maxPerSecond: 0.5, maxInFlightPerGroup: 2 });
   for (const maxInFlight of [undefined, '', false, 0, 1.5, 1e30, -2147483648]) {
     expect((await set({ maxInFlight })).status).toBe(400);
+    expect((await set({ maxInFlightPerGroup: maxInFlight })).status).toBe(400);
   }
   const readOnly = await openConsole(database, { console: 'read-only' });
   expect((await readOnly('queues/sms/limits', { body: { maxInFlight: 1 } })).status).toBe(403);
-  expect((await set({ maxPerSecond: null })).body).toEqual({ maxInFlight: 5, maxPerSecond: null });
+  expect((await set({ maxPerSecond: null })).body).toEqual({
+    maxInFlight: 5,
+    maxPerSecond: null,
+    maxInFlightPerGroup: 2,
+  });
 });

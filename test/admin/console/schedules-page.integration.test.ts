@@ -87,6 +87,7 @@ it.runIf(hasBrowser)('creates a schedule, and edits only the changed fields', as
   await dialog.getByRole('button', { name: 'Save' }).click();
   await dialog.getByText('Two attributes are named a.').waitFor();
   await added.getByLabel('Name').fill('b');
+  await dialog.getByLabel('Priority').selectOption('1');
   await dialog.getByLabel('Sends to').selectOption('topic');
   await fill('Topic', 'events');
   await dialog.getByLabel('Runs', { exact: true }).selectOption('once');
@@ -97,8 +98,20 @@ it.runIf(hasBrowser)('creates a schedule, and edits only the changed fields', as
     topic_name: 'events',
     cron: null,
     due_at: new Date('2099-01-02T03:04'),
-    attributes: { ...attributes, b: { DataType: 'String', StringValue: 'new' } },
+    attributes: {
+      ...attributes,
+      b: { DataType: 'String', StringValue: 'new' },
+      'Trunkline.Priority': { DataType: 'Number', StringValue: '1' },
+    },
   });
+
+  await page.getByRole('button', { name: 'Edit: digest' }).click();
+  expect(await dialog.getByLabel('Priority').inputValue()).toBe('1');
+  await dialog.getByLabel('Priority').selectOption('0');
+  await dialog.getByRole('button', { name: 'Save' }).click();
+  await expect
+    .poll(async () => Object.keys((await stored()).attributes))
+    .not.toContain('Trunkline.Priority');
 });
 
 it.runIf(hasBrowser)('marks overdue schedules and skipped runs', async () => {
