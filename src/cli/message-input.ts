@@ -1,4 +1,5 @@
 import type { MessageAttributeValues } from '../client/message-attributes.ts';
+import type { Priority } from '../client/priority.ts';
 import { standardInput } from '../config/input/input-error.ts';
 import { readVerbatim } from '../config/input/text.ts';
 import { CommandError } from './command-error.ts';
@@ -16,6 +17,13 @@ export const messageOptions = {
     nargs: 1,
     default: [],
     describe: 'name=value or name:type=value; may be repeated',
+  },
+  priority: {
+    type: 'string',
+    requiresArg: true,
+    describe: '0 (the default), 1 or 2; a standard queue delivers higher levels first',
+    // The library checks the level. As a number option, an empty string would become 0.
+    coerce: (value: string) => (/^\d$/.test(value) ? Number(value) : Number.NaN) as Priority,
   },
   group: { type: 'string', describe: 'The message group' },
   'deduplication-id': { type: 'string', describe: 'For FIFO queues and topics' },

@@ -34,12 +34,13 @@ export function messageCommands(parser: Argv<{ json: boolean }>) {
             ),
           })
           .conflicts('key', 'deduplication-id')
-          .example('$0 send orders \'{"id": 1}\' --attribute priority:Number=5', '')
+          .example('$0 send orders \'{"id": 1}\' --attribute quantity:Number=5', '')
           .example('$0 send orders --delay 60 < order.json', ''),
       ({
         queue,
         body,
         attribute,
+        priority,
         group,
         deduplicationId,
         delay,
@@ -54,6 +55,7 @@ export function messageCommands(parser: Argv<{ json: boolean }>) {
             queueName: queue,
             messageBody: body ?? (await readStandardInput()),
             messageAttributes: readAttributes(attribute),
+            priority,
             messageGroupId: group,
             delaySeconds: delay,
           };

@@ -33,6 +33,7 @@ interface QueueBacklog {
   pausedBy: string | null;
   maxInFlight: number | null;
   maxPerSecond: number | null;
+  maxInFlightPerGroup: number | null;
   limitedBy: string | null;
   stuckGroupId: string | null;
   deadLetters: number | null;
@@ -80,6 +81,7 @@ async function readBacklogsOf(pool: Pool, prefix: string): Promise<QueueBacklog[
       'paused_by as pausedBy',
       'max_in_flight as maxInFlight',
       'max_per_second as maxPerSecond',
+      'max_in_flight_per_group as maxInFlightPerGroup',
       'limited_by as limitedBy',
       'stuck_group_id as stuckGroupId',
       cast<number | null>('dead_letters', 'float8').as('deadLetters'),
@@ -115,7 +117,11 @@ function tableOfBacklogs(backlogs: readonly QueueBacklog[]): string {
     pausedAt ? [describePause(queueName, pausedAt, pausedBy)] : [],
   );
   const limited = backlogs.flatMap(({ queueName, limitedBy }) =>
-    limitedBy ? [`${queueName}: the limit ${limitedBy} holds back its messages.`] : [],
+    limitedBy
+      ? [
+          `${queueName}: the limit ${limitedBy} holds back ${limitedBy === 'max_in_flight_per_group' ? 'the messages of some groups' : 'its messages'}.`,
+        ]
+      : [],
   );
   const unattended = backlogs.flatMap(({ queueName, unattendedSeconds, inFlight, retrying }) =>
     unattendedSeconds === null

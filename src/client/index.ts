@@ -44,6 +44,7 @@ export type {
 } from './message-attributes.ts';
 export type { MessageFilter, StoredMessage } from './message-search.ts';
 export type { MessageError, MessageStatus, MessageStatusRequest } from './message-status.ts';
+export type { Priority } from './priority.ts';
 export type {
   NewQueueAttributes,
   QueueAttributes,

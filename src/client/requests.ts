@@ -1,5 +1,6 @@
 import type { MessageAttributeValues } from './message-attributes.ts';
 import type { MessageFilter } from './message-search.ts';
+import type { Priority } from './priority.ts';
 import type { NewQueueAttributes, SettableQueueAttributes } from './queue-attributes.ts';
 
 /** The parameters of the methods of Trunkline. Names are those of SQS. Times are in seconds. */
@@ -13,6 +14,8 @@ export interface MessageToSend {
   /** 0 to 900; the queue's DelaySeconds if not given. Not for FIFO queues. */
   delaySeconds?: number | undefined;
   messageAttributes?: MessageAttributeValues | undefined;
+  /** A standard queue delivers higher levels first. 1 and 2 are sent as the attribute `Trunkline.Priority`. */
+  priority?: Priority | undefined;
   /** Required on FIFO queues. */
   messageGroupId?: string | undefined;
   messageDeduplicationId?: string | undefined;

@@ -1,3 +1,4 @@
+import type { Priority } from '../client/priority.ts';
 import type { NewQueueAttributes } from '../client/queue-attributes.ts';
 import type { Recurrence, ScheduleOwner, ScheduleTarget } from '../client/schedules/requests.ts';
 import type {
@@ -41,6 +42,7 @@ export type ScheduleDeclaration = ScheduleTarget &
     messageBody: string | object;
     /** These have the type `String`. */
     messageAttributes?: Readonly<Record<string, string>>;
+    priority?: Priority;
     messageGroupId?: string;
   };
 

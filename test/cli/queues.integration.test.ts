@@ -169,3 +169,24 @@ it.each([
     errors: expect.stringMatching(explanation),
   });
 });
+
+it('limits groups and sends with a priority', async () => {
+  const queueName = 'tenants';
+  await trunkline.createQueue({ queueName });
+  onTestFinished(() => trunkline.deleteQueue({ queueName }));
+  const limit = (value: string) => run(['limits', queueName, '--max-in-flight-per-group', value]);
+  expect((await limit('1')).output).toContain('Per group:  1 in flight');
+  expect((await limit('101')).errors).toContain('Must be between 1 and 100');
+  const send = (body: string, ...more: string[]) =>
+    run(['send', queueName, body, '--group', 'a', ...more]);
+  await send('usual');
+  await send('urgent', '--priority', '2');
+  expect((await send('wrong', '--priority', 'high')).errors).toContain('0, 1 or 2');
+  expect(await trunkline.receiveMessages({ queueName, maxNumberOfMessages: 10 })).toMatchObject([
+    { body: 'urgent' },
+  ]);
+  expect(await runJson(['queues', queueName])).toMatchObject([
+    { maxInFlightPerGroup: 1, limitedBy: 'max_in_flight_per_group' },
+  ]);
+  expect((await limit('off')).output).toContain('Per group:  no limit');
+});

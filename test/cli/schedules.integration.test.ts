@@ -52,6 +52,10 @@ it('changes one field, and prints what a replacement changed', async () => {
     /timeZone: Asia\/Tokyo → UTC\n +missedRuns: skip → once\n +owner: .*\n +attribute a: 1 → \(none\)/,
   );
   await run('update daily --attribute b=2');
+  expect(await run('update daily --priority 1')).toMatch(
+    /Z\n +attribute Trunkline.Priority .*1\n(?! )/,
+  );
+  await run('update daily --priority 0');
   expect(await run('update daily y --clear-attributes')).toMatch(
     /x → y\n +attribute b: 2 → \(none/,
   );

@@ -37,7 +37,8 @@ it('moves all messages of a standard queue to another, with attributes, groups a
       traceHeader: 'Root=1-5759e988-bd862e3fe1be46a994272793',
     },
     { messageBody: 'later', delaySeconds: 600 },
-    ...Array.from({ length: 700 }, (_, number) => ({ messageBody: `message ${number}` })),
+    ...Array.from({ length: 699 }, (_, number) => ({ messageBody: `message ${number}` })),
+    { messageBody: 'urgent', priority: 1 },
   ];
   await trunkline.sendMessageBatch({ queueName: 'old', entries });
   const exported = await run(['export', 'old']);
@@ -55,6 +56,9 @@ it('moves all messages of a standard queue to another, with attributes, groups a
     'select count(*)::integer as count from trunkline.messages where trace_header is not null',
   );
   expect(rows).toEqual([{ count: 2 }]);
+  expect(await trunkline.receiveMessages({ queueName: 'new', visibilityTimeout: 0 })).toMatchObject(
+    [{ body: 'urgent' }],
+  );
 });
 
 it.each([

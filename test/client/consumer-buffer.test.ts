@@ -8,6 +8,7 @@ import {
   type ReceiveRequest,
   Trunkline,
 } from '../../src/client/index.ts';
+import { jsonClient } from '../support/clients.ts';
 import { gate, startConsumer } from '../support/consuming.ts';
 import { numbered, useConsumedQueues } from './consumed-queues.ts';
 
@@ -303,4 +304,87 @@ it('sees no message in a look while a locked one keeps the last slot', async () 
   expect(await exchange(queueName, 1, 0, 'look')).toMatchObject({ hasMore: false });
   await blocker.query('commit');
   expect(await exchange(queueName, 1, 0, 'look')).toMatchObject({ count: 0, hasMore: true });
+});
+
+it('starts an urgent message before a retry, and buffers neither', async () => {
+  const queueName = await openQueue();
+  await send(queueName, ['retry']);
+  const [{ receiptHandle = '' } = {}] = await trunkline.receiveMessages({ queueName });
+  await trunkline.failMessage({ queueName, receiptHandle, error: 'down', retryInSeconds: 0 });
+  const entries = ([1, 2] as const).map((priority) => ({ messageBody: `${priority}`, priority }));
+  await trunkline.sendMessageBatch({ queueName, entries });
+  const { messages } = await exchange(queueName, 10, 2);
+  expect(messages.map(({ body }) => body)).toEqual(['2', 'retry', '1']);
+});
+
+describe.each(queues.sources)('A consumer of $name', ({ open }) => {
+  it('starts urgent messages first, and waits quietly while their group is full', async () => {
+    const queueName = await openQueue();
+    await trunkline.setQueueLimits({ queueName, maxInFlightPerGroup: 3 });
+    const entries = ([0, 0, 1, 2] as const).map((priority, index) => ({
+      messageBody: `${index}`,
+      messageGroupId: 'tenant',
+      priority,
+    }));
+    await trunkline.sendMessageBatch({ queueName, entries });
+    const source = open(queueName);
+    const receive = vi.spyOn(source, 'receive');
+    const finish = gate();
+    onTestFinished(finish.open);
+    const started: string[] = [];
+    startConsumer({
+      source,
+      concurrency: 10,
+      async handler({ body }) {
+        started.push(body);
+        await finish.opened;
+      },
+    });
+    await expect.poll(() => started).toEqual(['3', '2', '0']);
+    await sleep(200);
+    expect(receive.mock.calls.length).toBeLessThan(6);
+    finish.open();
+    await expect.poll(() => started).toEqual(['3', '2', '0', '1']);
+  });
+});
+
+describe('An AWS SDK client', () => {
+  const level = (StringValue: string) => ({
+    'Trunkline.Priority': { DataType: 'Number', StringValue },
+  });
+
+  it('gets urgent messages first, and no more of a group than its limit', async () => {
+    const sqs = jsonClient(queues.server.url);
+    const QueueUrl = await openQueue();
+    await trunkline.setQueueLimits({ queueName: QueueUrl, maxInFlightPerGroup: 2 });
+    await sqs.sendMessageBatch({
+      QueueUrl,
+      Entries: ['a0', 'b0', 'a1', 'a2'].map((Id) => ({
+        Id,
+        MessageBody: Id,
+        MessageGroupId: Id.charAt(0),
+        MessageAttributes: level(Id.charAt(1)),
+      })),
+    });
+    const { Messages } = await sqs.receiveMessage({ QueueUrl, MaxNumberOfMessages: 10 });
+    expect(Messages?.map(({ Body }) => Body)).toEqual(['a2', 'a1', 'b0']);
+  });
+
+  it('is told that a priority is invalid', async () => {
+    const sqs = jsonClient(queues.server.url);
+    const QueueUrl = await openQueue();
+    const message = { MessageBody: 'a', MessageAttributes: level('3') };
+    await expect(sqs.sendMessage({ QueueUrl, ...message })).rejects.toMatchObject({
+      name: 'InvalidParameterValue',
+      message: expect.stringContaining('0, 1 or 2'),
+    });
+    const Entries = [
+      { Id: 'bad', ...message },
+      { Id: 'good', MessageBody: 'b' },
+    ];
+    expect(await sqs.sendMessageBatch({ QueueUrl, Entries })).toMatchObject({
+      Failed: [{ Id: 'bad', Code: 'InvalidParameterValue', SenderFault: true }],
+      Successful: [{ Id: 'good' }],
+    });
+  });
 });

@@ -56,7 +56,7 @@ it('sends 40 mails from three processes to a provider that allows five a second'
     },
   });
   expect((await limits(queueName, '--max-per-second', '5')).output).toBe(
-    'In flight:  no limit\nPer second: 5\n',
+    'In flight:  no limit\nPer second: 5\nPer group:  no limit\n',
   );
   await sendMails(queueName, 40);
 

@@ -251,6 +251,36 @@ describe('advanceTime', () => {
     expect(await drained()).toEqual(['2 deleted']);
   });
 
+  it('frees the slot of a group that maintenance has passed, for its most urgent message', async () => {
+    const { trunkline } = database;
+    const queueName = 'orders';
+    await trunkline.setQueueLimits({ queueName, maxInFlightPerGroup: 1 });
+    await send('held', { messageGroupId: 'full' });
+    await trunkline.receiveMessages({ queueName, visibilityTimeout: 600 });
+    const entries = Array.from({ length: 60 }, () => ({
+      messageBody: 'bulk',
+      messageGroupId: 'full',
+    }));
+    await trunkline.sendMessageBatch({ queueName, entries });
+    await send('urgent', { messageGroupId: 'full', priority: 2, delaySeconds: 300 });
+    await send('late', { messageGroupId: 'other', priority: 1, delaySeconds: 300 });
+    await expect
+      .poll(async () => {
+        await database.advanceTime(2);
+        await trunkline.runMaintenance();
+        return await rows(`select from trunkline.passed_groups where 'full' = any (group_ids)`);
+      })
+      .not.toEqual([]);
+    expect(await drained()).toEqual([]);
+    await database.advanceTime(300);
+    expect(await drained()).toEqual(['late deleted']);
+    await database.advanceTime(300);
+    const outcomes = await drained();
+    expect(outcomes).toHaveLength(62);
+    // An old message may take one turn.
+    expect(outcomes.slice(0, 5)).toContain('urgent deleted');
+  });
+
   it('ends the delay of a debounced key, at the latest after its maximum', async () => {
     const debounce = (body: string) =>
       rows(

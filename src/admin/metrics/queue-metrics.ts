@@ -90,7 +90,13 @@ function findPausedQueues(statements: StatementRunner, maxQueues: number): Promi
 function findLimitedQueues(statements: StatementRunner, maxQueues: number) {
   return statements.typed
     .selectFrom('trunkline.queues as queue')
-    .select(['account_id', 'name as queue_name', 'max_in_flight', 'max_per_second'])
+    .select([
+      'account_id',
+      'name as queue_name',
+      'max_in_flight',
+      'max_per_second',
+      'max_in_flight_per_group',
+    ])
     .select(
       sql<string | null>`case
         when paused_at is null
@@ -98,7 +104,11 @@ function findLimitedQueues(statements: StatementRunner, maxQueues: number) {
         then trunkline._report_reached_limit(id, statement_timestamp())
       end`.as('reached'),
     )
-    .where((eb) => eb('max_in_flight', 'is not', null).or('max_per_second', 'is not', null))
+    .where((eb) =>
+      eb('max_in_flight', 'is not', null)
+        .or('max_per_second', 'is not', null)
+        .or('max_in_flight_per_group', 'is not', null),
+    )
     .orderBy('id')
     .limit(maxQueues)
     .execute();

@@ -1,4 +1,6 @@
+import { TrunklineError } from '../../client/error.ts';
 import type { MessageAttributeValues } from '../../client/message-attributes.ts';
+import { withPriority } from '../../client/priority.ts';
 import type { CreateScheduleRequest } from '../../client/schedules/requests.ts';
 import { errorAt } from '../../config/input/input-error.ts';
 import type { YamlNode } from '../../config/input/yaml.ts';
@@ -30,17 +32,33 @@ export function readSchedules(section: YamlNode | undefined, path: string): Decl
     return text;
   }
 
-  function attributesOf(node: YamlNode | undefined): MessageAttributeValues {
-    return Object.fromEntries(
+  function attributesOf(
+    node: YamlNode | undefined,
+    priority: YamlNode | undefined,
+  ): MessageAttributeValues | undefined {
+    const attributes = Object.fromEntries(
       [...membersOf(node, path)].map(([name, value]) => [
         name,
         { dataType: 'String', stringValue: stringOf(value, `The message attribute ${name}`) },
       ]),
     );
+    if (priority === undefined || priority.value === null) {
+      return attributes;
+    }
+    try {
+      return withPriority(attributes, Number(priority.text || Number.NaN));
+    } catch (error) {
+      throw error instanceof TrunklineError ? errorAt(path, priority.line, error.message) : error;
+    }
   }
 
   return [...membersOf(section, path)].map(([scheduleName, node]) => {
-    const members = membersOf(node, path, [...stringKeys, 'messageBody', 'messageAttributes']);
+    const members = membersOf(node, path, [
+      ...stringKeys,
+      'messageBody',
+      'messageAttributes',
+      'priority',
+    ]);
     const body = members.get('messageBody');
     if (body === undefined || !members.has('cron')) {
       throw errorAt(path, node.line, `The schedule ${scheduleName} needs cron and messageBody.`);
@@ -56,7 +74,7 @@ export function readSchedules(section: YamlNode | undefined, path: string): Decl
         ...Object.fromEntries(strings),
         scheduleName,
         messageBody: isJson ? toJson(body) : stringOf(body, 'messageBody'),
-        messageAttributes: attributesOf(members.get('messageAttributes')),
+        messageAttributes: attributesOf(members.get('messageAttributes'), members.get('priority')),
       },
       place: `${path}:${node.line}`,
     };

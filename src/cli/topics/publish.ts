@@ -20,7 +20,7 @@ export function publishCommand(parser: Argv<{ json: boolean }>): void {
         .positional('topic', topicName)
         .positional('message', messageBody)
         .options({ ...messageOptions, subject: singleString("The envelope's subject") }),
-    ({ topic, message, subject, attribute, group, deduplicationId, json }) =>
+    ({ topic, message, subject, attribute, priority, group, deduplicationId, json }) =>
       withDatabases('main', async (context) => {
         const { trunkline, located } = await findTopic(context, topic);
         await new Topics(context.databases).routeSubscriptions(located);
@@ -29,6 +29,7 @@ export function publishCommand(parser: Argv<{ json: boolean }>): void {
           message: message ?? (await readStandardInput()),
           subject,
           messageAttributes: readAttributes(attribute),
+          priority,
           messageGroupId: group,
           messageDeduplicationId: deduplicationId,
         });

@@ -1,4 +1,5 @@
 import type { MessageAttributeValues } from '../message-attributes.ts';
+import type { Priority } from '../priority.ts';
 
 export interface ScheduleRequest {
   scheduleName: string;
@@ -21,6 +22,8 @@ export interface ScheduledMessage {
   messageBody: string;
   /** At most eight, because the schedule adds `Trunkline.ScheduleName` and `Trunkline.ScheduledAt`. */
   messageAttributes?: MessageAttributeValues | undefined;
+  /** 1 and 2 are stored as the attribute `Trunkline.Priority`, which counts among the eight. */
+  priority?: Priority | undefined;
   /** Required for FIFO queues and topics. */
   messageGroupId?: string | undefined;
 }
@@ -48,8 +51,10 @@ export interface UpdateScheduleRequest extends ScheduleRequest, ScheduleOwner {
   missedRuns?: Recurrence['missedRuns'];
   sendAt?: Date | undefined;
   messageBody?: string | undefined;
-  /** These replace all earlier attributes. */
+  /** These replace all earlier attributes, including the priority. */
   messageAttributes?: MessageAttributeValues | undefined;
+  /** Without `messageAttributes`, the other attributes are read first and written back. */
+  priority?: Priority | undefined;
   messageGroupId?: string | undefined;
   subject?: string | undefined;
 }

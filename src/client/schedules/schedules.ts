@@ -5,6 +5,7 @@ import { TrunklineError } from '../error.ts';
 import { fromStoredAttributes, type StoredAttributes } from '../message-attributes.ts';
 import { toSendParameters } from '../message-to-send.ts';
 import { requireBetween } from '../number-range.ts';
+import { priorityAttribute } from '../priority.ts';
 import { Topics } from '../topics/topics.ts';
 import {
   type BodyOf,
@@ -67,12 +68,18 @@ export abstract class Schedules extends Topics {
     },
     transaction?: TransactionLike,
   ): Promise<Date> {
-    const { queueName, topicName, messageBody } = request;
+    const { queueName, topicName, messageBody, priority } = request;
+    let { messageAttributes } = request;
+    if (priority !== undefined && messageAttributes === undefined) {
+      const present = await this.getSchedule(request, transaction);
+      const { [priorityAttribute]: _replaced, ...others } = present?.messageAttributes ?? {};
+      messageAttributes = others;
+    }
     return await withPlainMessages(
       // A definition checks only a new body.
       (messageBody !== undefined && (queueName ?? topicName)) || '',
       'messageBody',
-      [{ ...request, ...namesOf(request) }],
+      [{ ...request, ...namesOf(request), messageAttributes }],
       (_name, requests: UpdateScheduleRequest[]) => {
         const plain = onlyResult(requests);
         return this.#store(

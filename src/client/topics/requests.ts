@@ -1,4 +1,5 @@
 import type { MessageAttributeValues } from '../message-attributes.ts';
+import type { Priority } from '../priority.ts';
 
 export interface TopicRequest {
   topicName: string;
@@ -66,6 +67,8 @@ export interface MessageToPublish {
   /** Delivered only in envelopes. */
   subject?: string | undefined;
   messageAttributes?: MessageAttributeValues | undefined;
+  /** The priority of the copies in standard queues. 1 and 2 are sent as the attribute `Trunkline.Priority`. */
+  priority?: Priority | undefined;
   /** Required for FIFO topics. */
   messageGroupId?: string | undefined;
   messageDeduplicationId?: string | undefined;

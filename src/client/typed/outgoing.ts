@@ -1,4 +1,5 @@
 import { type MessageAttributesToSend, toAttributeValues } from '../message-attributes.ts';
+import { withPriority } from '../priority.ts';
 import type { Definition, QueueDefinition, TopicDefinition } from './definitions.ts';
 
 export type QueueTarget = string | QueueDefinition;
@@ -35,8 +36,8 @@ function isDefinition(target: Target): target is Exclude<Target, string> {
 }
 
 /**
- * Calls `send` with the messages in their untyped form. With a name, it does so at once, so that statements on one
- * connection keep the order of the calls.
+ * Calls `send` with the messages in their untyped form, and their priorities among the attributes. With a name, it does
+ * so at once, so that statements on one connection keep the order of the calls.
  */
 export function withPlainMessages<Fields, Result>(
   target: Target,
@@ -46,7 +47,8 @@ export function withPlainMessages<Fields, Result>(
 ): Promise<Result> {
   const messages = (entries as readonly Record<string, unknown>[]).map((entry) => {
     const attributes = entry['messageAttributes'] as MessageAttributesToSend | undefined;
-    return attributes ? { ...entry, messageAttributes: toAttributeValues(attributes) } : entry;
+    const values = withPriority(attributes && toAttributeValues(attributes), entry['priority']);
+    return values ? { ...entry, messageAttributes: values } : entry;
   });
   if (!isDefinition(target)) {
     return send(target, messages as Fields[]);

@@ -130,7 +130,8 @@ export class MessageStatements {
 
   /**
    * Receives for several requesters with the same visibility timeout. A receive attempt is the only request of its
-   * statement. In a FIFO queue each group goes to one requester. Otherwise the first requesters are served in full.
+   * statement. In a FIFO queue each group goes to one requester. Otherwise the first requesters are served in full,
+   * and get the urgent messages.
    */
   async receive(
     queue: Pick<Queue, 'id' | 'isFifo'>,
@@ -150,7 +151,7 @@ export class MessageStatements {
       : await this.#statements.run<ReceivedRow>(
           `select ${receivedColumns}, dead_letter_queue_id as "deadLetterQueueId"
           from trunkline._receive_messages(trunkline._require_home_queue($1), $2, $3, $4)
-          order by sequence_number`,
+          order by trunkline._precedence(attributes) desc nulls last, sequence_number`,
           [
             queue.id,
             limits.reduce((sum, limit) => sum + limit),

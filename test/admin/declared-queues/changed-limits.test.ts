@@ -10,7 +10,11 @@ const database = useDatabase();
 const { url, pool } = database;
 const trunkline = new Trunkline(pool);
 
-type Limits = { maxInFlight?: number | null; maxPerSecond?: number | null };
+type Limits = {
+  maxInFlight?: number | null;
+  maxPerSecond?: number | null;
+  maxInFlightPerGroup?: number | null;
+};
 
 let queueName = '';
 let lastQueue = 0;
@@ -62,6 +66,18 @@ describe('A startup', () => {
     expect(await readLimits()).toEqual([20, 0.1]);
     await start({ maxInFlight: 20, maxPerSecond: null });
     expect(await readLimits()).toEqual([20, null]);
+  });
+
+  it('treats the limit per group like the others', async () => {
+    await start({ maxInFlightPerGroup: 5 });
+    await operate({ maxInFlightPerGroup: 1 });
+    expect(await start({ maxInFlightPerGroup: 5 })).toContain(
+      'was set to 1 outside the file, and stays',
+    );
+    const change = 'maxInFlightPerGroup: 1 → 3';
+    expect(await start({ maxInFlightPerGroup: 3 }, { dryRun: true })).toContain(change);
+    expect(await start({ maxInFlightPerGroup: 3 })).toContain(change);
+    expect(await start({ maxInFlightPerGroup: null })).toContain('maxInFlightPerGroup: 3 → null');
   });
 
   it('records a value that the queue has already', async () => {

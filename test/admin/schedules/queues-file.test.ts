@@ -46,6 +46,14 @@ it('previews, creates and updates schedules, and leaves them paused', async () =
   });
 });
 
+it('gives a schedule a priority, and takes it away', async () => {
+  await apply(file(''));
+  const change = '~ schedule nightly\n    attribute Trunkline.Priority (Number):';
+  expect(await apply(file('priority: 2'))).toEqual([`${change} 2`]);
+  expect(await apply(file('priority: 2'))).toEqual([]);
+  expect(await apply(file('priority: 0'))).toEqual([`${change} 2 → `]);
+});
+
 it('skips a schedule whose last year is over, and applies the rest', async () => {
   const ended = '{ queueName: rest, messageBody: x, cron: "cron(0 0 1 1 ? 2020)" }';
   expect(await apply(`queues: { rest: {} }\nschedules:\n  ended: ${ended}`)).toContainEqual(
@@ -64,6 +72,7 @@ it('skips a schedule whose last year is over, and applies the rest', async () =>
 it.each([
   ['{ queueName: other, messageBody: x }', /:3: The schedule wrong needs cron and messageBody/],
   ['{ queueName: other, messageBody: x, sendAt: 2030-01-01 }', /:3: Only .* Found "sendAt"/],
+  ['{ queueName: other, messageBody: x, cron: 0 * * * *, priority: high }', /:3: priority must be/],
   ['{ queueName: other, messageBody: x, cron: 61 * * * * }', /:3: wrong: .*61/],
   [
     '{ queueName: missing, messageBody: x, cron: 0 * * * * }',

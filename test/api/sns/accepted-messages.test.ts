@@ -52,19 +52,19 @@ const publishers: Record<
     }),
 };
 
-describe.each(Object.entries(publishers))('publishing through %s', (_name, publish) => {
+describe.each(Object.entries(publishers))('publishing through %s', (name, publish) => {
   /** Returns what a raw subscription and one with envelopes receive. */
   async function deliver(message: string, members: Members, filter: Record<string, string> = {}) {
     const { createTopic, createQueue, subscribe } = openClients(server.url);
-    const name = randomUUID();
+    const topicName = randomUUID();
     const [topic, raw, wrapped] = await Promise.all([
-      createTopic(name),
+      createTopic(topicName),
       createQueue(),
       createQueue(),
     ]);
     await subscribe(topic, raw.arn, filter);
     await subscribe(topic, wrapped.arn, { RawMessageDelivery: 'false' });
-    await publish(name, message, members);
+    await publish(topicName, message, members);
     return {
       raw: onlyItem(await raw.receive()),
       envelope: JSON.parse(String(await wrapped.bodies())),
@@ -102,6 +102,14 @@ describe.each(Object.entries(publishers))('publishing through %s', (_name, publi
     expect(Object.keys(envelope.MessageAttributes).sort()).toEqual(Object.keys(attributes).sort());
     // A queue would reject these names if the consumer sent the message on.
     expect(raw.MessageAttributes ?? {}).toEqual(typed(others));
+  });
+
+  it('rejects an invalid priority', async () => {
+    const delivery = deliver('x', { attributes: { 'Trunkline.Priority': 'high' } });
+    await expect(delivery).rejects.toThrow('0, 1 or 2');
+    if (name === 'HTTP') {
+      await expect(delivery).rejects.toMatchObject({ name: 'InvalidParameterValueException' });
+    }
   });
 
   it('rejects other reserved attribute names', async () => {

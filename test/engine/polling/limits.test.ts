@@ -21,21 +21,25 @@ describe('A long poll over HTTP', () => {
     (await cluster.ok('ReceiveMessage', { QueueUrl, WaitTimeSeconds: 20, MaxNumberOfMessages: 10 }))
       .Messages;
 
-  it('waits for a slot that the library holds', async () => {
-    const queueName = 'slots';
-    await createQueue(queueName, 1);
-    const [{ receiptHandle = '' } = {}] = await trunkline.receiveMessages({ queueName });
-    expect((await cluster.ok('ReceiveMessage', { QueueUrl: queueName })).Messages ?? []).toEqual(
-      [],
-    );
-    const [messages] = await Promise.all([
-      poll(queueName),
-      polls
-        .untilWaiting(queueName)
-        .then(() => trunkline.deleteMessage({ queueName, receiptHandle })),
-    ]);
-    expect(messages).toHaveLength(1);
-  });
+  it.each(['maxInFlight', 'maxInFlightPerGroup'])(
+    'waits for a slot of %s that the library holds',
+    async (limit) => {
+      const queueName = `slots-${limit}`;
+      await createQueue(queueName, null);
+      await trunkline.setQueueLimits({ queueName, [limit]: 1 });
+      const [{ receiptHandle = '' } = {}] = await trunkline.receiveMessages({ queueName });
+      expect((await cluster.ok('ReceiveMessage', { QueueUrl: queueName })).Messages ?? []).toEqual(
+        [],
+      );
+      const [messages] = await Promise.all([
+        poll(queueName),
+        polls
+          .untilWaiting(queueName)
+          .then(() => trunkline.deleteMessage({ queueName, receiptHandle })),
+      ]);
+      expect(messages).toHaveLength(1);
+    },
+  );
 
   it('waits for a token without polling', async () => {
     await createQueue('tokens', null, 1);
@@ -129,4 +133,32 @@ it('reports limits, adds no attribute, and keeps them through a move', async () 
   expect(await backlog()).toEqual([{ ...limits, limited_by: null }]);
   const moved = new Trunkline(cluster.stores.b.pool);
   expect(await moved.receiveMessages({ queueName, maxNumberOfMessages: 10 })).toHaveLength(2);
+});
+
+it('reports the limit per group, and keeps it and priorities through a move', async () => {
+  const queueName = 'tenants';
+  await cluster.create(queueName, 'a');
+  await cluster.send('a', queueName, ['one', 'two']);
+  await trunkline.sendMessage({
+    queueName,
+    messageBody: 'urgent',
+    messageGroupId: 'g',
+    priority: 2,
+  });
+  await trunkline.setQueueLimits({ queueName, maxInFlightPerGroup: 1 });
+  const [{ receiptHandle = '' } = {}] = await trunkline.receiveMessages({ queueName });
+  const metrics = await new QueueMetrics(cluster.databases.main.statements, 10).collect();
+  for (const metric of ['trunkline_queue_limit', 'trunkline_queue_limited']) {
+    expect(metrics.find(({ name }) => name === metric)?.values).toMatchObject([
+      { labels: { queue: queueName, limit: 'max_in_flight_per_group' }, value: 1 },
+    ]);
+  }
+
+  await trunkline.releaseMessage({ queueName, receiptHandle });
+  await cluster.move(queueName, 'b');
+  await cluster.settle();
+  const moved = new Trunkline(cluster.stores.b.pool);
+  expect(await moved.receiveMessages({ queueName, maxNumberOfMessages: 10 })).toMatchObject([
+    { body: 'urgent' },
+  ]);
 });

@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
+import { requireMessageAttributes } from '../../../src/sqs/message-attribute-checks.ts';
 import { useDatabase } from '../../support/database.ts';
 
 const { pool } = useDatabase();
@@ -95,4 +96,32 @@ it('skips it for the attributes that applications usually send', async () => {
     [given],
   );
   expect(rows).toEqual([{ is_common: true }]);
+});
+
+it('accepts the same priorities as the HTTP API', async () => {
+  const priority = fc.record({
+    DataType: fc.constantFrom('Number', 'Number', 'Number.int', 'String', 'Numbers'),
+    StringValue: joined('0', '1', '2', '3', '.', '+', '-', 'e0', ' ', '\n', '٢'),
+  });
+  const samples = fc.sample(priority, 3_000).map((one) => ({ 'Trunkline.Priority': one }));
+  const isAcceptedOverHttp = (given: (typeof samples)[number]) => {
+    try {
+      return requireMessageAttributes(given) !== undefined;
+    } catch {
+      return false;
+    }
+  };
+  await pool.query(`create function is_accepted(given jsonb) returns boolean language plpgsql as $$
+    begin
+      perform trunkline._validate_message_attributes(given) where not trunkline._are_common_attributes(array[given]);
+      return true;
+    exception when sqlstate 'TQ012' then
+      return false;
+    end $$`);
+  const { rows } = await pool.query(
+    'select given from jsonb_array_elements($1) as given where is_accepted(given)',
+    [JSON.stringify(samples)],
+  );
+  expect(rows.length).toBeGreaterThan(30);
+  expect(rows.map(({ given }) => given)).toEqual(samples.filter(isAcceptedOverHttp));
 });

@@ -77,13 +77,26 @@ export class Exchanges {
       if (report?.hasMore) {
         found?.abort();
       }
-      // The free slots are for the messages that were delivered before.
-      return mode === 'single'
-        ? messages.sort((a, b) => Number(b.receiveCount > 1) - Number(a.receiveCount > 1))
-        : messages;
+      return mode === 'single' ? inStartingOrder(messages, freeSlots) : messages;
     };
     const signal = found ? AbortSignal.any([request.signal, found.signal]) : request.signal;
     const replaced = { ...request, signal, [lookKey]: lookFor };
     return this.#trunkline.receiveMessages(replaced, timed.executor);
   }
+}
+
+/**
+ * A message that was delivered before must get one of the free slots. Apart from that the order stays, because it has
+ * the urgent messages first.
+ */
+function inStartingOrder(messages: Message[], freeSlots: number): Message[] {
+  let spareSlots = freeSlots - messages.filter(({ receiveCount }) => receiveCount > 1).length;
+  const starting: Message[] = [];
+  const buffered: Message[] = [];
+  for (const message of messages) {
+    const isRetry = message.receiveCount > 1;
+    (isRetry || spareSlots > 0 ? starting : buffered).push(message);
+    spareSlots -= isRetry ? 0 : 1;
+  }
+  return starting.concat(buffered);
 }

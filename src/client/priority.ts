@@ -1,0 +1,40 @@
+import { limits } from '../sqs/limits.ts';
+import { TrunklineError } from './error.ts';
+import type { MessageAttributeValues } from './message-attributes.ts';
+
+/** A standard queue delivers higher levels first. The default is 0. */
+export type Priority = 0 | 1 | 2;
+
+export const priorityAttribute = 'Trunkline.Priority';
+
+/** Returns the attributes of a message with this priority. The default level needs no attribute. */
+export function withPriority(
+  attributes: MessageAttributeValues | undefined,
+  priority: unknown,
+): MessageAttributeValues | undefined {
+  if (priority === undefined) {
+    return attributes;
+  }
+  if (priority !== 0 && priority !== 1 && priority !== 2) {
+    throw invalid('priority must be the number 0, 1 or 2.');
+  }
+  const explicit = attributes?.[priorityAttribute];
+  if (explicit !== undefined && Number(explicit.stringValue) !== priority) {
+    throw invalid(
+      `priority ${priority} conflicts with the message attribute ${priorityAttribute}.`,
+    );
+  }
+  if (explicit !== undefined || priority === 0) {
+    return attributes;
+  }
+  if (Object.keys(attributes ?? {}).length >= limits.messageAttributes) {
+    throw invalid(
+      `priority is sent as the message attribute ${priorityAttribute}, and a message can have only ${limits.messageAttributes} attributes.`,
+    );
+  }
+  return { ...attributes, [priorityAttribute]: { dataType: 'Number', stringValue: `${priority}` } };
+}
+
+function invalid(message: string): TrunklineError {
+  return new TrunklineError('InvalidParameterValue', message);
+}
