@@ -18,7 +18,7 @@ const pagesWithExamples = [
   'guides/transactions.md',
   'guides/visibility-timeouts.md',
   'guides/fifo-queues.md',
-  'guides/fair-queues.md',
+  'guides/many-tenants.md',
   'guides/keyed-messages.md',
   'guides/dead-letters.md',
   'guides/topics.md',

@@ -23,7 +23,7 @@ it.for([
   { guide: 'transactions', printed: ['Shipped'], hasSqlSetup: true },
   { guide: 'visibility-timeouts', printed: ['Building the weekly report', 'retrying'] },
   { guide: 'fifo-queues', printed: ['deposit 10', 'withdraw 5'] },
-  { guide: 'fair-queues', printed: [] },
+  { guide: 'many-tenants', printed: ['fraud alert'] },
   { guide: 'limits', printed: [] },
   { guide: 'dead-letters', printed: ['redriven'] },
   { guide: 'topics', printed: ['{"purchase": 2, "total": 40}'] },
