@@ -3,7 +3,7 @@ x-retries: &retries
 
 queues:
   billing: { attributes: *retries }
-  mail: { attributes: *retries, limits: { maxPerSecond: 5 } }
+  mail: { attributes: *retries, limits: { maxPerSecond: 5, maxInFlightPerGroup: 2 } }
   totals: { attributes: *retries }
   reports: { attributes: *retries }
   failed: { attributes: { MessageRetentionPeriod: 1209600 } }

@@ -9,6 +9,9 @@ const totals = defineQueue('totals', { schema: z.object({ email }) });
 
 const reminderDelayMs = 3 * 86_400_000;
 
+/** Mails are grouped by the recipient's domain, so that one slow mail server cannot occupy every handler. */
+const mailGroup = (address) => address.split('@')[1].toLowerCase().slice(0, 128);
+
 export const queuesFile = new URL('queues.yaml', import.meta.url);
 
 export async function createTables({ pool }) {
@@ -26,6 +29,7 @@ export function placeOrder(trunkline, { email, cents }) {
         scheduleName: `remind:${id}`,
         queueName: mail,
         messageBody: { to: email, text: `Order ${id} is still unpaid.` },
+        messageGroupId: mailGroup(email),
         sendAt: new Date(Date.now() + reminderDelayMs),
       },
       client,
@@ -53,18 +57,23 @@ export function payOrder(trunkline, id) {
 /** Returns the options of a Consumer for each queue. */
 export function workers(trunkline, sendMail) {
   const source = (queueName) => new DatabaseSource(trunkline, queueName);
-  const queueMail = (messageBody, client) =>
-    trunkline.sendMessage({ queueName: mail, messageBody }, client);
+  const queueMail = (messageBody, client, priority = 0) =>
+    trunkline.sendMessage(
+      { queueName: mail, messageBody, messageGroupId: mailGroup(messageBody.to), priority },
+      client,
+    );
   return {
     // The invoice and its mail commit with the delete, so they happen exactly once.
     billing: {
       source: source('billing'),
       transactionalHandler: orderPlaced.handler(async ({ value: order }, client) => {
         await client.query('insert into invoices (order_id) values ($1)', [order.id]);
-        await queueMail({ to: order.email, text: `Your invoice for order ${order.id}.` }, client);
+        const text = `Your invoice for order ${order.id}.`;
+        // The customer is waiting for this mail, so it goes before reminders and reports.
+        await queueMail({ to: order.email, text }, client, 1);
       }),
     },
-    // The queue's limit paces all processes together.
+    // The queue's limits apply to all processes together.
     mail: { source: source('mail'), handler: mail.handler(({ value }) => sendMail(value)) },
     totals: {
       source: source('totals'),

@@ -51,6 +51,25 @@ test('the mailer keeps to its rate', async () => {
   assert.equal(sent.length, 30);
 });
 
+test('no mail server gets more than two mails at once', async () => {
+  for (const email of ['a@example.com', 'b@example.com', 'c@example.com', 'd@example.org']) {
+    await placeOrder(db.trunkline, { email, cents: 500 });
+  }
+  await db.drain(billing);
+  const held = await db.trunkline.receiveMessages({ queueName: 'mail', maxNumberOfMessages: 10 });
+  const domains = held.map(({ body }) => JSON.parse(body).to.split('@')[1]);
+  assert.deepEqual(domains.sort(), ['example.com', 'example.com', 'example.org']);
+});
+
+test('an invoice goes before a report that is already waiting', async () => {
+  await db.trunkline.sendMessage({ queueName: 'reports', messageBody: 'sales' });
+  await db.drain(reports);
+  await order();
+  await db.drain(billing);
+  const [first] = await db.trunkline.receiveMessages({ queueName: 'mail' });
+  assert.equal(JSON.parse(first.body).text, 'Your invoice for order 1.');
+});
+
 test('only an unpaid order gets a reminder, after three days', async () => {
   await payOrder(db.trunkline, await order());
   await order();
