@@ -2,6 +2,10 @@
 
 alter table trunkline.queues add column max_in_flight_per_group integer;
 
+drop index trunkline.queues_limited;
+create index queues_limited on trunkline.queues (id)
+  where max_in_flight is not null or max_per_second is not null or max_in_flight_per_group is not null;
+
 -- A message with a priority has it as its precedence, 1 or 2. These are the low-water marks of the two levels.
 alter table trunkline.queue_progress add column priority_from timestamptz[];
 

@@ -58,6 +58,9 @@ declare
   v_tried_groups text[] := '{}';
   v_tried_slots smallint[] := '{}';
   v_lapsed_id bigint;
+  -- A transaction takes only its share of the lock table.
+  v_hints integer := concat('0', current_setting('trunkline.slot_hints', true));
+  v_ignored text;
   v_ids bigint[];
   v_dead_letter_queue trunkline.queues;
   v_is_busy boolean;
@@ -134,7 +137,7 @@ begin
       else
         select case when v_candidate.is_exhausted then trunkline._stored_bytes(message) end into v_bytes
         from trunkline.messages as message
-        where message.ctid = v_candidate.tid and message.queue_id + 0 = p_queue.id and message.id = v_candidate.id
+        where message.ctid = v_candidate.tid and message.queue_id + 0 = p_queue.id and message.id + 0 = v_candidate.id
           and message.visible_at + interval '0' = v_candidate.visible_at
         for update skip locked;
         continue when not found;
@@ -147,7 +150,11 @@ begin
             v_tried_groups := v_candidate.group_id || v_tried_groups;
             v_tried_slots := v_candidate.slot || v_tried_slots;
           end if;
-          if v_candidate.slot = 0 or trunkline._try_slot_hint(p_queue.id, v_candidate.group_id, v_candidate.slot) then
+          if (case
+            when v_candidate.slot = 0 or v_hints >= 32 then true
+            else pg_try_advisory_xact_lock(trunkline._slot_hint(p_queue.id, v_candidate.group_id, v_candidate.slot))
+          end) then
+            v_hints := v_hints + least(v_candidate.slot, 1);
             v_locked := v_locked || v_candidate;
             v_missing := v_missing - 1;
           else
@@ -178,6 +185,9 @@ begin
     insert into trunkline.unfinished_receives (queue_id) values (p_queue.id);
   elsif v_left_behind > 0 and trunkline._defers_dead_letters() then
     perform trunkline._leave_to_maintenance(p_queue.id);
+  end if;
+  if v_hints > 0 then
+    v_ignored := set_config('trunkline.slot_hints', v_hints::text, true);
   end if;
   p_claim.tids := v_tids;
   return p_claim;

@@ -96,8 +96,8 @@ begin
 end
 $$;
 
--- Returns the first p_count messages of a lane that have not expired, without locking them. It leaves out p_seen and,
--- unless the lane is a single group, p_full_groups.
+-- Returns the first p_count messages of a lane that have not expired, without locking them. It leaves out p_seen and
+-- p_full_groups. A group that was full stays out, or a slot that frees meanwhile could go to a lower level.
 create or replace function trunkline._read_lane(
   p_queue trunkline.queues,
   p_lane trunkline.lane,
@@ -115,7 +115,9 @@ declare
   v_sent_after constant timestamptz := p_now - make_interval(secs => p_queue.message_retention_seconds);
 begin
   -- Each kind of lane has a statement of its own, because it has its own index.
-  if p_lane.group_id is not null then
+  if p_lane.group_id = any (p_full_groups) then
+    return '{}';
+  elsif p_lane.group_id is not null then
     return array(
       select row(
         ctid, id, p_lane.group_id, visible_at, trunkline._is_exhausted(message, p_queue.max_receive_count), 0, null
@@ -188,6 +190,7 @@ begin
   <<lanes>>
   foreach v_lane in array trunkline._lanes(p_queue, p_progress, v_levels, p_until) loop
     exit when v_oldest.visible_from <= p_enough;
+    continue when v_lane.visible_from >= v_oldest.visible_from;
     v_read := v_lane;
     v_read.visible_until := least(v_lane.visible_until, v_oldest.visible_from - interval '1 microsecond');
     v_count := 1;

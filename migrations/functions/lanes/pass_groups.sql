@@ -31,8 +31,9 @@ end;
 -- Plans how far to move p_passed.scan_from. Returns the new time, how many messages it passes, the groups that it adds
 -- with their marks, and the messages that must first enter messages_limited_idx.
 --
--- A passed group costs each receive about as much as scanning 20 messages. So this passes the stretch that saves the
--- most. Full groups count as free, since receives have to look at their slots either way.
+-- It passes the stretch that saves the most. A passed group costs each receive about as much as scanning 20 messages,
+-- and a full one nothing, since receives look at its slots either way. Both prices rise with the length of the list,
+-- which keeps it short without ever shutting out a large backlog.
 create or replace function trunkline._plan_pass(
   p_queue trunkline.queues,
   p_passed trunkline.passed_groups,
@@ -49,9 +50,6 @@ language plpgsql
 stable
 set search_path = pg_catalog, pg_temp
 as $$
-declare
-  v_max_groups constant integer := 2000;
-  v_max_probes constant integer := 200;
 begin
   with front as materialized (
     select * from trunkline._front_of_level(p_queue.id, p_passed.level, p_passed.scan_from, p_horizon_at, p_limit)
@@ -62,22 +60,31 @@ begin
     where is_own and group_id not in (select unnest(p_passed.group_ids))
     group by group_id
   ),
+  -- Looking at the slots of thousands of groups is only worth it if many are full.
+  sampled as materialized (
+    select array_agg(group_id) as full_groups
+    from newcomers
+    where case when number <= 100 then trunkline._is_group_full(p_queue, group_id, p_now) end
+  ),
+  priced as (
+    select
+      visible_at,
+      case
+        when case
+          when number <= 100 then group_id = any (full_groups)
+          when cardinality(full_groups) >= 10 then trunkline._is_group_full(p_queue, group_id, p_now)
+        end then greatest(cardinality(p_passed.group_ids) + number - 2000, 0) / 200
+        else 20 + (cardinality(p_passed.group_ids) + number) / 4
+      end as price
+    from newcomers, sampled
+  ),
   best as (
     select visible_at
     from (
-      select visible_at, sum(saving) over earlier as saving, sum(groups) over earlier as groups
-      from (
-        select visible_at, 1 as saving, 0 as groups from front
-        union all
-        select
-          visible_at,
-          case when number > v_max_probes then -20 when trunkline._is_group_full(p_queue, group_id, p_now) then 0 else -20 end,
-          1
-        from newcomers
-      ) as step
-      window earlier as (order by visible_at)
+      select visible_at, sum(saving) over (order by visible_at) as saving
+      from (select visible_at, 1 as saving from front union all select visible_at, -price from priced) as step
     ) as stretch
-    where saving >= 0 and groups <= v_max_groups - cardinality(p_passed.group_ids)
+    where saving >= 0
     order by saving desc, visible_at desc
     limit 1
   ),

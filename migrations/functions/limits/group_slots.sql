@@ -18,7 +18,7 @@ language sql
 stable
 begin atomic
   select numbered.slot::smallint, latest.taken_at, held.id
-  from generate_series(p_after + 1, p_max_slots) as numbered (slot)
+  from (select generate_series(p_after + 1, p_max_slots)) as numbered (slot)
   left join lateral (
     select known.taken_at, known.held_id
     from trunkline.group_slots as known
@@ -73,25 +73,6 @@ begin
   raise no_data_found;
 exception when no_data_found then
   return found;
-end
-$$;
-
--- Takes a slot's hint, unless the transaction has used its share of the lock table. Returns false if another
--- transaction has the hint.
-create or replace function trunkline._try_slot_hint(p_queue_id bigint, p_group_id text, p_slot integer)
-returns boolean
-language plpgsql
-set search_path = pg_catalog, pg_temp
-as $$
-declare
-  v_held constant integer := concat('0', current_setting('trunkline.slot_hints', true));
-begin
-  return case
-    when v_held >= 32 then true
-    when pg_try_advisory_xact_lock(trunkline._slot_hint(p_queue_id, p_group_id, p_slot))
-      then set_config('trunkline.slot_hints', (v_held + 1)::text, true) is not null
-    else false
-  end;
 end
 $$;
 

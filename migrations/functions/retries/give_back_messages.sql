@@ -140,7 +140,7 @@ $$;
 -- Gives messages back without using an attempt, and returns how many. Skips stale handles.
 --
 -- With p_keeps_place they are received before the backlog. That is only for messages whose handler has not started:
--- one that its handler releases again and again would block the queue.
+-- one that its handler releases again and again would block the queue. A message with a priority keeps that instead.
 create or replace function trunkline._release_messages(
   p_queue trunkline.queues,
   p_receipt_handles text[],
@@ -169,9 +169,9 @@ begin
       receive_count = message.receive_count - 1,
       -- The other messages of a FIFO group follow its head.
       precedence = case
+        when message.precedence > 0 then message.precedence
         when p_keeps_place and (not (p_queue).is_fifo or message.id in (select head_id from unnest(v_held.groups)))
           then 0
-        else message.precedence
       end,
       -- Without a delay, a first receive is forgotten. received_at stays, so that the message takes no key back.
       first_received_at = case

@@ -1,5 +1,5 @@
 -- The first step of a receive from a standard queue. Locks up to p_limit visible messages, as far as the queue's limits
--- allow: those that were given back, then those with a priority, then preferred ones (_claim_fairly), then those that
+-- allow: those with a priority, then those that were given back, then preferred ones (_claim_fairly), then those that
 -- have been visible longest. Under a limit per group, all messages come from _claim_from_lanes.
 --
 -- Skips messages that another transaction has locked, and moves exhausted ones to the dead-letter queue. Claims nothing
@@ -65,9 +65,6 @@ begin
         return v_claim;
       end if;
     end if;
-    if v_given_back_from is not null and (p_queue).max_in_flight_per_group is null then
-      v_claim.tids := trunkline._claim_given_back_messages(p_queue, p_limit, v_given_back_from, v_now);
-    end if;
     if v_levels is not null or (p_queue).max_in_flight_per_group is not null then
       v_claim.is_ordered := v_levels is not null;
       v_claim := trunkline._claim_from_lanes(
@@ -82,6 +79,10 @@ begin
         limit 1;
       end if;
       return v_claim;
+    elsif v_given_back_from is not null then
+      v_claim.tids := v_claim.tids || trunkline._claim_given_back_messages(
+        p_queue, p_limit - coalesce(cardinality(v_claim.tids), 0), v_given_back_from, v_now, v_claim.tids
+      );
     end if;
   end if;
 
@@ -124,7 +125,8 @@ create or replace function trunkline._claim_given_back_messages(
   p_queue trunkline.queues,
   p_limit integer,
   p_from timestamptz,
-  p_claimed_at timestamptz
+  p_claimed_at timestamptz,
+  p_except tid[] default null
 )
 returns tid[]
 language plpgsql
@@ -140,6 +142,7 @@ begin
       and message.visible_at <= p_claimed_at
       and message.sent_at > p_claimed_at - make_interval(secs => (p_queue).message_retention_seconds)
       and not trunkline._is_exhausted(message, (p_queue).max_receive_count)
+      and (message.ctid = any (p_except)) is not true
     order by message.visible_at
     limit p_limit
     for update skip locked

@@ -46,7 +46,7 @@ begin
         receipt_nonce = trunkline._receipt_nonce(
           (p_queue).receipt_key, v_nonce_seed || trunkline._message_mark(message.message_id), message.id
         ),
-        precedence = case when message.precedence is not null then trunkline._precedence(message.attributes) end,
+        precedence = nullif(message.precedence, 0::smallint),
         slot = v_claim.slots[array_position(v_claim.tids, message.ctid)]
     where message.ctid = any (case when v_claim.is_ordered then v_tids[:1] else v_tids end)
       and message.queue_id + 0 = (p_queue).id

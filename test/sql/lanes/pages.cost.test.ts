@@ -73,3 +73,28 @@ it.each([null, 50])('stays flat under an old snapshot, with a limit of %s', asyn
   // Finding the stuck group full takes about eight pages for each of its slots.
   expect(await worstPages(queue, session)).toBeLessThan(150 + 16 * (limit ?? 0));
 });
+
+it('passes a full group behind thousands of others, and full groups that share their batches', async () => {
+  const passed = async (queue: TenantQueue) => {
+    await queue.maintain();
+    const { rows } = await pool.query(
+      `select count(*)::integer as ahead
+      from trunkline.messages join trunkline.passed_groups using (queue_id)
+      where queue_id = $1 and level = 0 and visible_at < scan_from`,
+      [await queue.id()],
+    );
+    return rows[0].ahead;
+  };
+  const many = await TenantQueue.create(pool, 1);
+  await many.fill(2_100 * 2, 'number % 2100');
+  await many.fill(6_000, `'large'`);
+  for (let count = 0; count < 3; count += 1) {
+    await many.receive(1000);
+  }
+  expect(await passed(many)).toBe(2_100 + 5_999);
+
+  const batched = await TenantQueue.create(pool, 1);
+  await batched.fill(3_000, 'number % 500');
+  await batched.receive(1000);
+  expect(await passed(batched)).toBe(2_500);
+});

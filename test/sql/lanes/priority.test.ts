@@ -137,6 +137,18 @@ describe.each([null, 100])('With a limit per group of %s', (limit) => {
   });
 });
 
+it('puts a message that was given back behind higher levels, and ahead of its own', async () => {
+  const queue = await TenantQueue.create(pool, null);
+  await queue.fill(2, 'null');
+  const [first] = await queue.receive(1);
+  await pool.query('select trunkline._release_messages_for_consumer($1, array[$2], 0, true)', [
+    queue.name,
+    first?.receipt_handle,
+  ]);
+  await queue.send('reset', { priority: 1 });
+  expect(await queue.drain(1)).toEqual(['reset', '0', '1']);
+});
+
 it('keeps the order of a FIFO queue, and returns the attribute', async () => {
   await pool.query(`select trunkline.create_queue('ordered.fifo', '{"FifoQueue": true}')`);
   await pool.query(
