@@ -23,7 +23,7 @@ export interface Message {
 export class Transaction {
   /** Undefined stands for a deleted message. */
   readonly writes = new Map<string, Message | undefined>();
-  /** One group for each message version that it wrote or replaced. It may keep that many slots until it ends. */
+  /** The group of each slot that it may keep from others until it ends. */
   readonly groups: (string | null)[] = [];
 }
 
@@ -59,8 +59,11 @@ export class Model {
       message.body,
       changes ? { ...message, ...changes } : undefined,
     );
-    if (message.handle || changes?.handle) {
-      by?.groups.push(message.group);
+    // A redelivery may take another slot, while its lock keeps others from the one that has lapsed.
+    for (const handle of [message.handle, changes?.handle]) {
+      if (handle) {
+        by?.groups.push(message.group);
+      }
     }
   }
 
