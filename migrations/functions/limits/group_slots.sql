@@ -8,56 +8,6 @@ language sql
 immutable
 return hashtextextended(p_group_id collate "C", hashint4extended(p_slot, p_queue_id));
 
--- Returns the first free slot of a group after p_after, or no row. lapsed_id is a message whose timeout has ended in it.
--- Inlined.
-create or replace function trunkline._free_slot(
-  p_queue_id bigint, p_group_id text, p_after integer, p_max_slots integer, p_now timestamptz
-)
-returns table (slot smallint, taken_at timestamptz, lapsed_id bigint)
-language sql
-stable
-begin atomic
-  select numbered.slot::smallint, latest.taken_at, held.id
-  from (select generate_series(p_after + 1, p_max_slots)) as numbered (slot)
-  left join lateral (
-    select known.taken_at, known.held_id
-    from trunkline.group_slots as known
-    where known.queue_id = p_queue_id and known.group_id = p_group_id and known.slot = numbered.slot
-    order by known.taken_at desc
-    limit 1
-  ) as latest on true
-  left join lateral (
-    select message.id, message.visible_at
-    from trunkline.messages as message
-    where message.queue_id = p_queue_id and message.id = latest.held_id
-      and message.slot + 0 = numbered.slot and message.receipt_nonce is not null
-    limit 1
-  ) as held on true
-  where case
-    when held.visible_at > p_now then false
-    else not trunkline._is_locked(trunkline._slot_hint(p_queue_id, p_group_id, numbered.slot))
-  end
-  limit 1;
-end;
-
--- Returns whether a group has no free slot. Messages without a group, or with the empty string, are not limited.
-create or replace function trunkline._is_group_full(p_queue trunkline.queues, p_group_id text, p_now timestamptz)
-returns boolean
-language plpgsql
-stable
-set search_path = pg_catalog, pg_temp
-set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
-set enable_seqscan = off set enable_bitmapscan = off set enable_sort = off
-as $$
-begin
-  if (p_group_id <> '' and p_queue.max_in_flight_per_group is not null) is not true then
-    return false;
-  end if;
-  perform from trunkline._free_slot(p_queue.id, p_group_id, 0, p_queue.max_in_flight_per_group, p_now);
-  return not found;
-end
-$$;
-
 -- Returns whether a message has certainly lost its slot. A transaction that has it locked may be extending its timeout,
 -- whereas one that locks it from now on is refused.
 create or replace function trunkline._has_lapsed(p_queue_id bigint, p_id bigint, p_now timestamptz)
@@ -73,6 +23,58 @@ begin
   raise no_data_found;
 exception when no_data_found then
   return found;
+end
+$$;
+
+-- Returns the free slots of a group after p_after, in order. Without p_is_exact it locks no row, and so believes that
+-- a timeout has ended. Inlined.
+create or replace function trunkline._free_slots(
+  p_queue_id bigint, p_group_id text, p_after integer, p_max_slots integer, p_is_exact boolean, p_now timestamptz
+)
+returns table (slot smallint, taken_at timestamptz)
+language sql
+stable
+begin atomic
+  select numbered.slot::smallint, latest.taken_at
+  from (select generate_series(p_after + 1, p_max_slots)) as numbered (slot)
+  left join lateral (
+    select known.taken_at, known.held_id
+    from trunkline.group_slots as known
+    where known.queue_id = p_queue_id and known.group_id = p_group_id and known.slot = numbered.slot
+    order by known.taken_at desc
+    limit 1
+  ) as latest on true
+  left join lateral (
+    select message.id, message.visible_at
+    from trunkline.messages as message
+    where message.queue_id = p_queue_id and message.id = latest.held_id
+      -- A plain comparison would let the planner scan the whole queue in messages_limited_idx.
+      and coalesce(message.slot, 0) = numbered.slot and message.receipt_nonce is not null
+    limit 1
+  ) as held on true
+  where case
+    when held.visible_at > p_now then false
+    when trunkline._is_locked(trunkline._slot_hint(p_queue_id, p_group_id, numbered.slot)) then false
+    when p_is_exact and held.id is not null then trunkline._has_lapsed(p_queue_id, held.id, p_now)
+    else true
+  end;
+end;
+
+-- Returns whether a group has no free slot. Messages without a group, or with the empty string, are not limited.
+create or replace function trunkline._is_group_full(p_queue trunkline.queues, p_group_id text, p_now timestamptz)
+returns boolean
+language plpgsql
+stable
+set search_path = pg_catalog, pg_temp
+set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
+set enable_seqscan = off set enable_bitmapscan = off set enable_sort = off
+as $$
+begin
+  if (p_group_id <> '' and p_queue.max_in_flight_per_group is not null) is not true then
+    return false;
+  end if;
+  perform from trunkline._free_slots(p_queue.id, p_group_id, 0, p_queue.max_in_flight_per_group, false, p_now) limit 1;
+  return not found;
 end
 $$;
 
@@ -115,7 +117,7 @@ end
 $$;
 
 -- Gives locked messages the slots that were found free for them, unless another transaction has taken one since.
--- Returns the ids of those that got theirs or need none. Under repeatable read, a slot that has changed raises 40001.
+-- Returns the _slot_hint of each such slot, or null. Under repeatable read, a slot that has changed raises 40001.
 create or replace function trunkline._take_slots(p_queue_id bigint, p_wanted trunkline.candidate[], p_now timestamptz)
 returns bigint[]
 language plpgsql
@@ -125,22 +127,32 @@ declare
   v_wanted trunkline.candidate;
   v_new trunkline.candidate[];
   v_ids bigint[] := '{}';
-  v_has_rows boolean := false;
+  v_used trunkline.candidate[];
+  -- A transaction takes only its share of the lock table.
+  v_hints integer := concat('0', current_setting('trunkline.slot_hints', true));
+  -- An assignment is cheaper than `perform`.
+  v_ignored text;
 begin
   foreach v_wanted in array p_wanted loop
     if v_wanted.slot = 0 then
       v_ids := v_ids || v_wanted.id;
-    elsif v_wanted.taken_at is null then
+      continue;
+    elsif v_hints < 32 then
+      continue when not pg_try_advisory_xact_lock(trunkline._slot_hint(p_queue_id, v_wanted.group_id, v_wanted.slot));
+      v_hints := v_hints + 1;
+    end if;
+    if v_wanted.taken_at is null then
       v_new := v_new || v_wanted;
     else
-      v_has_rows := true;
+      v_used := v_used || v_wanted;
     end if;
   end loop;
-  if v_has_rows then
+  v_ignored := set_config('trunkline.slot_hints', v_hints::text, true);
+  if v_used is not null then
     with taken as (
       update trunkline.group_slots as known
       set taken_at = greatest(p_now, known.taken_at + interval '1 microsecond'), held_id = wanted.id
-      from unnest(p_wanted) as wanted
+      from unnest(v_used) as wanted
       cross join lateral (
         select free.ctid as tid
         from trunkline.group_slots as free
@@ -157,7 +169,9 @@ begin
   if v_new is not null then
     v_ids := v_ids || trunkline._create_slots(p_queue_id, v_new, p_now);
   end if;
-  return v_ids;
+  return case when cardinality(v_ids) < cardinality(p_wanted) then array(
+    select trunkline._slot_hint(p_queue_id, group_id, slot) from unnest(p_wanted) where id <> all (v_ids)
+  ) end;
 end
 $$;
 

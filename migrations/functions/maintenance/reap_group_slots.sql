@@ -24,7 +24,7 @@ declare
       and not exists (
         select from trunkline.messages as message
         where message.queue_id = idle.queue_id and message.id = idle.held_id
-          and message.slot + 0 = idle.slot and message.receipt_nonce is not null
+          and coalesce(message.slot, 0) = idle.slot and message.receipt_nonce is not null
         offset 0
       )
     for update of idle skip locked

@@ -129,9 +129,8 @@ describe.each(['new', 'used'])('With %s slots', (state) => {
       `select from pg_locks where pid = pg_backend_pid() and locktype = 'advisory'`,
     );
     expect(rowCount).toBe(32);
-    const received = await queue.bodies();
-    expect(received).toHaveLength(6);
-    expect(received).toContain('other');
+    await queue.send('urgent', { group: 'a', priority: 2 });
+    expect(await queue.bodies()).toEqual(['urgent', '45', '46', '47', '48', 'other']);
   });
 
   it('fails a snapshot that does not show a slot', async () => {

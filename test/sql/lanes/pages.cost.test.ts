@@ -31,6 +31,17 @@ async function worstPages(queue: TenantQueue, session: ClientBase): Promise<numb
   return Math.max(...pages.slice(8));
 }
 
+it('looks at slots by key although the table was empty when it was analyzed', async () => {
+  await pool.query('vacuum analyze trunkline.messages');
+  const queue = await TenantQueue.create(pool, 2);
+  const session = await openSession(database);
+  await queue.fill(2, `'a'`);
+  await queue.delete(await queue.receive(2, 600, session));
+  await worstPages(queue, session);
+  await queue.fill(5_000, `'a'`);
+  expect(await worstPages(queue, session)).toBeLessThan(150);
+});
+
 it.each([
   { priority: 0, isLimitedFirst: true },
   { priority: 2, isLimitedFirst: false },
