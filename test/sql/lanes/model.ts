@@ -224,14 +224,11 @@ export class Model {
   }
 
   #precedes(first: Message, second: Message): boolean {
-    // A message that a Consumer gave back is outside the levels until its next receive.
-    if (first.isGivenBack || second.isGivenBack) {
-      return false;
-    }
     if (first.level !== second.level) {
       return first.level > second.level;
     }
     return (
+      !second.isGivenBack &&
       (this.limit === null || first.group === second.group) &&
       first.visibleAt < (second.placeFrom ?? second.visibleAt)
     );
