@@ -25,7 +25,6 @@ export class Transaction {
   readonly writes = new Map<string, Message | undefined>();
   /** The group of each slot that it may keep from others until it ends. */
   readonly groups: (string | null)[] = [];
-  mayHaveLostSlots = false;
 }
 
 export const maxReceiveCount = 3;
@@ -125,15 +124,6 @@ export class Model {
     );
     expect(received.length).toBe(bodies.length);
     expect(received.length).toBeLessThanOrEqual(Math.min(wanted, this.#queueRoom(by).most));
-
-    // Others find a transaction's slots beyond its 32 advisory locks only by trying them. A message that loses its
-    // slot that way is overtaken, and stays locked.
-    if (this.#others(by).some((each) => each.groups.length > 32 || each.mayHaveLostSlots)) {
-      if (by) {
-        by.mayHaveLostSlots = true;
-      }
-      return received;
-    }
 
     const left = due.filter((each) => !received.includes(each));
     const groups = new Set(

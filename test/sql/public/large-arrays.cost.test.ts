@@ -2,16 +2,18 @@ import { randomUUID } from 'node:crypto';
 import type { Client, QueryResult } from 'pg';
 import { expect, it } from 'vitest';
 import { useDatabase } from '../../support/database.ts';
+import { runLength } from '../../support/run-length.ts';
 import { openSession } from '../../support/sessions.ts';
 
 // Ten times the elements may cost 30 times the CPU; a quadratic function costs 100 times. Searching an array touches
 // no pages, so these tests use the backend's CPU time, which excludes waiting for a core.
 
 const database = useDatabase();
-const [few, many] = [2_000, 20_000];
+const few = runLength({ quick: 1_000, full: 2_000 });
+const many = 10 * few;
 const maxRatio = 30;
 /** A call that is this cheap with many elements is too short to compare. */
-const negligibleMs = 100;
+const negligibleMs = few / 20;
 
 /** Runs statements on one connection, and notes the CPU time of those that have a label. */
 class Trial {
