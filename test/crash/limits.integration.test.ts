@@ -112,6 +112,7 @@ it('removes a limit with "off", and rejects what is not a number', async () => {
   expect(JSON.parse((await limits('cli', '--max-in-flight', 'off', '--json')).output)).toEqual({
     queueName: 'cli',
     maxInFlight: null,
+    maxInFlightPerGroup: null,
     maxPerSecond: 0.5,
   });
 });

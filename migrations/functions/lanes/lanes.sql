@@ -162,7 +162,8 @@ end
 $$;
 
 -- Finds the oldest message up to p_until whose group is not full, and returns its lane from that message on, or null.
--- Any message up to p_enough will do, if that is given. It locks nothing.
+-- With p_enough, any message up to that time will do, and nothing is locked. Without it, the search is for a receive,
+-- and passes messages that another transaction has locked.
 create or replace function trunkline._oldest_lane(
   p_queue trunkline.queues,
   p_progress trunkline.queue_progress,
@@ -186,6 +187,8 @@ declare
   v_candidate trunkline.candidate;
   v_full_groups text[] := '{}';
   v_newly_full text[];
+  v_locked tid[] := '{}';
+  v_read_any boolean;
 begin
   <<lanes>>
   foreach v_lane in array trunkline._lanes(p_queue, p_progress, v_levels, p_until) loop
@@ -196,18 +199,23 @@ begin
     v_count := 1;
     loop
       v_newly_full := '{}';
-      foreach v_candidate in array trunkline._read_lane(p_queue, v_read, v_count, '{}', v_full_groups, p_now) loop
+      v_read_any := false;
+      foreach v_candidate in array trunkline._read_lane(p_queue, v_read, v_count, v_locked, v_full_groups, p_now) loop
+        v_read_any := true;
         v_read.visible_from := v_candidate.visible_at;
         continue when v_candidate.group_id = any (v_newly_full);
-        if not trunkline._is_group_full(p_queue, v_candidate.group_id, p_now) then
+        if trunkline._is_group_full(p_queue, v_candidate.group_id, p_now) then
+          v_newly_full := v_newly_full || v_candidate.group_id;
+        elsif p_enough is null and not trunkline._is_visible_and_unlocked(p_queue.id, v_candidate.id, p_now) then
+          v_locked := v_locked || v_candidate.tid;
+        else
           v_oldest := v_lane;
           v_oldest.visible_from := v_candidate.visible_at;
           continue lanes;
         end if;
-        v_newly_full := v_newly_full || v_candidate.group_id;
       end loop;
       v_full_groups := v_full_groups || v_newly_full;
-      exit when v_newly_full = '{}' or v_lane.group_id is not null;
+      exit when not v_read_any or v_lane.group_id = any (v_newly_full);
       v_count := least(2 * v_count, 1000);
     end loop;
   end loop;

@@ -59,6 +59,22 @@ describe.each([null, 100])('With a limit per group of %s', (limit) => {
     expect(old).toBeLessThan(75);
   });
 
+  it('gives that turn to the next oldest while a transaction holds the oldest', async () => {
+    const queue = await TenantQueue.create(pool, limit);
+    await queue.fill(3, `'held'`, { priority: 2 });
+    await queue.send('old');
+    await queue.fill(150, 'null', { priority: 2 });
+    const session = await openSession(database);
+    await session.query('begin');
+    await queue.receive(3, 600, session);
+    let isFound = false;
+    for (let count = 0; count < 150 && !isFound; count += 1) {
+      isFound = (await receiveAfter(queue, 11, 1)).includes('old');
+    }
+    await session.query('rollback');
+    expect(isFound).toBe(true);
+  });
+
   it('keeps the level after a timeout, a failure, a release and a give-back', async () => {
     const queue = await TenantQueue.create(pool, limit);
     await queue.send('newsletter', { group: 'a' });
