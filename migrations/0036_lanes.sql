@@ -63,9 +63,7 @@ create type trunkline.lane as (
   group_id text,
   visible_from timestamptz,
   visible_until timestamptz,
-  skipped_groups text[],
-  -- A receive takes only one message from it.
-  is_single boolean
+  skipped_groups text[]
 );
 
 -- A message that a receive has read from a lane, and the slot that it means to take for it.

@@ -1,35 +1,42 @@
--- Returns the lanes of a receive, given the levels above 0 that have visible messages. Without a limit per group they
--- leave level 0 to the ordinary claim.
+-- Returns the lanes in which to look for the oldest message, if it has waited since p_until. Without a limit per group,
+-- level 0's lane has all messages in order.
 --
--- So that no level starves, one receive in ten starts with the oldest message, if that has waited for ten seconds.
-create or replace function trunkline._receive_lanes(p_queue trunkline.queues, p_levels integer[], p_now timestamptz)
+-- With a limit, no lane does, and an open transaction may hold the oldest message or its slot. The lower levels then
+-- get its turn, so that they do not starve until that transaction ends.
+create or replace function trunkline._overdue_lanes(
+  p_queue trunkline.queues, p_progress trunkline.queue_progress, p_until timestamptz, p_now timestamptz
+)
 returns trunkline.lane[]
 language plpgsql
 set search_path = pg_catalog, pg_temp
 as $$
 declare
-  v_progress constant trunkline.queue_progress := (select progress from trunkline._latest_progress(p_queue.id));
-  v_lanes constant trunkline.lane[] := trunkline._lanes(
-    p_queue, v_progress, case when p_queue.max_in_flight_per_group is null then p_levels else p_levels || 0 end, p_now
-  );
   v_oldest trunkline.lane;
 begin
-  if p_levels <> '{}' and trunkline._roll(10) = 0 then
-    v_oldest := trunkline._oldest_lane(p_queue, v_progress, p_now - interval '10 seconds', null, p_now);
-    v_oldest.is_single := true;
+  if p_queue.max_in_flight_per_group is null then
+    return trunkline._lanes(p_queue, p_progress, '{0}', p_until);
   end if;
-  return case when v_oldest.level is null then v_lanes else v_oldest || v_lanes end;
+  v_oldest := trunkline._oldest_lane(p_queue, p_progress, p_until, null, p_now);
+  if v_oldest.level is null then
+    return '{}';
+  end if;
+  v_oldest.visible_until := v_oldest.visible_from;
+  return v_oldest || trunkline._lanes(
+    p_queue, p_progress, case trunkline._roll(2) when 0 then array[0, 1] else array[1, 0] end, p_until
+  );
 end
 $$;
 
 -- Locks those candidates that nobody else has and for which a slot is free, and returns them in order with their slots.
 -- It also returns the groups that have run out of slots. p_given_groups and p_given_slots list the slots that this
--- receive has given out already, the latest first. p_lost_slots are those that it could not take.
+-- receive has given out already, the latest first. p_lost_slots are those that it could not take. Without a limit per
+-- group, there may be more than p_count candidates.
 --
 -- A message is locked only once it has a slot, because a transaction that stays open would keep it from others.
 create or replace function trunkline._lock_candidates(
   p_queue trunkline.queues,
   p_candidates trunkline.candidate[],
+  p_count integer,
   p_given_groups text[],
   p_given_slots smallint[],
   p_lost_slots bigint[],
@@ -49,9 +56,10 @@ begin
   for v_row in
     select grouped.group_id, cardinality(grouped.numbers) as wanted, free.slots, free.times, own.number
     from (
-      select group_id, array_agg(ordinality::integer) as numbers
+      select case when p_queue.max_in_flight_per_group is not null then group_id end as group_id,
+        array_agg(ordinality::integer) as numbers
       from unnest(p_candidates) with ordinality
-      group by group_id
+      group by 1
     ) as grouped
     left join lateral (
       select coalesce(array_agg(slot), '{}') as slots, array_agg(taken_at) as times
@@ -63,7 +71,7 @@ begin
         where p_lost_slots is null or trunkline._slot_hint(p_queue.id, grouped.group_id, slot) <> all (p_lost_slots)
         limit cardinality(grouped.numbers)
       ) as found
-      having p_queue.max_in_flight_per_group is not null and grouped.group_id <> ''
+      having grouped.group_id <> ''
     ) as free on true
     left join lateral (
       select listed.number
@@ -76,7 +84,7 @@ begin
           and message.visible_at + interval '0' = p_candidates[listed.number].visible_at
         for update skip locked
       ) as message
-      limit cardinality(free.slots)
+      limit least(cardinality(free.slots), p_count)
     ) as own on true
   loop
     v_count := case when v_row.group_id = v_group_id then v_count else 0 end + num_nonnulls(v_row.number);
@@ -158,7 +166,7 @@ end
 $$;
 
 -- Locks messages from lanes, in order, until p_claim has p_limit. Under a limit per group it takes a slot for each, and
--- passes the groups that have none left.
+-- passes the groups that have none left. p_lost_slots has the _slot_hint of slots that it must not take.
 --
 -- Each turn of the loop does one step: it locks some candidates, reads more, or takes the slots of those it has locked.
 -- If another receive has taken one of those slots in between, all the messages become candidates again. That way the
@@ -168,6 +176,7 @@ create or replace function trunkline._claim_from_lanes(
   p_lanes trunkline.lane[],
   p_limit integer,
   p_claim trunkline.claim,
+  p_lost_slots bigint[],
   p_claimed_at timestamptz,
   p_now timestamptz
 )
@@ -176,7 +185,7 @@ language plpgsql
 set search_path = pg_catalog, pg_temp
 as $$
 declare
-  v_missing integer := p_limit;
+  v_missing integer := p_limit - coalesce(cardinality(p_claim.tids), 0);
   v_lane trunkline.lane;
   v_lane_number integer := 0;
   -- How many messages to read from v_lane next, or null at its end.
@@ -188,10 +197,9 @@ declare
   v_picked trunkline.candidate[];
   v_examined integer;
   v_locked trunkline.candidate[] := '{}';
-  v_own tid[] := '{}';
+  v_own tid[] := coalesce(p_claim.tids, '{}');
   v_given_groups text[];
   v_given_slots smallint[];
-  v_lost_slots bigint[];
   -- Reads leave out the first list, so candidates are only compared with the second.
   v_full_groups text[];
   v_newly_full text[];
@@ -208,12 +216,14 @@ begin
         v_examined := v_examined + 1;
         continue when v_candidate.group_id = any (v_newly_full);
         v_picked := v_picked || v_candidate;
-        exit when v_lane.is_single or cardinality(v_picked) = v_missing;
+        exit when cardinality(v_picked) = v_missing and p_queue.max_in_flight_per_group is not null;
       end loop;
       v_candidates := v_candidates[v_examined + 1:];
       continue when v_picked is null;
 
-      v_step := trunkline._lock_candidates(p_queue, v_picked, v_given_groups, v_given_slots, v_lost_slots, p_claimed_at);
+      v_step := trunkline._lock_candidates(
+        p_queue, v_picked, v_missing, v_given_groups, v_given_slots, p_lost_slots, p_claimed_at
+      );
       v_newly_full := v_newly_full || v_step.full_groups;
       v_locked := v_locked || v_step.locked;
       v_missing := v_missing - cardinality(v_step.locked);
@@ -222,10 +232,6 @@ begin
         v_given_groups := v_candidate.group_id || v_given_groups;
         v_given_slots := v_candidate.slot || v_given_slots;
       end loop;
-      if v_lane.is_single and cardinality(v_step.locked) > 0 then
-        v_candidates := '{}';
-        v_count := null;
-      end if;
 
     elsif v_missing > 0 and least(v_movable, v_movable_bytes) > 0
       and (v_count is not null or v_lane_number < cardinality(p_lanes))
@@ -259,15 +265,14 @@ begin
       exit when cardinality(v_locked) = 0 or p_queue.max_in_flight_per_group is null;
       v_lost := trunkline._take_slots(p_queue.id, v_locked, p_claimed_at);
       exit when v_lost is null;
-      v_lost_slots := v_lost_slots || v_lost;
+      p_lost_slots := p_lost_slots || v_lost;
       v_candidates := v_locked || v_candidates;
+      v_missing := v_missing + cardinality(v_locked);
       v_locked := '{}';
-      v_missing := p_limit;
       v_given_groups := null;
       v_given_slots := null;
       v_full_groups := v_full_groups || v_newly_full;
       v_newly_full := null;
-      v_lane.is_single := false;
     end if;
   end loop;
 
@@ -278,5 +283,42 @@ begin
     end if;
   end loop;
   return p_claim;
+end
+$$;
+
+-- Locks up to p_limit messages by priority, given the levels above 0 that have visible messages. Without a limit per
+-- group it leaves level 0 to the ordinary claim.
+--
+-- So that no level starves, one receive in ten starts with the oldest message, if that has waited for ten seconds.
+create or replace function trunkline._claim_by_level(
+  p_queue trunkline.queues,
+  p_levels integer[],
+  p_limit integer,
+  p_claim trunkline.claim,
+  p_claimed_at timestamptz,
+  p_now timestamptz
+)
+returns trunkline.claim
+language plpgsql
+set search_path = pg_catalog, pg_temp
+as $$
+declare
+  v_progress constant trunkline.queue_progress := (select progress from trunkline._latest_progress(p_queue.id));
+  v_lanes trunkline.lane[];
+  v_taken_slots bigint[];
+begin
+  if p_levels <> '{}' and trunkline._roll(10) = 0 then
+    v_lanes := trunkline._overdue_lanes(p_queue, v_progress, p_claimed_at - interval '10 seconds', p_claimed_at);
+    p_claim := trunkline._claim_from_lanes(p_queue, v_lanes, 1, p_claim, null, p_claimed_at, p_now);
+    -- The slot looks free until the receive has updated its message.
+    select array[trunkline._slot_hint(p_queue.id, group_id, p_claim.slots[1])] into v_taken_slots
+    from trunkline.messages
+    where ctid = p_claim.tids[1] and queue_id + 0 = p_queue.id and p_claim.slots[1] > 0;
+  end if;
+  v_lanes := trunkline._lanes(
+    p_queue, v_progress, case when p_queue.max_in_flight_per_group is null then p_levels else p_levels || 0 end,
+    p_claimed_at
+  );
+  return trunkline._claim_from_lanes(p_queue, v_lanes, p_limit, p_claim, v_taken_slots, p_claimed_at, p_now);
 end
 $$;

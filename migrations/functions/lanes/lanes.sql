@@ -80,17 +80,17 @@ begin
     end if;
     if v_group_ids <> '{}' then
       if trunkline._roll(2) = 0 then
-        v_lanes := v_lanes || row(v_level, null, v_from, p_until, v_group_ids, false)::trunkline.lane;
+        v_lanes := v_lanes || row(v_level, null, v_from, p_until, v_group_ids)::trunkline.lane;
       end if;
       v_until := least(p_until, v_scan_from - interval '1 microsecond');
       v_index := trunkline._roll(cardinality(v_group_ids));
       for v_count in 1..cardinality(v_group_ids) loop
         v_index := v_index % cardinality(v_group_ids) + 1;
         v_lanes := v_lanes
-          || row(v_level, v_group_ids[v_index], v_group_froms[v_index], v_until, null, false)::trunkline.lane;
+          || row(v_level, v_group_ids[v_index], v_group_froms[v_index], v_until, null)::trunkline.lane;
       end loop;
     end if;
-    v_lanes := v_lanes || row(v_level, null, v_from, p_until, null, false)::trunkline.lane;
+    v_lanes := v_lanes || row(v_level, null, v_from, p_until, null)::trunkline.lane;
   end loop;
   return v_lanes;
 end
@@ -126,7 +126,7 @@ begin
       where queue_id = p_queue.id and slot is not null
         and coalesce(group_id, '') = p_lane.group_id and coalesce(precedence, 0) = p_lane.level
         and visible_at between p_lane.visible_from and p_lane.visible_until
-        and sent_at > v_sent_after and ctid <> all (p_seen)
+        and sent_at > v_sent_after and ctid not in (select unnest(p_seen))
       order by visible_at
       limit p_count
     );
@@ -141,7 +141,7 @@ begin
       where queue_id = p_queue.id and precedence = p_lane.level
         and visible_at between p_lane.visible_from and p_lane.visible_until
         and coalesce(group_id, '') not in (select unnest(p_full_groups))
-        and sent_at > v_sent_after and ctid <> all (p_seen)
+        and sent_at > v_sent_after and ctid not in (select unnest(p_seen))
       order by visible_at
       limit p_count
     );
@@ -154,7 +154,7 @@ begin
     where queue_id = p_queue.id and visible_at > '-infinity'
       and visible_at between p_lane.visible_from and p_lane.visible_until
       and coalesce(group_id, '') not in (select unnest(p_full_groups))
-      and sent_at > v_sent_after and ctid <> all (p_seen)
+      and sent_at > v_sent_after and ctid not in (select unnest(p_seen))
     order by visible_at
     limit p_count
   );
@@ -162,8 +162,7 @@ end
 $$;
 
 -- Finds the oldest message up to p_until whose group is not full, and returns its lane from that message on, or null.
--- With p_enough, any message up to that time will do, and nothing is locked. Without it, the search is for a receive,
--- and passes messages that another transaction has locked.
+-- Any message up to p_enough will do, if that is given. It locks nothing.
 create or replace function trunkline._oldest_lane(
   p_queue trunkline.queues,
   p_progress trunkline.queue_progress,
@@ -187,8 +186,6 @@ declare
   v_candidate trunkline.candidate;
   v_full_groups text[] := '{}';
   v_newly_full text[];
-  v_locked tid[] := '{}';
-  v_read_any boolean;
 begin
   <<lanes>>
   foreach v_lane in array trunkline._lanes(p_queue, p_progress, v_levels, p_until) loop
@@ -199,26 +196,44 @@ begin
     v_count := 1;
     loop
       v_newly_full := '{}';
-      v_read_any := false;
-      foreach v_candidate in array trunkline._read_lane(p_queue, v_read, v_count, v_locked, v_full_groups, p_now) loop
-        v_read_any := true;
+      foreach v_candidate in array trunkline._read_lane(p_queue, v_read, v_count, '{}', v_full_groups, p_now) loop
         v_read.visible_from := v_candidate.visible_at;
         continue when v_candidate.group_id = any (v_newly_full);
-        if trunkline._is_group_full(p_queue, v_candidate.group_id, p_now) then
-          v_newly_full := v_newly_full || v_candidate.group_id;
-        elsif p_enough is null and not trunkline._is_visible_and_unlocked(p_queue.id, v_candidate.id, p_now) then
-          v_locked := v_locked || v_candidate.tid;
-        else
+        if not trunkline._is_group_full(p_queue, v_candidate.group_id, p_now) then
           v_oldest := v_lane;
           v_oldest.visible_from := v_candidate.visible_at;
           continue lanes;
         end if;
+        v_newly_full := v_newly_full || v_candidate.group_id;
       end loop;
       v_full_groups := v_full_groups || v_newly_full;
-      exit when not v_read_any or v_lane.group_id = any (v_newly_full);
+      exit when v_newly_full = '{}' or v_lane.group_id is not null;
       v_count := least(2 * v_count, 1000);
     end loop;
   end loop;
   return v_oldest;
+end
+$$;
+
+-- Returns whether a group has a visible message in messages_limited_idx.
+create or replace function trunkline._has_visible_message(p_queue trunkline.queues, p_group_id text, p_now timestamptz)
+returns boolean
+language plpgsql
+stable
+set search_path = pg_catalog, pg_temp
+set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
+set enable_seqscan = off set enable_bitmapscan = off set enable_sort = off
+as $$
+declare
+  v_progress constant trunkline.queue_progress := (select progress from trunkline._latest_progress(p_queue.id));
+  v_lane trunkline.lane;
+begin
+  for v_level in 0..2 loop
+    v_lane := row(v_level, p_group_id, trunkline._level_start(p_queue, v_progress, v_level), p_now, null);
+    if cardinality(trunkline._read_lane(p_queue, v_lane, 1, '{}', '{}', p_now)) > 0 then
+      return true;
+    end if;
+  end loop;
+  return false;
 end
 $$;

@@ -8,8 +8,9 @@ language sql
 immutable
 return hashtextextended(p_group_id collate "C", hashint4extended(p_slot, p_queue_id));
 
--- Returns whether a message is visible and no other transaction has locked it. Keeps no lock.
-create or replace function trunkline._is_visible_and_unlocked(p_queue_id bigint, p_id bigint, p_now timestamptz)
+-- Returns whether a message has certainly lost its slot. A transaction that has it locked may be extending its timeout,
+-- whereas one that locks it from now on is refused.
+create or replace function trunkline._has_lapsed(p_queue_id bigint, p_id bigint, p_now timestamptz)
 returns boolean
 language plpgsql
 set search_path = pg_catalog, pg_temp
@@ -54,8 +55,7 @@ begin atomic
   where case
     when held.visible_at > p_now then false
     when trunkline._is_locked(trunkline._slot_hint(p_queue_id, p_group_id, numbered.slot)) then false
-    -- A transaction that has locked the message may be extending its timeout. One that locks it from now on is refused.
-    when p_is_exact and held.id is not null then trunkline._is_visible_and_unlocked(p_queue_id, held.id, p_now)
+    when p_is_exact and held.id is not null then trunkline._has_lapsed(p_queue_id, held.id, p_now)
     else true
   end;
 end;

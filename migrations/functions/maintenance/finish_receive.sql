@@ -43,9 +43,7 @@ begin
     end if;
   else
     v_progress := (select progress from trunkline._latest_progress(v_queue_id));
-    perform trunkline._claim_from_lanes(
-      v_queue, trunkline._receive_lanes(v_queue, '{2,1}', v_now), 1, null, v_now, p_now
-    );
+    perform trunkline._claim_by_level(v_queue, '{2,1}', 1, null, v_now, p_now);
     if v_queue.has_noisy_groups then
       perform trunkline._claim_preferred_messages(v_queue, 1, v_progress.preferred_from, v_now, p_now);
     end if;

@@ -38,9 +38,10 @@ begin
   select
     group_id, visible, in_flight, delayed, age,
     case
-      when visible = 0 or v_queue.paused_at is not null then null
-      when trunkline._is_group_full(v_queue, group_id, v_now) then 'max_in_flight_per_group'
-      else v_limited_by
+      when visible = 0 and not is_estimate or v_queue.paused_at is not null then null
+      when not trunkline._is_group_full(v_queue, group_id, v_now) then case when visible > 0 then v_limited_by end
+      -- A sample can miss the few messages of a small group.
+      when visible > 0 or trunkline._has_visible_message(v_queue, group_id, v_now) then 'max_in_flight_per_group'
     end,
     is_estimate
   from (

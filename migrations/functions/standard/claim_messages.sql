@@ -1,6 +1,6 @@
 -- The first step of a receive from a standard queue. Locks up to p_limit visible messages, as far as the queue's limits
 -- allow: those with a priority, then those that were given back, then preferred ones (_claim_fairly), then those that
--- have been visible longest. Under a limit per group, all messages come from _claim_from_lanes.
+-- have been visible longest. Under a limit per group, all messages come from _claim_by_level.
 --
 -- Skips messages that another transaction has locked, and moves exhausted ones to the dead-letter queue. Claims nothing
 -- from a paused queue. Raises TQ002 when p_in_flight_limit messages are in flight.
@@ -67,9 +67,7 @@ begin
     end if;
     if v_levels is not null or (p_queue).max_in_flight_per_group is not null then
       v_claim.is_ordered := v_levels is not null;
-      v_claim := trunkline._claim_from_lanes(
-        p_queue, trunkline._receive_lanes(p_queue, coalesce(v_levels, '{}'), v_now), p_limit, v_claim, v_now, p_now
-      );
+      v_claim := trunkline._claim_by_level(p_queue, coalesce(v_levels, '{}'), p_limit, v_claim, v_now, p_now);
     end if;
     if (p_queue).max_in_flight_per_group is not null then
       -- Maintenance passes full groups only in watched queues, so a receive that got nothing counts too.

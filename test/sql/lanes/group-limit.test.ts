@@ -185,6 +185,36 @@ it('says which groups are held', async () => {
   });
 });
 
+it('names a small full group that the sample of a large backlog misses', async () => {
+  const queue = await withBacklog(1, 12_000);
+  await queue.fill(25, `'small' || number % 20`);
+  await queue.maintain();
+  await queue.receive(100);
+  const { rows } = await pool.query(
+    'select message_group_id from trunkline.group_backlog($1) where limited_by is not null',
+    [queue.name],
+  );
+  expect(rows).toHaveLength(6);
+});
+
+it('gives the oldest message a slot that the rest of its batch cannot take', async () => {
+  const queue = await TenantQueue.create(pool, 2);
+  await queue.fill(1, `'a'`);
+  await queue.fill(3, `'a'`, { priority: 2 });
+  const session = await openSession(database);
+  for (let count = 0; count < 100; count += 1) {
+    await session.query('begin');
+    const { rows } = await session.query(
+      `select from trunkline._receive_messages(
+        trunkline._find_queue($1, 'any'), 10, 600, 120000, now() + '11 seconds'
+      )`,
+      [queue.name],
+    );
+    await session.query('rollback');
+    expect(rows).toHaveLength(2);
+  }
+});
+
 it('removes idle slots, and keeps occupied ones', async () => {
   const queue = await withBacklog(2, 5);
   await queue.delete((await queue.receive(2, 7200)).slice(1));

@@ -59,21 +59,28 @@ describe.each([null, 100])('With a limit per group of %s', (limit) => {
     expect(old).toBeLessThan(75);
   });
 
-  it('gives that turn to the next oldest while a transaction holds the oldest', async () => {
-    const queue = await TenantQueue.create(pool, limit);
-    await queue.fill(3, `'held'`, { priority: 2 });
-    await queue.send('old');
-    await queue.fill(150, 'null', { priority: 2 });
-    const session = await openSession(database);
-    await session.query('begin');
-    await queue.receive(3, 600, session);
-    let isFound = false;
-    for (let count = 0; count < 150 && !isFound; count += 1) {
-      isFound = (await receiveAfter(queue, 11, 1)).includes('old');
-    }
-    await session.query('rollback');
-    expect(isFound).toBe(true);
-  });
+  it.each(['message', 'slot'])(
+    'passes that turn on while a transaction holds a %s',
+    async (held) => {
+      const queue = await TenantQueue.create(pool, limit && 1);
+      await queue.fill(limit ? 2 : 1, `'held'`, { priority: 2 });
+      await queue.send('old');
+      await queue.fill(150, 'null', { priority: 2 });
+      const session = await openSession(database);
+      await session.query('begin');
+      if (held === 'message') {
+        await queue.receive(1, 600, session);
+      } else {
+        await queue.delete(await queue.receive(1, 10), session);
+      }
+      let isFound = false;
+      for (let count = 0; count < 150 && !isFound; count += 1) {
+        isFound = (await receiveAfter(queue, 11, 1)).includes('old');
+      }
+      await session.query('rollback');
+      expect(isFound).toBe(true);
+    },
+  );
 
   it('keeps the level after a timeout, a failure, a release and a give-back', async () => {
     const queue = await TenantQueue.create(pool, limit);
