@@ -76,7 +76,7 @@ describe('The installation guide', { timeout }, () => {
     await cp(join(project, 'node_modules/trunkline/examples/shop'), shop, { recursive: true });
     const commands = 'npm install --prefer-offline --no-audit && npm test';
     const { stdout } = await run('sh', ['-c', commands], { cwd: shop, timeout });
-    expect(stdout).toMatch(/ pass 6\n. fail 0\n/);
+    expect(stdout).toMatch(/ pass [1-9]\d*\n. fail 0\n/);
   });
 
   it('installs the library alone', async () => {

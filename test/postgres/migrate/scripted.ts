@@ -18,7 +18,8 @@ export async function describeInstallation(pool: Pool): Promise<string[]> {
     union all
     select pg_get_triggerdef(oid) from pg_trigger where not tgisinternal
     union all
-    select concat_ws(' ', id, name) from trunkline.schema_migrations
+    -- The IDs have a gap if the migrator had to retry.
+    select concat_ws(' ', row_number() over (order by id), name) from trunkline.schema_migrations
     union all
     select concat_ws(' ', name, checksum, makes) from trunkline.installed_files
     union all
