@@ -82,4 +82,6 @@ alter type trunkline.claim
   -- One element per message in a queue with the limit.
   add attribute slots smallint[],
   -- The messages may differ in priority, so they are returned in the order of the claim.
-  add attribute is_ordered boolean;
+  add attribute is_ordered boolean,
+  -- The first message got the turn of the oldest.
+  add attribute has_oldest boolean;

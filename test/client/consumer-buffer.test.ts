@@ -317,6 +317,34 @@ it('starts an urgent message before a retry, and buffers neither', async () => {
   expect(messages.map(({ body }) => body)).toEqual(['2', 'retry', '1']);
 });
 
+it('repeats the turn of an overdue retry for which it had no free slot', async () => {
+  const queueName = await openQueue();
+  await send(queueName, ['retry']);
+  const [{ receiptHandle = '' } = {}] = await trunkline.receiveMessages({ queueName });
+  await trunkline.failMessage({ queueName, receiptHandle, error: 'down', retryInSeconds: 0 });
+  await database.pool.query(
+    `update trunkline.messages set visible_at = visible_at - interval '11 seconds'
+    where queue_id = (select id from trunkline.queues where name = $1)`,
+    [queueName],
+  );
+  const entries = numbered(5).map((messageBody) => ({ messageBody, priority: 2 as const }));
+  await trunkline.sendMessageBatch({ queueName, entries });
+
+  // The first receive gets the turn while all handlers seem to be busy.
+  const source = new DatabaseSource(trunkline, queueName);
+  const receive = source.receive.bind(source);
+  vi.spyOn(source, 'receive').mockImplementationOnce(({ exchange, ...request }) =>
+    receive({
+      ...request,
+      ...(exchange && { exchange: { ...exchange, freeSlots: 0, startsWithOldest: true } }),
+    }),
+  );
+  const started: string[] = [];
+  startConsumer({ source, concurrency: 1, handler: async ({ body }) => started.push(body) });
+  await expect.poll(() => started).toHaveLength(6);
+  expect(started[0]).toBe('retry');
+});
+
 describe.each(queues.sources)('A consumer of $name', ({ open }) => {
   it('starts urgent messages first, and waits quietly while their group is full', async () => {
     const queueName = await openQueue();

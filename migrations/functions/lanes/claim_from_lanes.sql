@@ -307,9 +307,10 @@ declare
   v_lanes trunkline.lane[];
   v_taken_slots bigint[];
 begin
-  if p_levels <> '{}' and trunkline._roll(10) = 0 then
+  if p_levels <> '{}' and (trunkline._roll(10) = 0 or current_setting('trunkline.is_oldest_turn', true) = 'on') then
     v_lanes := trunkline._overdue_lanes(p_queue, v_progress, p_claimed_at - interval '10 seconds', p_claimed_at);
     p_claim := trunkline._claim_from_lanes(p_queue, v_lanes, 1, p_claim, null, p_claimed_at, p_now);
+    p_claim.has_oldest := p_claim.tids is not null;
     -- The slot looks free until the receive has updated its message.
     select array[trunkline._slot_hint(p_queue.id, group_id, p_claim.slots[1])] into v_taken_slots
     from trunkline.messages

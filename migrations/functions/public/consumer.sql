@@ -2,6 +2,7 @@
 -- start at once and the others wait in a buffer (_trim_claim). p_mode is one of:
 --
 --   single  for a handler of single messages; of a FIFO queue it receives only group heads
+--   oldest  like single, but repeats the turn of the oldest message, which an earlier receive had no free slot for
 --   batch   for a batch handler
 --   look    receives nothing, and only reports whether it could have
 --
@@ -60,7 +61,7 @@ begin
   end if;
 
   -- Locking messages that cannot be delivered would only keep them from others.
-  if p_mode = 'look' or p_mode = 'single' and v_queue.max_receive_count = 1 then
+  if p_mode = 'look' or p_mode in ('single', 'oldest') and v_queue.max_receive_count = 1 then
     v_limit := 1;
   elsif trunkline._has_limits(v_queue) then
     v_limit := greatest(least(p_limit, p_free_slots), 1);
@@ -70,6 +71,10 @@ begin
       v_queue, case when p_mode = 'batch' then array[v_limit] else array_fill(1, array[v_limit]) end,
       v_settings.in_flight_limit_fifo, false, null
     );
+  elsif p_mode = 'oldest' then
+    perform set_config('trunkline.is_oldest_turn', 'on', true);
+    v_claim := trunkline._claim_messages(v_queue, v_limit, v_settings.in_flight_limit_standard, null);
+    perform set_config('trunkline.is_oldest_turn', '', true);
   else
     v_claim := trunkline._claim_messages(v_queue, v_limit, v_settings.in_flight_limit_standard, null);
   end if;
@@ -108,6 +113,7 @@ begin
     'waitUntil', v_trimmed.wait_until,
     'hasLastAttempt', v_trimmed.has_last_attempt,
     'hasDeadLettered', v_claim.dead_letter_queue_id is not null,
+    'hasMissedOldest', v_claim.has_oldest and v_trimmed.count = 0 and p_mode in ('single', 'oldest'),
     'limitedForMs', nullif(current_setting('trunkline.limited_for_ms', true), '')::double precision
   );
   return next;

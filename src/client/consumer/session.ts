@@ -79,6 +79,7 @@ export class Session<Transaction> {
   #isScheduled = false;
   /** A subclass of the source may have dropped the exchange, without which prefetching is not safe. */
   #hasReported = false;
+  #hasMissedOldest = false;
   /** The last batch was given back or lost before it started, and gathering again could end the same way. */
   #skipsGathering = false;
   /** A stop has timed out, so no handler starts. */
@@ -221,16 +222,19 @@ export class Session<Transaction> {
       freeSlots: onlyLooks ? 0 : startable,
       mode: onlyLooks ? 'look' : isBatched ? 'batch' : 'single',
       isIsolating: this.#isolation.isActive,
+      startsWithOldest: this.#hasMissedOldest,
       needsConnections: isTransactional && slotCount > 0,
       onReport: (given) => {
         report = given;
         this.#hasReported = true;
+        this.#hasMissedOldest ||= given.hasMissedOldest === true;
         deletions = this.#deletions.resolve(deletions, given.deleted);
         if (given.hasDeadLettered) {
           this.#reporter.deadLetteredByReceive();
         }
       },
     };
+    this.#hasMissedOldest &&= onlyLooks;
     const requestedAtMs = performance.now();
     const visibilityTimeout = Math.min(
       this.#settings.visibilityTimeout + this.#extraSeconds,

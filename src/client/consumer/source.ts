@@ -41,6 +41,8 @@ export interface Exchange {
   mode?: 'single' | 'batch' | 'look';
   /** Whether to leave last attempts, because a message that may kill the process is running. */
   isIsolating?: boolean;
+  /** Whether to start with the oldest message, because an earlier report had `hasMissedOldest`. */
+  startsWithOldest?: boolean;
   /** Whether each handler needs a connection of the pool, so that there is no use in receiving while it has none. */
   needsConnections?: boolean;
   /** Called before the receive resolves. If it is not, nothing was deleted. */
@@ -57,6 +59,8 @@ export interface ExchangeReport {
   hasLastAttempt?: boolean;
   /** Whether the receive moved messages without attempts to the dead-letter queue. */
   hasDeadLettered?: boolean;
+  /** Whether it was the oldest message's turn to pass urgent ones, but that message had to be kept back. */
+  hasMissedOldest?: boolean | null;
   /** A time by `performance.now()` before the messages were hidden. */
   startedAtMs?: number;
 }

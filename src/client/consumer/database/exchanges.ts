@@ -67,7 +67,7 @@ export class Exchanges {
         given.maxNumberOfMessages ?? 1,
         freeSlots,
         given.visibilityTimeout,
-        mode,
+        mode === 'single' && exchange.startsWithOldest ? 'oldest' : mode,
         isIsolating,
       ]);
       const { messages, report } = readReceive<ExchangeReport & ReceiveReport>(rows, onLimited);
