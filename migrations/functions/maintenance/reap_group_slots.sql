@@ -16,18 +16,28 @@ declare
   v_first constant tid := format('(%s,0)', p_from_page);
   v_behind constant tid := format('(%s,0)', least(p_from_page + p_pages, 4294967295));
   v_tids constant tid[] := array(
-    select idle.ctid
-    from trunkline.group_slots as idle
-    where idle.ctid >= v_first and idle.ctid < v_behind
-      and idle.held_id is not null and idle.taken_at + interval '5 minutes' < v_now
-      -- A message whose timeout has ended keeps the row, since an open transaction may be extending it.
-      and not exists (
-        select from trunkline.messages as message
-        where message.queue_id = idle.queue_id and message.id = idle.held_id
-          and coalesce(message.slot, 0) = idle.slot and message.receipt_nonce is not null
-        offset 0
-      )
-    for update of idle skip locked
+    select locked.ctid
+    from (
+      select idle.ctid as tid, idle.taken_at
+      from trunkline.group_slots as idle
+      where idle.ctid >= v_first and idle.ctid < v_behind
+        and idle.held_id is not null and idle.taken_at + interval '5 minutes' < v_now
+        -- A message whose timeout has ended keeps the row, since an open transaction may be extending it.
+        and not exists (
+          select from trunkline.messages as message
+          where message.queue_id = idle.queue_id and message.id = idle.held_id
+            and coalesce(message.slot, 0) = idle.slot and message.receipt_nonce is not null
+          offset 0
+        )
+      offset 0
+    ) as free
+    -- A receive may have taken the slot since this statement began, and the statement cannot see its message.
+    cross join lateral (
+      select same.ctid
+      from trunkline.group_slots as same
+      where same.ctid = free.tid and same.taken_at + interval '0' = free.taken_at
+      for update skip locked
+    ) as locked
   );
 begin
   if v_tids <> '{}' then

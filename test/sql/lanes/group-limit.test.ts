@@ -226,6 +226,37 @@ it('removes idle slots, and keeps occupied ones', async () => {
   expect(await queue.bodies()).toEqual(['2']);
 });
 
+it('keeps a slot that a long transaction takes just before its removal', async () => {
+  const queue = await withBacklog(1, 3);
+  await queue.delete(await queue.receive());
+  const [receiver, reaper] = [await begin(), await begin()];
+  await queue.receive(1, 7200, receiver);
+  // This copy waits for the receiver between reading the slot and locking it.
+  await receiver.query('select pg_advisory_xact_lock(1)');
+  await reaper.query(
+    `do $$ begin
+      execute replace(
+        replace(pg_get_functiondef('trunkline._reap_group_slots'::regproc), 'trunkline._reap', 'pg_temp._reap'),
+        'idle.held_id is not null',
+        'idle.held_id is not null and pg_advisory_xact_lock_shared(1)::text is not null'
+      );
+    end $$`,
+  );
+  const reaping = reaper.query(`select pg_temp._reap_group_slots(100000, 0, now() + '6 minutes')`);
+  await expect
+    .poll(async () => {
+      const { rowCount } = await pool.query(
+        `select from pg_stat_activity where datname = current_database() and wait_event = 'advisory'`,
+      );
+      return rowCount;
+    })
+    .toBe(1);
+  await receiver.query('commit');
+  await reaping;
+  await reaper.query('commit');
+  expect(await queue.bodies()).toEqual([]);
+});
+
 it('finds a message that a step of the clock has put behind the passed groups', async () => {
   const queue = await withBacklog(1, 1);
   await queue.receive();
