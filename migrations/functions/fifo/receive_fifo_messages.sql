@@ -155,7 +155,7 @@ declare
   v_claimed record;
 begin
   if (p_queue).paused_at is not null then
-    return row('{}', '{}', '{}', '{}', null, false, null, null, null)::trunkline.claim;
+    return row('{}', '{}', '{}', '{}', null, false, null, null, null, null)::trunkline.claim;
   end if;
   v_progress := (select progress from trunkline._latest_progress((p_queue).id));
   v_headroom := coalesce(
@@ -179,7 +179,7 @@ begin
   end if;
   return row(
     v_claimed.tids, v_claimed.ids, v_claimed.group_tids, v_claimed.requester_numbers, v_room, v_claimed.is_unfinished,
-    v_claimed.dead_letter_queue_id, null, null
+    v_claimed.dead_letter_queue_id, null, null, null
   )::trunkline.claim;
 end
 $$;
