@@ -99,7 +99,8 @@ begin
       full_groups := full_groups || v_group_id;
     end if;
   end loop;
-  locked := coalesce(array_remove(locked, null), '{}');
+  -- The slice makes the array start at 1, even if the first candidates were passed.
+  locked := coalesce((array_remove(locked, null))[:], '{}');
 end
 $$;
 

@@ -185,6 +185,17 @@ it('says which groups are held', async () => {
   });
 });
 
+it('fills its batch after it has passed locked messages and lost a slot', async () => {
+  const queue = await withBacklog(38, 40);
+  await queue.fill(10, `'b'`);
+  // Only the first 32 of these slots can be seen before the commit.
+  const session = await begin();
+  await queue.receive(35, 600, session);
+  const bodies = await queue.bodies(10);
+  await session.query('rollback');
+  expect(bodies.sort()).toEqual(['0', '1', '2', '3', '35', '36', '37', '4', '5', '6']);
+});
+
 it('names a small full group that the sample of a large backlog misses', async () => {
   const queue = await withBacklog(1, 12_000);
   await queue.fill(25, `'small' || number % 20`);
