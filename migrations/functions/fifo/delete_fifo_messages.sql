@@ -18,7 +18,7 @@ returns text[]
 language plpgsql
 set search_path = pg_catalog, pg_temp
 set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
-set enable_seqscan = off
+set enable_seqscan = off set enable_bitmapscan = off
 as $$
 declare
   -- The transaction has its id before it reads the clock. The commit horizon rests on that order.

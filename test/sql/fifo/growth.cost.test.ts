@@ -232,6 +232,8 @@ describe('Groups that are emptied and used again', () => {
       await run(20);
       const atFirst = await measure();
       await run(300);
+      // With these statistics the planner prefers a bitmap scan, which reads every version of a group's row.
+      await pool.query('analyze trunkline.message_groups');
       const later = await measure();
       await report.query('commit');
       expect(later.send).toBeLessThan(1.5 * atFirst.send);
