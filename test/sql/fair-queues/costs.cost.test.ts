@@ -75,18 +75,17 @@ describe('On a queue without noisy groups', () => {
     ]);
   });
 
-  it('a receive scans the index that it always has, and beside a noisy group both', async () => {
+  it('a receive scans the index of preferred messages only beside a noisy group', async () => {
     const queueId = await createQueue(pool);
     await sendMany(pool, queueId, 'noisy', 1_000);
     const noisyId = await createNoisyQueue(1_000);
     for (const id of [queueId, noisyId]) {
       await foldCountDeltas(pool, id);
     }
-    expect(await indexScans(queueId)).toEqual({ messages_visible_at_idx: 1 });
-    expect(await indexScans(noisyId)).toEqual({
-      messages_visible_at_idx: 1,
-      messages_preferred_idx: 1,
-    });
+    // Every receive also looks for the two raised priorities.
+    const always = { messages_visible_at_idx: 1, messages_precedence_idx: 2 };
+    expect(await indexScans(queueId)).toEqual(always);
+    expect(await indexScans(noisyId)).toEqual({ ...always, messages_preferred_idx: 1 });
   });
 
   it('a send makes no entry in the index of preferred messages', async () => {
