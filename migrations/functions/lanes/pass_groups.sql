@@ -282,3 +282,37 @@ begin
   return v_has_more;
 end
 $$;
+
+-- Returns up to ten limited queues in use that have 200 visible messages after the start of their scan. It picks them at
+-- random, because a backlog of many small groups is never passed and would always come first.
+create or replace function trunkline._queues_with_bursts(p_now timestamptz)
+returns bigint[]
+language plpgsql
+set search_path = pg_catalog, pg_temp
+set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
+set enable_seqscan = off set enable_bitmapscan = off
+as $$
+declare
+  v_ids bigint[] := '{}';
+  v_row record;
+begin
+  for v_row in
+    select
+      queue.id,
+      greatest(trunkline._receive_start(progress, queue.message_retention_seconds), passed.scan_from) as start
+    from trunkline.queue_progress as progress
+    cross join lateral (select * from trunkline.queues where id = progress.queue_id limit 1) as queue
+    left join lateral (
+      select scan_from from trunkline.passed_groups where queue_id = queue.id and level = 0 order by version desc limit 1
+    ) as passed on true
+    where progress.watched_until > p_now and queue.max_in_flight_per_group is not null
+    order by gen_random_uuid()
+  loop
+    if exists (select from trunkline._front_of_level(v_row.id, 0, v_row.start, p_now, 200) offset 199) then
+      v_ids := v_ids || v_row.id;
+      exit when cardinality(v_ids) = 10;
+    end if;
+  end loop;
+  return v_ids;
+end
+$$;

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { foldCountDeltas } from '../../support/background-work.ts';
 import { useDatabase } from '../../support/database.ts';
 import { openSession } from '../../support/sessions.ts';
 import { TenantQueue } from './tenant-queue.ts';
@@ -282,6 +283,46 @@ it('finds a message that a step of the clock has put behind the passed groups', 
   expect(await queue.bodies()).toEqual([]);
   await queue.maintain();
   expect(await queue.bodies()).toEqual(['late']);
+});
+
+it('lets a burst go ahead once per interval while a round of maintenance is late', async () => {
+  const [small, passed, burst] = [
+    await withBacklog(1, 2),
+    await withBacklog(1, 300),
+    await withBacklog(1, 300),
+  ];
+  for (const queue of [small, passed, burst]) {
+    await queue.receive();
+    await foldCountDeltas(pool, await queue.id());
+  }
+  await passed.maintain();
+  await pool.query(
+    `update trunkline.queue_progress set watched_until = case when queue_id >= $1 then now() + '1 hour' end`,
+    [await small.id()],
+  );
+  const waiting = [Number(await small.id())];
+  const longAgo = new Date(Date.now() - 120_000);
+
+  /** Runs one batch, and returns the queues in which it has passed a group. */
+  async function examine(state: object) {
+    const session = await begin();
+    await session.query('select trunkline._examine_queues(5000, 60000, $1)', [state]);
+    const { rows } = await session.query(
+      `select name
+      from trunkline.passed_groups as passed
+      join trunkline.queues on id = queue_id
+      where passed.xmin = pg_current_xact_id()::xid`,
+    );
+    await session.query('rollback');
+    return rows.map(({ name }) => name);
+  }
+  expect(await examine({ waiting, listed_at: new Date() })).toEqual([small.name]);
+  expect(await examine({ waiting, listed_at: longAgo })).toEqual([burst.name]);
+  expect(await examine({ waiting, listed_at: longAgo, reordered_at: new Date() })).toEqual([
+    small.name,
+  ]);
+  const { rows } = await pool.query('select trunkline._queues_with_bursts(now()) as ids');
+  expect(rows[0].ids).toEqual([await burst.id()]);
 });
 
 it('refuses limits out of range, and FIFO queues', async () => {
