@@ -214,11 +214,14 @@ describe('The copy of an overdue message', () => {
     await sender.begin();
     await sendKeyed(sender.client, queue, 'new', replace);
     await sender.client.query('set constraints all immediate');
-    const { rows } = await sender.client.query('select pg_export_snapshot() as name');
-    const snapshot = await pool.query(`select pg_read_file('pg_snapshots/' || $1) as text`, [
-      rows[0].name,
-    ]);
-    expect(snapshot.rows[0].text).toContain('sxcnt:0');
+    const exportSnapshot = async () => {
+      const { rows } = await sender.client.query(
+        `select pg_read_file('pg_snapshots/' || pg_export_snapshot()) as text`,
+      );
+      return rows[0].text;
+    };
+    // A snapshot also lists the subtransactions of other tests, but only until those end.
+    await expect.poll(exportSnapshot).toContain('sxcnt:0');
   });
 
   it('is canceled with its original, as one message', async () => {
