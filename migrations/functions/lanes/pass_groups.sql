@@ -283,8 +283,8 @@ begin
 end
 $$;
 
--- Returns up to ten limited queues in use that have 200 visible messages after the start of their scan. It picks them at
--- random, because a backlog of many small groups is never passed and would always come first.
+-- Returns up to ten limited queues in use that have 200 visible messages after the start of their scan. It picks them
+-- at random, because a backlog of many small groups is never passed and would always come first.
 create or replace function trunkline._queues_with_bursts(p_now timestamptz)
 returns bigint[]
 language plpgsql
@@ -303,7 +303,10 @@ begin
     from trunkline.queue_progress as progress
     cross join lateral (select * from trunkline.queues where id = progress.queue_id limit 1) as queue
     left join lateral (
-      select scan_from from trunkline.passed_groups where queue_id = queue.id and level = 0 order by version desc limit 1
+      select scan_from from trunkline.passed_groups
+      where queue_id = queue.id and level = 0
+      order by version desc
+      limit 1
     ) as passed on true
     where progress.watched_until > p_now and queue.max_in_flight_per_group is not null
     order by gen_random_uuid()
