@@ -35,18 +35,22 @@ it.each([
     await nameDeadLetterQueue(pool, origin, dead, 1);
     const bodies = Array.from({ length: 5_000 }, (_, index) => `${index}`);
     await send(dead, bodies);
+
+    // Stops the second run after it has moved messages, and before it has counted them.
+    const party = await openParty(database);
+    await party.begin();
+    await party.client.query('select pg_advisory_xact_lock(2)');
+    await pool.query(
+      `create or replace function stop_move() returns trigger language plpgsql
+        as 'begin perform pg_advisory_xact_lock(2); return new; end';
+      create or replace trigger stop before update on trunkline.message_move_progress
+        for each row when (old.moved > 0) execute function stop_move()`,
+    );
     const environment = { DATABASE_URL: database.url };
     const killed = await startServerProcess(compiled, environment);
     await startTask(pool, dead, { destination: origin });
-    await expect
-      .poll(async () => (await taskOf(pool, dead)).moved, { timeout: 20_000, interval: 5 })
-      .toBeGreaterThan(0);
-
-    // Stops a run after it has moved messages, and before it has counted them.
-    const party = await openParty(database);
-    await party.begin();
-    await party.client.query('lock table trunkline.count_deltas in exclusive mode');
     await untilStatementsWait(pool, '_run_message_move_task');
+    expect((await taskOf(pool, dead)).moved).toBeGreaterThan(0);
     const other = await startServerProcess(compiled, environment);
     await killed.kill('SIGKILL');
     await party.rollback();
