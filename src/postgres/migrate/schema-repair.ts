@@ -4,11 +4,14 @@ import type { Script } from './schema-files.ts';
 
 /** A schema-only dump, or truncating every table, loses the migration history and the rows that migrations insert. */
 
-/** Returns the first object that a migration creates, as `name` or `table.column`. */
+/**
+ * Returns the first object that a migration creates, as `name` or `table.column`. It skips the indexes and columns
+ * that `readMigrations` has made conditional, because they can exist before the migration has run.
+ */
 export function firstObjectOf({ text }: Script): string | undefined {
   const [, name, table, column] =
-    /^(?:create (?:table|sequence|type|domain|(?:unique )?index) (?:trunkline\.)?(\w+)|alter table trunkline\.(\w+)\s+add column (\w+))/m.exec(
-      text.replaceAll(' if not exists', ''),
+    /^(?:create (?:table|sequence|type|domain|(?:unique )?index) (?!if )(?:trunkline\.)?(\w+)|alter table trunkline\.(\w+)\s+add column (?!if )(\w+))/m.exec(
+      text.replace(/(?<=table|sequence) if not exists/g, ''),
     ) ?? [];
   return name ?? (table && `${table}.${column}`);
 }
