@@ -105,7 +105,7 @@ describe('An upgrade from an older release', () => {
     await expect(migrate(database.url)).rejects.toMatchObject({
       name: 'MigrationError',
       message: expect.stringMatching(
-        /drops .*trunkline\._former_inner\(integer\).*depend on it.*view mine\.report depends on function trunkline\._former_inner\(integer\)/s,
+        /^Drop view mine\.report before this upgrade, .* depends on trunkline\._former_inner,/,
       ),
     });
     expect(await signatures(database)).toEqual(before);

@@ -1,6 +1,5 @@
-import { type Client, DatabaseError } from 'pg';
+import type { Client } from 'pg';
 import { quote, runFiles } from './embedded-files.ts';
-import { MigrationError } from './migration-error.ts';
 import { snapshotPrivileges } from './roles.ts';
 import { listFiles, type SchemaFile, type SchemaFiles } from './schema-files.ts';
 
@@ -78,24 +77,10 @@ export async function installFiles(
     [changed.flatMap(({ makes }) => makes), removed, rows[0]?.writers],
   );
   for (const { kind, names } of leftovers.rows) {
-    await drop(client, kind, names);
+    // One statement drops them all, since they may need each other.
+    await client.query(`drop ${kind} ${names.join(', ')}`);
   }
   await runFiles(client, afterwards);
   await client.query(recordFilesSql(quote(listFiles([...definitions, ...afterwards]))));
   return leftovers.rows.flatMap(({ names }) => names);
-}
-
-/** SQLSTATE dependent_objects_still_exist. */
-const stillNeeded = '2BP01';
-
-/** Drops all of a kind at once, since they may need each other. Fails when something of the user's needs them. */
-async function drop(client: Client, kind: string, names: readonly string[]): Promise<void> {
-  try {
-    await client.query(`drop ${kind} ${names.join(', ')}`);
-  } catch (error) {
-    if (error instanceof DatabaseError && error.code === stillNeeded) {
-      throw new MigrationError(describeDependents(names.join(', '), error.detail));
-    }
-    throw error;
-  }
 }

@@ -14,7 +14,7 @@ export interface Format1Upgrade {
 }
 
 export const format1Notice =
-  'The database schema has storage format 1, which predates Trunkline 0.1.0. To upgrade it, stop all old servers, then run `trunkline migrate` or start a server. See migrations/format-1/README.md.';
+  'The database schema has storage format 1, which predates Trunkline 0.1.0. To upgrade it, stop all old servers, then run `trunkline migrate`. See migrations/format-1/README.md.';
 
 /** @throws {MigrationError} for a schema from an unreleased commit */
 export async function planFormat1Upgrade(

@@ -6,6 +6,7 @@ import { catchUpSequences, sequencesNotice } from '../stores/sequences.ts';
 import { runFiles } from './embedded-files.ts';
 import { installFiles } from './file-installer.ts';
 import { convertFormat1, requireOldServersStopped } from './format-1.ts';
+import { buildIndex, prepareBuild, waitForOtherBuilds } from './index-builds.ts';
 import { recordVersionSql } from './installed-schema.ts';
 import {
   adviceForReplica,
@@ -15,8 +16,9 @@ import {
 } from './logical-replication.ts';
 import { MigrationConnection } from './migration-connection.ts';
 import { MigrationError } from './migration-error.ts';
-import { inTransactionWithLocks, lockAttempts } from './migration-locks.ts';
-import { type MigrationPlan, planMigration } from './migration-plan.ts';
+import { inTransactionWithLocks, isLockConflict, lockAttempts } from './migration-locks.ts';
+import { type MigrationPlan, type PlanOptions, planMigration } from './migration-plan.ts';
+import { type IndexAhead, migrationSettings } from './numbered-migrations.ts';
 import { lockRelations } from './relation-locks.ts';
 import { type Release, thisRelease } from './release.ts';
 import { actAsOwner, reportMissingRoles } from './roles.ts';
@@ -30,7 +32,8 @@ export { MigrationError };
 
 /**
  * Brings the schema `trunkline` up to this version: numbered migrations first, then every function file
- * whose text changed, all in one transaction. A schema that a later version installed is left as it is.
+ * whose text changed, all in one transaction. Only the indexes of large tables are built before it. A schema that a
+ * later version installed is left as it is.
  */
 
 type Log = (message: string) => void;
@@ -55,12 +58,16 @@ function collecting(client: Client, statements: string[]): Client {
   return Object.create(client, { query: { value: query } });
 }
 
-async function runMigrations(client: Client, { migrationsDirectory }: Release): Promise<void> {
+async function runMigrations(
+  client: Client,
+  { migrations: pending }: MigrationPlan,
+  { migrationsDirectory }: Release,
+): Promise<void> {
   // `create schema if not exists` needs the right to create schemas even where the schema exists.
   const { rows } = await client.query(`select from pg_namespace where nspname = 'trunkline'`);
   const hasSchema = rows.length > 0;
   const statements: string[] = [];
-  const migrations = await runner({
+  await runner({
     dbClient: collecting(client, statements),
     dir: migrationsDirectory,
     ignorePattern: '\\..*|.*\\.md',
@@ -76,11 +83,17 @@ async function runMigrations(client: Client, { migrationsDirectory }: Release): 
     // It complains of file names that do not begin with a timestamp. Errors are thrown in any case.
     logger: { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} },
   });
-  // Each migration has two statements: its file, and the insert into the history.
+  const settings = Object.entries(migrationSettings);
+  await client.query(settings.map(([name, value]) => `set local ${name} = ${value};`).join(''));
+  // Each migration has two statements: its file, of which the plan has the adapted text, and the insert into the history.
   await runFiles(
     client,
-    migrations.map(({ name }) => ({ name, text: statements.splice(0, 2).join('\n') })),
+    pending.map(({ name, text }, index) => ({
+      name,
+      text: `${text};\n${statements[index * 2 + 1]}`,
+    })),
   );
+  await client.query(settings.map(([name]) => `set local ${name} to default;`).join(''));
 }
 
 /** Applies a plan in the current transaction. Returns what to tell the user once that has committed. */
@@ -116,7 +129,7 @@ async function applyPlan(
     await client.query(repair);
   }
   if (isMigrationDue) {
-    await runMigrations(client, release);
+    await runMigrations(client, plan, release);
   }
   const dropped = plan.areFilesDue ? await installFiles(client, schemaFiles, plan) : [];
   if (format1) {
@@ -160,6 +173,55 @@ async function finishLogicalCopy(client: Client): Promise<string[]> {
   );
 }
 
+interface Options extends PlanOptions {
+  release: Release;
+  attempts: number;
+}
+
+/** What a turn under the migration lock has done, or has left to do once it has committed. */
+type Turn =
+  | { plan: MigrationPlan; messages: string[] }
+  | { index: IndexAhead; isPrepared: boolean };
+
+async function takeTurn(client: Client, plan: MigrationPlan, options: Options): Promise<Turn> {
+  const [index] = plan.indexes;
+  if (index !== undefined) {
+    return { index, isPrepared: await prepareBuild(client, index) };
+  }
+  // A role without the right to create anything can start a server on a schema that is up to date.
+  return { plan, messages: plan.isDue ? await applyPlan(client, plan, options) : [] };
+}
+
+/** Builds one index after another, and then applies the plan. Returns it, unless a later version is installed. */
+async function upgrade(
+  connection: MigrationConnection,
+  options: Options,
+): Promise<MigrationPlan | undefined> {
+  const { client } = connection;
+  const { log, attempts } = options;
+  for (let deadlocks = 0; ; ) {
+    const turn = await inTransactionWithLocks(connection, options, {
+      plan: () => planMigration(client, options),
+      apply: (plan) => takeTurn(client, plan, options),
+    });
+    if (turn === undefined || 'plan' in turn) {
+      turn?.messages.forEach(log);
+      return turn?.plan;
+    }
+    if (turn.isPrepared) {
+      await buildIndex(connection, turn.index, log).catch((error: Error) => {
+        // A build deadlocks with whatever holds a snapshot while it waits for the table, such as the script.
+        deadlocks += 1;
+        if (!isLockConflict(error.cause) || deadlocks >= attempts) {
+          throw error;
+        }
+      });
+    } else {
+      await waitForOtherBuilds(client, turn.index, log);
+    }
+  }
+}
+
 /**
  * Migrates the database. Any number of servers may call this at once, and take turns.
  *
@@ -171,7 +233,11 @@ async function finishLogicalCopy(client: Client): Promise<string[]> {
 export async function migrate(
   connectionString: string,
   log: Log = () => {},
-  { release = thisRelease, attempts = lockAttempts }: { release?: Release; attempts?: number } = {},
+  {
+    release = thisRelease,
+    attempts = lockAttempts,
+    isRollingOnly = false,
+  }: Partial<Omit<Options, 'log'>> = {},
 ): Promise<void> {
   const said = new Set<string>();
   // Every attempt plans anew, and would repeat the same notices.
@@ -181,24 +247,22 @@ export async function migrate(
       log(message);
     }
   };
-  const options = { log: logOnce, release, attempts };
+  const options = { log: logOnce, release, attempts, isRollingOnly };
   const connection = new MigrationConnection(connectionString);
   const { client } = connection;
   try {
     await connection.open();
-    const results = await inTransactionWithLocks(connection, options, {
-      plan: () => planMigration(client, options),
-      async apply(plan) {
-        // A role without the right to create anything can start a server on a schema that is up to date.
-        const messages = plan.isDue ? await applyPlan(client, plan, options) : [];
-        messages.push(...(await finishLogicalCopy(client)));
-        await reportMissingRoles(client, (message) => messages.push(message));
-        return messages;
-      },
-    });
-    for (const message of results ?? []) {
-      log(message);
+    const plan = await upgrade(connection, options);
+    if (plan === undefined) {
+      return;
     }
+    // This looks at every queue, so it has a transaction of its own, in which no table is locked.
+    const notices = await inTransactionWithLocks(connection, options, {
+      plan: async () => ({ ...plan, isDue: false }),
+      apply: () => finishLogicalCopy(client),
+    });
+    notices?.forEach(logOnce);
+    await reportMissingRoles(client, log);
   } finally {
     await connection.close();
   }

@@ -27,6 +27,7 @@ function createClient(connectionString: string, timeoutMs: number, isProbe: bool
     application_name: isProbe ? 'trunkline migration probe' : 'trunkline migration',
     connectionTimeoutMillis: timeoutMs,
     query_timeout: isProbe ? timeoutMs : undefined,
+    pipeline: !isProbe,
     keepAlive: true,
     keepAliveInitialDelayMillis: 10_000,
   });
@@ -37,6 +38,8 @@ function createClient(connectionString: string, timeoutMs: number, isProbe: bool
 
 async function end(client: Client): Promise<void> {
   await pTimeout(Promise.allSettled([client.end()]), { milliseconds: endLimitMs, message: false });
+  // In pipeline mode, pg would go on waiting for an unanswered statement.
+  client.connection.stream.destroy();
 }
 
 /** The migrator's connection. A statement may take any time while the database is running it, and fails otherwise. */
@@ -72,7 +75,41 @@ export class MigrationConnection {
     this.#pid = rows[0]?.pid ?? 0;
   }
 
-  async #watch(response: Promise<unknown>): Promise<unknown> {
+  /** Runs a statement that cannot be in a transaction, without the time limits of the role or the database. */
+  async runOutsideTransaction(statement: string): Promise<void> {
+    const { rows } = await this.client.query<{ name: string; setting: string }>(
+      `select name, setting from pg_settings
+      where name in ('statement_timeout', 'lock_timeout', 'transaction_timeout') and setting <> '0'`,
+    );
+    const lift = rows.map(({ name }) => `, set_config('${name}', '0', false)`).join('');
+    const restore = rows.map(({ name, setting }) => `set ${name} = ${setting};`).join('');
+    // A pooler keeps a client on one connection until all that it has sent is answered. Sending the three at once
+    // makes the settings apply to the statement, and to nobody else afterwards.
+    const { stream } = this.#unwatched.connection;
+    stream.cork();
+    const lifted = this.#unwatched.query<{ pid: number }>(`select pg_backend_pid() as pid${lift}`);
+    const ran = this.#unwatched.query(statement);
+    const settled = Promise.allSettled([lifted, ran, this.#unwatched.query(restore)]);
+    stream.uncork();
+    this.#pid = (await this.#watch(lifted)).rows[0]?.pid ?? 0;
+    await this.#watch(settled);
+    await ran;
+  }
+
+  /** Looks at the running statement's process through a second connection. Does nothing if there is none to be had. */
+  async inspect(look: (client: Client, pid: number) => Promise<void>): Promise<void> {
+    const probe = createClient(this.#connectionString, probeTimeoutMs, true);
+    try {
+      await probe.connect();
+      await look(probe, this.#pid);
+    } catch {
+      // The statement's own watch notices a database that is gone.
+    } finally {
+      await end(probe);
+    }
+  }
+
+  async #watch<Result>(response: Promise<Result>): Promise<Result> {
     const within = (milliseconds: number) => pTimeout(response, { milliseconds, message: false });
     for (let unanswered = 0; unanswered < maxUnansweredProbes; ) {
       const result = await within(responseTimeoutMs);

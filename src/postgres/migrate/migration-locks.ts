@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Client, DatabaseError } from 'pg';
 import { isConnectionFailure } from '../statements/sqlstate.ts';
+import { describeProcess } from './describe-process.ts';
 import type { MigrationConnection } from './migration-connection.ts';
 import { MigrationError } from './migration-error.ts';
 import type { MigrationPlan } from './migration-plan.ts';
@@ -30,7 +31,7 @@ export const lockAttempts = 20;
 type Log = (message: string) => void;
 
 /** SQLSTATEs lock_not_available and deadlock_detected. */
-function isLockConflict(error: unknown): boolean {
+export function isLockConflict(error: unknown): boolean {
   return error instanceof DatabaseError && (error.code === '55P03' || error.code === '40P01');
 }
 
@@ -70,24 +71,10 @@ async function findHolders(client: Client, relations: number[]): Promise<Map<str
   const { rows } = await client.query<{ transaction: string; description: string }>(
     `select distinct on (holder.pid, holder.virtualtransaction)
       holder.virtualtransaction as transaction,
-      case
-        when holder.pid is null then 'a prepared transaction'
-        else format(
-          'process %s (%s)',
-          holder.pid,
-          concat_ws(
-            ', ',
-            'application_name ' || nullif(activity.application_name, ''),
-            'role ' || activity.usename,
-            activity.state,
-            'transaction open for ' || date_trunc('second', clock_timestamp() - activity.xact_start)
-          )
-        )
-      end as description
+      ${describeProcess('holder.pid')} as description
     from pg_locks as holder
     join pg_database as database on database.oid = holder.database and database.datname = current_database()
     join pg_class as relation on relation.oid = holder.relation
-    left join pg_stat_activity as activity on activity.pid = holder.pid
     where holder.granted
       and holder.mode <> 'SIReadLock'
       and relation.relnamespace = to_regnamespace('trunkline')

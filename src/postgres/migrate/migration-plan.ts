@@ -1,7 +1,9 @@
 import { compareVersions } from 'compare-versions';
 import type { ClientBase } from 'pg';
 import { checkCompatibility } from './compatibility.ts';
-import { type Format1Upgrade, planFormat1Upgrade } from './format-1.ts';
+import { refuseDependents } from './dependents.ts';
+import { type Format1Upgrade, format1Notice, planFormat1Upgrade } from './format-1.ts';
+import { findIndexesToBuild } from './index-builds.ts';
 import {
   type InstalledSchema,
   isOfLaterVersion,
@@ -14,6 +16,7 @@ import {
   readLogicalReplication,
 } from './logical-replication.ts';
 import { MigrationError } from './migration-error.ts';
+import { type IndexAhead, readMigrations } from './numbered-migrations.ts';
 import { type Release, thisRelease } from './release.ts';
 import { arePrivilegesOutdated } from './roles.ts';
 import { describeHiddenTables, findHiddenTables } from './row-security.ts';
@@ -21,7 +24,6 @@ import {
   fileChangesQuery,
   listFiles,
   readSchemaFiles,
-  readScript,
   type SchemaFile,
   type SchemaFiles,
   type Script,
@@ -45,6 +47,8 @@ export interface MigrationPlan {
   repair: string;
   /** The numbered migrations that have not run. */
   migrations: Script[];
+  /** Their indexes that have to be built first, outside the transaction. */
+  indexes: IndexAhead[];
   /** Whether functions, views or rights have to be installed. */
   areFilesDue: boolean;
   /** The files that have to run again. */
@@ -90,6 +94,25 @@ function refuseNewer(release: Release, installed: InstalledSchema, known: readon
   }
 }
 
+/** @throws {MigrationError} if the upgrade would stop the servers of the installed version from working */
+function refuseToStopServers(release: Release, { isFormat1, version }: InstalledSchema): void {
+  if (isFormat1) {
+    throw new MigrationError(format1Notice);
+  }
+  if (version !== undefined && compareVersions(version, release.oldestServerVersion) < 0) {
+    throw new MigrationError(
+      `The database has the schema of Trunkline ${version}, and servers before ${release.oldestServerVersion} do not work on that of ${release.version}. Stop all old servers and Fastify plugins, run \`trunkline migrate\`, and then start this server. Nothing has been changed.`,
+    );
+  }
+}
+
+export interface PlanOptions {
+  release?: Release;
+  /** Refuses an upgrade after which the installed version's servers would fail. A server's startup sets this. */
+  isRollingOnly?: boolean;
+  log(message: string): void;
+}
+
 /**
  * Returns undefined when a later version has installed the schema, which stays as it is. Changes nothing.
  *
@@ -97,7 +120,7 @@ function refuseNewer(release: Release, installed: InstalledSchema, known: readon
  */
 export async function planMigration(
   client: ClientBase,
-  { release = thisRelease, log }: { release?: Release; log(message: string): void },
+  { release = thisRelease, isRollingOnly = false, log }: PlanOptions,
 ): Promise<MigrationPlan | undefined> {
   const { obstacle, advice } = await checkCompatibility(client);
   if (obstacle !== undefined) {
@@ -122,6 +145,9 @@ export async function planMigration(
   const present = await readStamp(client);
   const schemaFiles = await readSchemaFiles(release.migrationsDirectory);
   const installed = await readInstalled(client);
+  if (isRollingOnly) {
+    refuseToStopServers(release, installed);
+  }
   const known = schemaFiles.migrations;
   const format1 = installed.isFormat1
     ? await planFormat1Upgrade(release.migrationsDirectory, {
@@ -143,9 +169,7 @@ export async function planMigration(
     );
     return undefined;
   }
-  const scripts = await Promise.all(
-    known.map((name) => readScript(release.migrationsDirectory, name)),
-  );
+  const scripts = await readMigrations(release.migrationsDirectory);
   const appliedNames =
     format1?.replaces ?? (await detectMigrations(client, scripts, installed.migrations));
   const applied = scripts.filter(({ name }) => appliedNames.includes(name));
@@ -165,7 +189,10 @@ export async function planMigration(
   const isRecordForeign =
     migrations.some(({ name }) => installed.migrations.includes(name) && !format1) ||
     (!isConfirmed && compareVersions(installed.version ?? '0', firstStampedVersion) >= 0);
-  const unrecorded = isRecordForeign ? await findPrivateFunctions(client) : [];
+  // A schema-only dump has an earlier release's functions, but no record of them.
+  const isRecordLost =
+    applied.length > 0 && installed.files.length === 0 && !isConfirmed && !format1;
+  const unrecorded = isRecordForeign || isRecordLost ? await findPrivateFunctions(client) : [];
   const { rows: changes } = await client.query<{ changed: string[]; removed: string[] }>(
     fileChangesQuery('$1', '$2', '$3'),
     [
@@ -176,6 +203,10 @@ export async function planMigration(
   );
   const changed = files.filter(({ name }) => changes[0]?.changed.includes(name));
   const removed = changes[0]?.removed ?? [];
+  // The conversion of format 1 drops its functions itself, and reports what depends on them.
+  if (!format1 && applied.length > 0 && changed.length + removed.length > 0) {
+    await refuseDependents(client, changed, removed);
+  }
   const areFilesDue =
     changed.length > 0 ||
     removed.length > 0 ||
@@ -192,6 +223,7 @@ export async function planMigration(
     format1,
     repair,
     migrations,
+    indexes: format1 ? [] : await findIndexesToBuild(client, migrations),
     areFilesDue,
     changed,
     removed,
@@ -222,6 +254,7 @@ export function describePlan({
   format1,
   repair,
   migrations,
+  indexes,
   areFilesDue,
   changed,
   removed,
@@ -230,6 +263,10 @@ export function describePlan({
   const definitions = changed.filter((file) => schemaFiles.definitions.includes(file));
   const files = [...migrations, ...definitions, ...(areFilesDue ? schemaFiles.afterwards : [])];
   return [
+    ...indexes.map(
+      ({ preparation, build }) =>
+        `-- Runs first, outside the transaction.\n\n${preparation}\n${build}\n`,
+    ),
     ...(format1
       ? [
           '-- Upgrades from storage format 1. Stop all old servers first.\n',

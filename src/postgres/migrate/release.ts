@@ -15,6 +15,6 @@ export interface Release {
 
 export const thisRelease: Release = {
   version,
-  oldestServerVersion: '0.1.0',
+  oldestServerVersion: '0.5.1',
   migrationsDirectory: join(packageDirectory, 'migrations'),
 };

@@ -1,10 +1,11 @@
 import { beforeEach, expect, it } from 'vitest';
 import { migrate, reasonAgainstUse } from '../../../src/postgres/migrate/migrate.ts';
+import { readMigrations } from '../../../src/postgres/migrate/numbered-migrations.ts';
 import { thisRelease } from '../../../src/postgres/migrate/release.ts';
-import { readMigrationNames, readScript } from '../../../src/postgres/migrate/schema-files.ts';
 import { firstObjectOf } from '../../../src/postgres/migrate/schema-repair.ts';
 import { useDatabase } from '../../support/database.ts';
 import { describeSchema } from '../../support/schema-description.ts';
+import { restore051 } from '../../upgrades/backlog.ts';
 import { restoreFormat1 } from '../../upgrades/format-1/fixture.ts';
 import { readFixture, restore } from '../../upgrades/format-2/fixture.ts';
 import { makeRelease } from '../../upgrades/made-up-release.ts';
@@ -30,6 +31,7 @@ async function removeRows(spared: string[] = []): Promise<void> {
 it.each([
   ['format 1', restoreFormat1],
   ['0.1.0', (target: string) => restore(target, readFixture(0).dumps.main)],
+  ['0.5.1', (target: string) => restore051(target, pool)],
   ['this version', migrate],
 ])('repairs a schema-only dump of %s', async (_version, install) => {
   await install(url);
@@ -37,7 +39,8 @@ it.each([
   expect(await reasonAgainstUse(pool)).toContain('`trunkline migrate`');
   await migrate(url);
   expect(await reasonAgainstUse(pool)).toBeUndefined();
-  // Without the record of installed files, an obsolete function cannot be told from a user's own, so it stays.
+  const functions = `select oid::regprocedure::text from pg_proc where pronamespace = 'trunkline'::regnamespace order by 1`;
+  expect((await pool.query(functions)).rows).toEqual((await fresh.pool.query(functions)).rows);
   const repaired = new Set(await describeSchema(pool));
   expect((await describeSchema(fresh.pool)).filter((line) => !repaired.has(line))).toEqual([]);
   const settings = 'table trunkline.settings';
@@ -129,10 +132,6 @@ it('refuses an incomplete schema and names what is missing', async () => {
 });
 
 it('can recognize every migration by an object of its own', async () => {
-  const directory = thisRelease.migrationsDirectory;
-  const names = await readMigrationNames(directory);
-  const objects = await Promise.all(
-    names.map(async (name) => firstObjectOf(await readScript(directory, name))),
-  );
-  expect(new Set(objects.filter(Boolean)).size).toBe(names.length);
+  const migrations = await readMigrations(thisRelease.migrationsDirectory);
+  expect(new Set(migrations.map(firstObjectOf).filter(Boolean)).size).toBe(migrations.length);
 });

@@ -1,0 +1,17 @@
+import type { Pool } from 'pg';
+import { readShifted, restoreDump } from './fixtures.ts';
+import { creatorRole, type Fixture, fixtureFile } from './format-4-0.5.1/fixture.ts';
+
+/** Replaces the schema with that of the fixture of 0.5.1. */
+export async function restore051(url: string, pool: Pool): Promise<void> {
+  await pool.query('drop schema if exists trunkline cascade');
+  await restoreDump(url, readShifted<Fixture>(fixtureFile, 0).dump, creatorRole);
+}
+
+/** Fills a new queue with about 500 pages of messages, on the schema of any release. */
+export async function addBacklog(pool: Pool): Promise<void> {
+  await pool.query(
+    `select trunkline.create_queue('backlog');
+    select from generate_series(1, 2), trunkline.send_message_batch('backlog', array_fill(repeat('x', 900), '{1000}'))`,
+  );
+}

@@ -1,0 +1,57 @@
+import { expect, it } from 'vitest';
+import { signaturesOf } from '../../src/postgres/migrate/dependents.ts';
+import { migrate } from '../../src/postgres/migrate/migrate.ts';
+import { previewMigration } from '../../src/postgres/migrate/migration-plan.ts';
+import { thisRelease } from '../../src/postgres/migrate/release.ts';
+import { readSchemaFiles } from '../../src/postgres/migrate/schema-files.ts';
+import { useDatabase } from '../support/database.ts';
+import { openSession } from '../support/sessions.ts';
+import { addBacklog, restore051 } from './backlog.ts';
+
+const fresh = useDatabase();
+const database = useDatabase({ isMigrated: false });
+const { url, pool } = database;
+
+it('fails a dry run and an upgrade alike, and begins with the objects to drop', async () => {
+  await restore051(url, pool);
+  await addBacklog(pool);
+  await pool.query(
+    `create function throttle(name text) returns void
+    begin atomic select trunkline.set_queue_limits(name, 1); end;
+    create function remind() returns void
+    begin atomic select trunkline.create_schedule('a', queue_name => 'a', message_body => 'a', cron => '@daily'); end;
+    create function enqueue() returns void begin atomic select from trunkline.send_message('backlog', 'a'); end;
+    create view report as select * from trunkline.queue_backlog`,
+  );
+  const error = {
+    name: 'MigrationError',
+    message:
+      'Drop function public.remind() and function public.throttle(text) before this upgrade, and create them again afterwards. They depend on trunkline.create_schedule and trunkline.set_queue_limits, which this version replaces or removes. Nothing has been changed.',
+  };
+  await expect(previewMigration(await openSession(database), () => {})).rejects.toMatchObject(
+    error,
+  );
+  await expect(migrate(url)).rejects.toMatchObject(error);
+  await expect(pool.query('select precedence from trunkline.messages')).rejects.toThrow();
+
+  await pool.query('drop function throttle, remind');
+  await migrate(url);
+  await pool.query('select enqueue(); select from report');
+});
+
+it('reads from the files the very signatures that PostgreSQL creates', async () => {
+  const { definitions } = await readSchemaFiles(thisRelease.migrationsDirectory);
+  const { rows } = await fresh.pool.query(
+    `select
+      array(
+        select to_regprocedure(format('trunkline.%s(%s)', name, array_to_string(types, ', ')))::text
+        from jsonb_to_recordset($1) as defined (name text, types text[])
+        order by 1
+      ) as read,
+      array(
+        select oid::regprocedure::text from pg_proc where pronamespace = 'trunkline'::regnamespace order by 1
+      ) as created`,
+    [JSON.stringify(definitions.flatMap(signaturesOf))],
+  );
+  expect(rows[0].read).toEqual(rows[0].created);
+});
