@@ -30,8 +30,16 @@ import {
 import { limitHeapGrowth } from './server/heap.ts';
 import { checkListenAddress, ListenError } from './server/listen-address.ts';
 import { localConsolePort, openLocalConsole } from './server/local-console.ts';
+import { createLog } from './server/log.ts';
+import { followLoginFile, type Logins } from './server/login-file.ts';
 import { startServer } from './server/server.ts';
-import { isWorker, reportListening, startWorkers, WorkerStartError } from './server/workers.ts';
+import {
+  askForSettings,
+  isWorker,
+  reportListening,
+  startWorkers,
+  WorkerStartError,
+} from './server/workers.ts';
 
 /**
  * Composition root. Reads the settings, opens the database, migrates it, opens the server, and closes all in reverse.
@@ -96,16 +104,16 @@ function databaseWait(
 async function openServer(
   config: GivenConfig,
   databaseUrl: string,
+  logins: Logins,
   signal: AbortSignal,
 ): Promise<Opened & { url: string; monitored: MonitoredServer }> {
   if (config.workerCount === 1) {
     return await startServer(config, databaseUrl);
   }
   return await startWorkers({
-    count: config.workerCount,
-    host: config.host,
-    port: config.port,
-    embeddedUrl: config.databaseUrl === undefined ? databaseUrl : undefined,
+    config,
+    databaseUrl,
+    logins,
     finishLimitMs: shutdownLimitMs - databaseStopMs,
     log: say,
     signal,
@@ -113,11 +121,9 @@ async function openServer(
 }
 
 async function startWorker(signal: AbortSignal): Promise<Opened> {
-  const config = readConfig(process.env);
-  const { databaseUrl } = config;
-  if (databaseUrl === undefined) {
-    throw new ConfigError('A worker needs DATABASE_URL from the primary process.');
-  }
+  const { config, databaseUrl, logins } = await askForSettings();
+  // The first process logs the changes of the file.
+  followLoginFile(config, { inherited: logins });
   const server = await withDatabase(databaseWait(config, databaseUrl, signal), () =>
     startServer(config, databaseUrl),
   );
@@ -125,7 +131,7 @@ async function startWorker(signal: AbortSignal): Promise<Opened> {
   return server;
 }
 
-/** Changes the environment itself, which workers inherit. In CI, DATABASE_URL usually belongs to the application. */
+/** Changes the environment itself. In CI, DATABASE_URL usually belongs to the application. */
 function prepareIfEphemeral(environment: NodeJS.ProcessEnv): void {
   if (!readConfig({ TRUNKLINE_EPHEMERAL: environment['TRUNKLINE_EPHEMERAL'] }).isEphemeral) {
     return;
@@ -205,6 +211,7 @@ async function openAll(
   config: GivenConfig,
   signal: AbortSignal,
 ): Promise<Opened & { databaseUrl: string; url: string; monitored: MonitoredServer }> {
+  const logins = followLoginFile(config, { log: createLog(config.logLevel) });
   const database = await openDatabase(config, signal);
   const { databaseUrl } = database;
   try {
@@ -224,7 +231,7 @@ async function openAll(
       }
       const isOpen = await isOpenToAll(resolved, databaseUrl);
       signal.throwIfAborted();
-      const opened = await openServer(config, databaseUrl, signal);
+      const opened = await openServer(config, databaseUrl, logins, signal);
       say(startupBanner(resolved, opened.url, isOpen));
       return opened;
     });

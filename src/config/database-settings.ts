@@ -3,6 +3,7 @@ import Schema from 'typebox/schema';
 import { connectionStringProblem, withDefaultParameter } from './connection-string.ts';
 import { describeForSetting } from './input/input-error.ts';
 import { lineOf, parseYaml, toData, type YamlNode } from './input/yaml.ts';
+import { readSecretFiles } from './secret-files.ts';
 import { ConfigError } from './setting-values.ts';
 
 /** Where a database is, and which new queues it gets. */
@@ -68,6 +69,14 @@ export interface DatabaseConfig {
   directDatabaseUrl: string | undefined;
   /** All databases, the main one first. Undefined: there is only that of databaseUrl. */
   databases: PerDatabase<DatabaseSettings> | undefined;
+  /** Undefined unless the URLs come from a file. */
+  urlFile: UrlFile | undefined;
+}
+
+export interface UrlFile {
+  /** DATABASE_URL_FILE or TRUNKLINE_DATABASES_FILE. */
+  setting: string;
+  path: string;
 }
 
 /**
@@ -81,11 +90,15 @@ export function databaseSettings(
   directDatabaseUrl: string | undefined,
 ): DatabaseConfig {
   const { TRUNKLINE_DATABASES: text, PGOPTIONS: options } = given;
+  const setting = text === undefined ? 'DATABASE_URL_FILE' : 'TRUNKLINE_DATABASES_FILE';
+  const path = given[setting];
+  const urlFile = path === undefined ? undefined : { setting, path };
   if (text === undefined) {
     return {
       databaseUrl: databaseUrl && withOptions(databaseUrl, options),
       directDatabaseUrl,
       databases: undefined,
+      urlFile,
     };
   }
   if (databaseUrl !== undefined || directDatabaseUrl !== undefined) {
@@ -93,11 +106,35 @@ export function databaseSettings(
       'TRUNKLINE_DATABASES already lists all database URLs. Remove DATABASE_URL and TRUNKLINE_DIRECT_DATABASE_URL.',
     );
   }
-  const databases = readDatabases(text, given['TRUNKLINE_DATABASES_FILE']);
+  const databases = readDatabases(text, path);
   for (const database of databases) {
     database.url = withOptions(database.url, options);
   }
-  return { databaseUrl: databases[0].url, directDatabaseUrl: databases[0].directUrl, databases };
+  return {
+    databaseUrl: databases[0].url,
+    directDatabaseUrl: databases[0].directUrl,
+    databases,
+    urlFile,
+  };
+}
+
+/**
+ * Returns the databases that the file names now.
+ *
+ * @throws {ConfigError} which has no value, since URLs may hold passwords
+ */
+export function readUrlFile({ setting, path }: UrlFile): PerDatabase<DatabaseSettings> {
+  const { DATABASE_URL: url = '', TRUNKLINE_DATABASES: text } = readSecretFiles({
+    [setting]: path,
+  });
+  if (text !== undefined) {
+    return readDatabases(text, path);
+  }
+  const problem = connectionStringProblem(url);
+  if (problem !== undefined) {
+    throw new ConfigError(`${setting}: ${problem}.`);
+  }
+  return [{ ...onlyDatabase, url, directUrl: undefined }];
 }
 
 /** Adds PGOPTIONS to a URL without options. pg would ignore it, since the server adds options to its URLs. */

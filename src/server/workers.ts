@@ -2,9 +2,11 @@ import cluster, { type Worker } from 'node:cluster';
 import { once } from 'node:events';
 import pTimeout from 'p-timeout';
 import { type Metric, withLabel } from '../admin/metrics/metric.ts';
+import type { GivenConfig } from '../config/config.ts';
 import type { MonitoredServer } from './admin-server.ts';
 import { Health } from './health.ts';
 import { checkListenAddress } from './listen-address.ts';
+import type { Logins } from './login-file.ts';
 
 /**
  * Workers are server processes that share one port. JavaScript runs on one core, so one process cannot use a machine
@@ -12,19 +14,26 @@ import { checkListenAddress } from './listen-address.ts';
  *
  * All state is in the database, so workers are to each other like servers on different machines.
  */
-export interface WorkersOptions {
-  count: number;
-  host: string;
-  /** 0: any free port, the same for all. */
-  port: number;
-  /** Of the embedded PostgreSQL. Undefined: workers find the databases in their settings, as this process has. */
-  embeddedUrl: string | undefined;
+export interface WorkersOptions extends WorkerSettings {
   /** How long a worker may take to finish its work at the end, before it is killed. */
   finishLimitMs: number;
   log(message: string): void;
   /** Ends the workers, also those that are just starting. */
   signal: AbortSignal;
 }
+
+/** A worker gets these from the first process, because the files of the settings may have changed since the start. */
+export interface WorkerSettings {
+  config: GivenConfig;
+  databaseUrl: string;
+  logins: Logins;
+}
+
+/** What a worker sends to the first process. */
+type WorkerMessage =
+  | { type: 'starting' }
+  | { type: 'listening'; url: string }
+  | { type: 'answer'; id: number; answer: Answers[keyof Answers] };
 
 export interface Workers {
   url: string;
@@ -43,10 +52,30 @@ const replacePauseMs = 1_000;
 
 export const isWorker = cluster.isWorker;
 
+function sendToPrimary(message: WorkerMessage): void {
+  // Without a callback, an error would be thrown where nobody catches it.
+  process.send?.(message, undefined, undefined, () => {});
+}
+
+function onMessage<Type extends WorkerMessage['type']>(
+  worker: Worker,
+  type: Type,
+  listener: (message: Extract<WorkerMessage, { type: Type }>) => void,
+): void {
+  worker.on('message', (message) => message.type === type && listener(message));
+}
+
+/** Called in a worker, which ends by itself if the first process is gone. */
+export async function askForSettings(): Promise<WorkerSettings> {
+  sendToPrimary({ type: 'starting' });
+  const [settings] = await once(process, 'message');
+  return settings;
+}
+
 /** Tells the first process the URL of the server, and from then on what it asks. Called in a worker. */
 export function reportListening({ url, monitored }: Omit<Workers, 'close'>): void {
   respondToPrimary(monitored);
-  cluster.worker?.send(url);
+  sendToPrimary({ type: 'listening', url });
 }
 
 /**
@@ -56,23 +85,22 @@ export function reportListening({ url, monitored }: Omit<Workers, 'close'>): voi
  * @throws {ListenError}
  */
 export async function startWorkers(options: WorkersOptions): Promise<Workers> {
-  const { count, finishLimitMs, log, signal } = options;
+  const { config, databaseUrl, logins, finishLimitMs, log, signal } = options;
   // With port 0, a worker that starts when no other is left would get another port.
-  const port = await checkListenAddress(options.host, options.port);
-  const environment = {
-    PORT: String(port),
-    ...(options.embeddedUrl !== undefined && { DATABASE_URL: options.embeddedUrl }),
-  };
+  const port = await checkListenAddress(config.host, config.port);
+  const settings: WorkerSettings = { config: { ...config, port }, databaseUrl, logins };
+  // JSON would not preserve the buffers and maps in the settings.
+  cluster.setupPrimary({ serialization: 'advanced' });
   const running = new Set<Worker>();
   const monitored = new MonitoredWorkers();
   let closed: Promise<void> | undefined;
 
   function fork(): Worker {
     signal.throwIfAborted();
-    const worker = cluster.fork(environment);
+    const worker = cluster.fork();
     running.add(worker);
-    // The first message says that it listens.
-    worker.once('message', () => monitored.add(worker));
+    onMessage(worker, 'starting', () => worker.send(settings, () => {}));
+    onMessage(worker, 'listening', () => monitored.add(worker));
     worker.once('exit', () => running.delete(worker));
     return worker;
   }
@@ -119,7 +147,7 @@ export async function startWorkers(options: WorkersOptions): Promise<Workers> {
   try {
     // One worker starts first. What keeps it from listening would keep the others too, and is reported once.
     const url = await startOne();
-    await Promise.all(Array.from({ length: count - 1 }, startOne));
+    await Promise.all(Array.from({ length: config.workerCount - 1 }, startOne));
     return { url, monitored, close };
   } catch (error) {
     await close();
@@ -129,7 +157,7 @@ export async function startWorkers(options: WorkersOptions): Promise<Workers> {
 
 function untilListening(worker: Worker): Promise<string> {
   return new Promise((resolve, reject) => {
-    worker.once('message', (url: string) => resolve(url));
+    onMessage(worker, 'listening', ({ url }) => resolve(url));
     worker.once('exit', (exitCode, endedBy) => {
       const reason = reasonOf(exitCode, endedBy);
       reject(new WorkerStartError(`A server process could not start (${reason}).`));
@@ -165,9 +193,7 @@ function respondToPrimary(server: MonitoredServer): void {
     queueMetrics: () => server.collectQueueMetrics(),
   };
   process.on('message', async ({ id, subject }: { id: number; subject: keyof Answers }) => {
-    const answer = await answers[subject]();
-    // Without a callback, an error would be thrown where nobody catches it.
-    process.send?.({ id, answer }, undefined, undefined, () => {});
+    sendToPrimary({ type: 'answer', id, answer: await answers[subject]() });
   });
 }
 
@@ -179,7 +205,7 @@ class Questions {
 
   constructor(worker: Worker) {
     this.#worker = worker;
-    worker.on('message', ({ id, answer }) => this.#open.get(id)?.(answer));
+    onMessage(worker, 'answer', ({ id, answer }) => this.#open.get(id)?.(answer as never));
     worker.once('exit', () => {
       for (const resolve of this.#open.values()) {
         resolve();

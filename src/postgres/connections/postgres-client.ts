@@ -31,6 +31,18 @@ const passedOn = [
 
 const defaultConnectTimeoutMs = 5_000;
 
+export interface Login {
+  user: string | undefined;
+  password: string | undefined;
+}
+
+const loginOverrides = new Map<string, () => Login | undefined>();
+
+/** Makes every new client of this process with this connection string ask for its user and password. */
+export function overrideLogin(connectionString: string, getLogin: () => Login | undefined): void {
+  loginOverrides.set(connectionString, getLogin);
+}
+
 function connectTimeoutMs(parameters: ConnectionParameters): number | undefined {
   const seconds = Number(parameters.connect_timeout);
   return seconds > 0 ? Math.min(seconds, 3_600) * 1_000 : undefined;
@@ -50,7 +62,10 @@ export class PostgresClient extends Client {
 
   /** @throws {ConnectionError} for a malformed connection string */
   constructor({ connectionString = '', ...given }: ClientConfig = {}) {
-    const parameters = parseConnectionString(connectionString);
+    const parameters: ConnectionParameters = {
+      ...parseConnectionString(connectionString),
+      ...loginOverrides.get(connectionString)?.(),
+    };
     const config: ClientConfig = {
       ...given,
       ...Object.fromEntries(Object.entries(parameters).filter(([name]) => passedOn.includes(name))),

@@ -1,0 +1,7 @@
+import fastify, { type FastifyBaseLogger } from 'fastify';
+import { describeError } from '../api/http/request-errors.ts';
+
+/** Returns a log in the server's format, for what happens outside any Fastify instance. */
+export function createLog(level: string): FastifyBaseLogger {
+  return fastify({ logger: { level, serializers: { err: describeError } } }).log;
+}
