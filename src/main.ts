@@ -16,6 +16,7 @@ import {
   type DatabaseWait,
   withDatabase,
 } from './postgres/connections/connect.ts';
+import { OutageLog } from './postgres/connections/outage-log.ts';
 import { MigrationError, migrate } from './postgres/migrate/migrate.ts';
 import { explainMissingPrivilege } from './postgres/migrate/migration-error.ts';
 import { storeConfigEverywhere } from './postgres/stores/resolve-config.ts';
@@ -33,10 +34,12 @@ import { localConsolePort, openLocalConsole } from './server/local-console.ts';
 import { createLog } from './server/log.ts';
 import { followLoginFile, type Logins } from './server/login-file.ts';
 import { startServer } from './server/server.ts';
+import { watchedDatabases } from './server/watched-databases.ts';
 import {
   askForSettings,
   isWorker,
   reportListening,
+  reportToPrimary,
   startWorkers,
   WorkerStartError,
 } from './server/workers.ts';
@@ -110,14 +113,25 @@ async function openServer(
   if (config.workerCount === 1) {
     return await startServer(config, databaseUrl);
   }
-  return await startWorkers({
+  const outageLog = new OutageLog(
+    watchedDatabases(config, databaseUrl),
+    createLog(config.logLevel),
+  );
+  const workers = await startWorkers({
     config,
     databaseUrl,
     logins,
     finishLimitMs: shutdownLimitMs - databaseStopMs,
     log: say,
+    reportFailure: outageLog.report,
     signal,
   });
+  return {
+    ...workers,
+    async close() {
+      await Promise.all([workers.close(), outageLog.close()]);
+    },
+  };
 }
 
 async function startWorker(signal: AbortSignal): Promise<Opened> {
@@ -125,7 +139,7 @@ async function startWorker(signal: AbortSignal): Promise<Opened> {
   // The first process logs the changes of the file.
   followLoginFile(config, { inherited: logins });
   const server = await withDatabase(databaseWait(config, databaseUrl, signal), () =>
-    startServer(config, databaseUrl),
+    startServer(config, databaseUrl, reportToPrimary),
   );
   reportListening(server);
   return server;

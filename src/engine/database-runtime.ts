@@ -13,6 +13,7 @@ import { type BackgroundService, Maintenance } from './maintenance/maintenance.t
 import { moveMessagesService } from './maintenance/move-messages.ts';
 import { readTasks, recordRunsService, type Task, taskService } from './maintenance/services.ts';
 import { WorkProbe } from './maintenance/work-probe.ts';
+import { WatcherWarnings } from './polling/watcher-warnings.ts';
 import {
   createQueueDatabase,
   type QueueDatabase,
@@ -43,7 +44,7 @@ export class DatabaseRuntime {
     pools: Pools,
     options: DatabaseRuntimeOptions,
   ) {
-    const { warn, directUrl } = options;
+    const { warn, warnOfFailure = warn, directUrl } = options;
     if (directUrl !== undefined) {
       // The watcher connects on demand, but a malformed string should fail at startup.
       parseConnectionString(directUrl);
@@ -53,16 +54,13 @@ export class DatabaseRuntime {
       directUrl === undefined
         ? watcherOf(pools.polling)
         : new CommitWatcher(new DedicatedFeed(() => openWatcherPool(directUrl)));
+    const watcherWarnings = new WatcherWarnings(pools.polling, options.directUrlSetting, warn);
     const listener: CommitListener = {
       isWaiting: () => !database.polls.isEmpty,
       isInterestedIn: ({ id }) => database.polls.isPolled(id),
       onCommit: ({ id }) => database.polls.onCommit(id),
-      onDown: (error) =>
-        warn(
-          { err: error },
-          `The commit watcher is down: it cannot use ${options.directUrlSetting}. Long polls are slower until it reconnects.`,
-        ),
-      onUp: () => warn({}, 'The commit watcher is up again.'),
+      onDown: (error) => void watcherWarnings.onDown(error, listener.isWaiting),
+      onUp: () => watcherWarnings.onUp(),
     };
     this.database = database;
     this.#commitHorizonLag = new CommitHorizonLag((lagSeconds, isBehind) =>
@@ -74,10 +72,13 @@ export class DatabaseRuntime {
       ),
     );
     this.#maintenance = new Maintenance([], (service, error) =>
-      warn({ err: error, service }, 'A maintenance run failed.'),
+      warnOfFailure({ err: error, service }, 'A maintenance run failed.'),
     );
     this.#maintenanceStatements = new StatementRunner(pools.maintenance);
-    this.#stopWatching = () => watcher?.unwatch(listener);
+    this.#stopWatching = () => {
+      watcher?.unwatch(listener);
+      watcherWarnings.close();
+    };
     this.#options = options;
   }
 

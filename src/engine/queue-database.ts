@@ -32,6 +32,8 @@ export interface QueueDatabaseOptions extends Pick<MessagesOptions, 'inFlightLim
   region: string;
   /** Called for failures that the server survives. */
   warn(details: object, message: string): void;
+  /** Called instead of `warn` for the failures of background work, which repeat during an outage. */
+  warnOfFailure?(details: object, message: string): void;
 }
 
 /**
@@ -45,14 +47,14 @@ export function createQueueDatabase(
     queuePatterns,
   }: Pick<DatabaseSettings, 'name' | 'takesNewQueues' | 'queuePatterns'>,
   pools: Pools,
-  { region, inFlightLimits, warn }: QueueDatabaseOptions,
+  { region, inFlightLimits, warn, warnOfFailure = warn }: QueueDatabaseOptions,
   onWait?: () => void,
 ): QueueDatabase {
   const statements = new StatementRunner(pools.requests);
   const pollingStatements = new StatementRunner(pools.polling);
   const polls = new WaitingPolls({
     checkDueMessages: (check) => checkDueMessages(pollingStatements, check),
-    onError: (error) => warn({ err: error }, 'The check for due messages failed.'),
+    onError: (error) => warnOfFailure({ err: error }, 'The check for due messages failed.'),
     onWait,
   });
   const wakePolls = (queueId: QueueId) => polls.wake(queueId);

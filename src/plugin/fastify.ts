@@ -1,5 +1,6 @@
 import type { FastifyInstance } from 'fastify';
 import fastifyPlugin from 'fastify-plugin';
+import pTimeout from 'p-timeout';
 import type { Pool } from 'pg';
 import { OpenAccessControl } from '../access/access-control.ts';
 import { addQueueApi } from '../api/http/queue-api.ts';
@@ -13,6 +14,8 @@ import { onlyDatabase } from '../config/database-settings.ts';
 import { accountId, checkOption, integerBetween, region } from '../config/setting-values.ts';
 import { DatabaseRuntime } from '../engine/database-runtime.ts';
 import { EngineRuntime } from '../engine/engine-runtime.ts';
+import { warnThrough } from '../postgres/connections/failure.ts';
+import { OutageLog } from '../postgres/connections/outage-log.ts';
 import { storeSettings } from '../postgres/stores/stored-settings.ts';
 import type { OperatorLimits } from '../sqs/limits.ts';
 
@@ -67,11 +70,17 @@ async function trunklinePlugin(
   // The application decides who may use the API, by hooks of its own.
   const accessControl = new OpenAccessControl(settings.accountId);
   const pools = { requests: pool, polling: pool, maintenance: pool };
+  const outageLog = new OutageLog(
+    [{ subject: 'The database', details: {}, probe: () => probe(pool) }],
+    app.log,
+  );
+  app.addHook('onClose', () => outageLog.close());
   const database = new DatabaseRuntime(onlyDatabase, pools, {
     ...settings,
     directUrl: options.directDatabaseUrl,
     directUrlSetting: options.directDatabaseUrl ? 'directDatabaseUrl' : 'an extra connection',
     warn: (details, message) => app.log.warn(details, message),
+    warnOfFailure: warnThrough(outageLog.report),
   });
   const runtime = new EngineRuntime([database], settings);
 
@@ -83,10 +92,19 @@ async function trunklinePlugin(
       accessControl,
       services: [createSns(runtime.engine, settings), sts],
       baseUrl,
+      reportFailure: outageLog.report,
     });
   };
   await app.register(queueApi, { prefix });
   await database.open().catch(explainMissingPrivilege);
+}
+
+const probeLimitMs = 5_000;
+
+/** The application's pool may have no timeouts of its own. */
+async function probe(pool: Pool): Promise<void> {
+  const statement = { text: 'select 1', query_timeout: probeLimitMs };
+  await pTimeout(pool.query(statement), { milliseconds: probeLimitMs, message: 'no response' });
 }
 
 /** SQLSTATE insufficient_privilege. */

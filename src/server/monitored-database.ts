@@ -7,6 +7,11 @@ import { topicMetrics } from '../admin/topics/topic-metrics.ts';
 import type { Config } from '../config/config.ts';
 import { type DatabaseSettings, urlSettingOf } from '../config/database-settings.ts';
 import { DatabaseRuntime } from '../engine/database-runtime.ts';
+import {
+  type ReportFailure,
+  reportIfUnreachable,
+  warnThrough,
+} from '../postgres/connections/failure.ts';
 import { type OpenPools, openPools } from '../postgres/connections/pools.ts';
 import { retryUntilUp } from '../postgres/connections/retry-until-up.ts';
 import { findDatabaseProblem } from '../postgres/migrate/compatibility.ts';
@@ -18,6 +23,7 @@ export interface MonitoredDatabaseOptions extends Config {
   /** Called for failures that the server survives. */
   warn(details: object, message: string): void;
   info(message: string): void;
+  reportFailure: ReportFailure;
 }
 
 /** How long a request may wait for a database before the server counts as unable to use it. */
@@ -29,7 +35,9 @@ export class MonitoredDatabase {
   readonly runtime: DatabaseRuntime;
   readonly #url: string;
   readonly #pools: OpenPools;
-  readonly #options: MonitoredDatabaseOptions;
+  readonly #areSeveral: boolean;
+  readonly #info: (message: string) => void;
+  readonly #warnOfFailure: MonitoredDatabaseOptions['warn'];
   readonly #health: Health;
   readonly #metrics: DatabaseMetrics | undefined;
   readonly #scheduleMetrics: (() => Promise<Metric[]>) | undefined;
@@ -41,26 +49,32 @@ export class MonitoredDatabase {
   constructor(settings: DatabaseSettings, options: MonitoredDatabaseOptions) {
     const { name, url } = settings;
     const areSeveral = options.databases !== undefined;
-    const warn = (details: object, message: string) =>
-      options.warn({ ...details, ...(areSeveral && { database: name }) }, message);
+    const { reportFailure } = options;
+    const named = (warn: MonitoredDatabaseOptions['warn']) => (details: object, message: string) =>
+      warn({ ...details, ...(areSeveral && { database: name }) }, message);
+    const warnOfFailure = named(warnThrough(reportFailure));
     const pools = openPools({
       connectionString: url,
       poolSize: options.poolSize,
       statementTimeoutMs: options.statementTimeoutMs,
       onIdleError: (error) => {
         if (!this.#closing.signal.aborted) {
-          warn({ err: error }, 'An idle database connection was lost.');
+          warnOfFailure({ err: error }, 'An idle database connection was lost.');
         }
       },
     });
     const use = new ConnectionUse(pools.requests);
+    reportSilence(pools.maintenance, reportFailure);
     this.name = name;
     this.#url = url;
     this.#pools = pools;
-    this.#options = { ...options, warn };
+    this.#areSeveral = areSeveral;
+    this.#info = options.info;
+    this.#warnOfFailure = warnOfFailure;
     this.runtime = new DatabaseRuntime(settings, pools, {
       ...options,
-      warn,
+      warn: named(options.warn),
+      warnOfFailure,
       directUrl: settings.directUrl ?? url,
       directUrlSetting:
         options.databases === undefined && options.directDatabaseUrl !== undefined
@@ -73,7 +87,13 @@ export class MonitoredDatabase {
           ? `The database has not responded to a request for ${Math.round(use.maxMs / 1000)} s.`
           : undefined,
       // Thousands of requests may wait for the others.
-      () => findDatabaseProblem(pools.polling, { urlSetting: urlSettingOf(options) }),
+      () =>
+        findDatabaseProblem(pools.polling, { urlSetting: urlSettingOf(options) }).catch(
+          (error: unknown) => {
+            reportIfUnreachable(reportFailure, error);
+            throw error;
+          },
+        ),
     ]);
     this.#metrics =
       options.admin &&
@@ -100,17 +120,17 @@ export class MonitoredDatabase {
    * @param onUp called when it is migrated
    */
   async openWhenUp(onUp: () => Promise<void>): Promise<void> {
-    const { info, warn } = this.#options;
     const { ended } = await retryUntilUp(
       async () => {
-        await migrate(this.#url, info);
+        await migrate(this.#url, this.#info);
         await this.#pools.prepare();
         await onUp();
         // Last, because it must not be done twice.
         await this.runtime.open();
       },
       this.#closing.signal,
-      (error) => warn({ err: error }, 'A database is unavailable. The server will retry.'),
+      (error) =>
+        this.#warnOfFailure({ err: error }, 'A database is unavailable. The server will retry.'),
     );
     this.#opening = ended;
   }
@@ -141,10 +161,23 @@ export class MonitoredDatabase {
   }
 
   #withName(metrics: Metric[]): Metric[] {
-    return this.#options.databases === undefined
-      ? metrics
-      : withLabel(metrics, 'database', this.name);
+    return this.#areSeveral ? withLabel(metrics, 'database', this.name) : metrics;
   }
+}
+
+/**
+ * Maintenance runs a statement every two seconds even on an idle server, so its one connection shows that the database
+ * hangs, minutes before that statement times out.
+ */
+function reportSilence(maintenance: Pool, report: ReportFailure): void {
+  let timer: NodeJS.Timeout | undefined;
+  maintenance.on('acquire', () => {
+    timer = setTimeout(report, unansweredLimitMs, {
+      type: 'silence',
+      durationMs: unansweredLimitMs,
+    }).unref();
+  });
+  maintenance.on('release', () => clearTimeout(timer));
 }
 
 /** Measures for how long statements that are running on a pool have waited for their results. */

@@ -13,6 +13,8 @@ import type { Engine } from '../engine/engine.ts';
 import { EngineRuntime } from '../engine/engine-runtime.ts';
 import { Maintenance } from '../engine/maintenance/maintenance.ts';
 import { ReconcileService } from '../engine/maintenance/reconcile.ts';
+import { type ReportFailure, warnThrough } from '../postgres/connections/failure.ts';
+import { OutageLog } from '../postgres/connections/outage-log.ts';
 import { typedDatabase } from '../postgres/statements/typed-database.ts';
 import { AccessKeyStore } from '../postgres/stores/access-key-store.ts';
 import { storeConfig } from '../postgres/stores/resolve-config.ts';
@@ -20,6 +22,7 @@ import { copySettings } from '../postgres/stores/stored-settings.ts';
 import type { MonitoredServer } from './admin-server.ts';
 import { throwListenError } from './listen-address.ts';
 import { MonitoredDatabase } from './monitored-database.ts';
+import { watchedDatabases } from './watched-databases.ts';
 
 export interface Server {
   /** The URL that it listens on, such as http://127.0.0.1:9324. */
@@ -37,28 +40,40 @@ export interface Server {
  */
 const connectionBacklog = 4_096;
 
-/** Opens a server on a migrated database, or on several, of which this is the main one. */
-export async function startServer(given: GivenConfig, connectionString: string): Promise<Server> {
+/**
+ * Opens a server on a migrated database, or on several, of which this is the main one.
+ *
+ * @param reportElsewhere takes the failures of a worker, so that all workers share one outage log
+ */
+export async function startServer(
+  given: GivenConfig,
+  connectionString: string,
+  reportElsewhere?: ReportFailure,
+): Promise<Server> {
   const changes: string[] = [];
   const config = await storeConfig(given, connectionString, (change) => changes.push(change));
   const { certificateFiles } = config;
   const certificate = certificateFiles && readCertificate(certificateFiles);
   const log = {
+    error: (details: object, message: string) => app.log.error(details, message),
     warn: (details: object, message: string) => app.log.warn(details, message),
     info: (message: string) => app.log.info(message),
   };
+  const outageLog = new OutageLog(watchedDatabases(config, connectionString), log);
+  const reportFailure = reportElsewhere ?? outageLog.report;
+  const warnOfFailure = warnThrough(reportFailure);
   const all = mapDatabases(
     databasesOf(config, connectionString),
-    (settings) => new MonitoredDatabase(settings, { ...config, ...log }),
+    (settings) => new MonitoredDatabase(settings, { ...config, ...log, reportFailure }),
   );
   const runtime = new EngineRuntime(
     mapDatabases(all, (database) => database.runtime),
     config,
   );
   const { databases } = runtime.engine;
-  const reconciler = new ReconcileService(databases, log.warn);
+  const reconciler = new ReconcileService(databases, warnOfFailure);
   const reconciling = new Maintenance(all.length > 1 ? [reconciler] : [], (name, error) =>
-    log.warn({ err: error, service: name }, 'A maintenance run failed.'),
+    warnOfFailure({ err: error, service: name }, 'A maintenance run failed.'),
   );
   const { encryptionKeys, ...access } = config.access;
   const accessKeys = new AccessKeys(
@@ -78,6 +93,7 @@ export async function startServer(given: GivenConfig, connectionString: string):
     accessControl: new KeyAccessControl({ ...config, ...access }, accessKeys),
     checkHealth: async () => [...(await checkDatabases(all)), ...reconciler.warnings()],
     runtime,
+    reportFailure,
   });
   for (const change of changes) {
     app.log.warn(change);
@@ -87,7 +103,8 @@ export async function startServer(given: GivenConfig, connectionString: string):
   }
 
   async function close(): Promise<void> {
-    await app.close();
+    // An app on a hanging database may not close before the process ends.
+    await Promise.all([app.close(), outageLog.close()]);
     await reconciling.stop();
     await Promise.all(all.map((database) => database.close()));
   }

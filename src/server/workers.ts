@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import pTimeout from 'p-timeout';
 import { type Metric, withLabel } from '../admin/metrics/metric.ts';
 import type { GivenConfig } from '../config/config.ts';
+import type { Failure, ReportFailure } from '../postgres/connections/failure.ts';
 import type { MonitoredServer } from './admin-server.ts';
 import { Health } from './health.ts';
 import { checkListenAddress } from './listen-address.ts';
@@ -18,6 +19,7 @@ export interface WorkersOptions extends WorkerSettings {
   /** How long a worker may take to finish its work at the end, before it is killed. */
   finishLimitMs: number;
   log(message: string): void;
+  reportFailure: ReportFailure;
   /** Ends the workers, also those that are just starting. */
   signal: AbortSignal;
 }
@@ -33,6 +35,7 @@ export interface WorkerSettings {
 type WorkerMessage =
   | { type: 'starting' }
   | { type: 'listening'; url: string }
+  | { type: 'failure'; failure: Failure }
   | { type: 'answer'; id: number; answer: Answers[keyof Answers] };
 
 export interface Workers {
@@ -72,6 +75,11 @@ export async function askForSettings(): Promise<WorkerSettings> {
   return settings;
 }
 
+/** Called in a worker. */
+export function reportToPrimary(failure: Failure): void {
+  sendToPrimary({ type: 'failure', failure });
+}
+
 /** Tells the first process the URL of the server, and from then on what it asks. Called in a worker. */
 export function reportListening({ url, monitored }: Omit<Workers, 'close'>): void {
   respondToPrimary(monitored);
@@ -101,6 +109,7 @@ export async function startWorkers(options: WorkersOptions): Promise<Workers> {
     running.add(worker);
     onMessage(worker, 'starting', () => worker.send(settings, () => {}));
     onMessage(worker, 'listening', () => monitored.add(worker));
+    onMessage(worker, 'failure', ({ failure }) => options.reportFailure(failure));
     worker.once('exit', () => running.delete(worker));
     return worker;
   }

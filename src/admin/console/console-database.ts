@@ -50,7 +50,8 @@ export class ConsoleDatabase {
         name: 'trunkline console',
         poolSize,
         statementTimeoutMs: config.statementTimeoutMs,
-        onIdleError: (error) => warn({ err: error }, 'An idle database connection was lost.'),
+        // The server's own connections show an outage, and it logs that.
+        onIdleError() {},
       });
       this.#pools.push(pools);
       return createQueueDatabase(settings, pools, { ...config, warn });

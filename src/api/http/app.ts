@@ -3,6 +3,7 @@ import fastify, { type FastifyInstance, LogController } from 'fastify';
 import type { AccessControl } from '../../access/access-control.ts';
 import type { RequestLimits } from '../../config/config.ts';
 import type { Engine } from '../../engine/engine.ts';
+import type { ReportFailure } from '../../postgres/connections/failure.ts';
 import type { Service } from '../operations/service.ts';
 import { unknownOperation } from '../protocol/aws-query.ts';
 import type { Certificate } from './certificate.ts';
@@ -31,6 +32,7 @@ export interface AppOptions {
   /** After this time the database ends a statement of a request. */
   statementTimeoutMs: number;
   logLevel: string;
+  reportFailure: ReportFailure;
   /**
    * Resolves when the server can do its work, with what the operator should look at. Rejects with the reason when it
    * cannot.

@@ -2,6 +2,7 @@ import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import type { Access } from '../../access/access.ts';
 import type { AccessControl } from '../../access/access-control.ts';
 import type { Engine } from '../../engine/engine.ts';
+import type { ReportFailure } from '../../postgres/connections/failure.ts';
 import { SqsError } from '../../sqs/errors.ts';
 import { addressFromPath } from '../../sqs/queue-address.ts';
 import { execute } from '../operations/execute.ts';
@@ -26,6 +27,7 @@ export interface QueueApiOptions {
   services: readonly Service[];
   /** The base of queue URLs. Undefined: the host that the client used, and the prefix of the routes. */
   baseUrl: string | undefined;
+  reportFailure: ReportFailure;
   limiter?: RequestLimiter | undefined;
   metrics?: RequestObserver | undefined;
   /** The share of the requests that have a line in the log, from 0 to 1; 0 by default. */
@@ -42,13 +44,14 @@ export function addQueueApi(
     accessControl,
     services,
     baseUrl,
+    reportFailure,
     limiter,
     metrics,
     requestLogShare = 0,
   }: QueueApiOptions,
 ): void {
   const auditLog = new AuditLog();
-  const errors = new RequestErrors(auditLog);
+  const errors = new RequestErrors(auditLog, reportFailure);
   const contexts = new RequestContexts(engine, auditLog);
   const requestLog = requestLogShare > 0 ? new RequestLog(requestLogShare) : undefined;
   const traces = RequestTraces.open();

@@ -1,4 +1,5 @@
 import type { FastifyRequest } from 'fastify';
+import { type ReportFailure, reportIfUnreachable } from '../../postgres/connections/failure.ts';
 import { DatabaseFault } from '../../postgres/statements/database-fault.ts';
 import { toClientError } from '../../postgres/statements/sqlstate.ts';
 import { SqsError } from '../../sqs/errors.ts';
@@ -6,22 +7,24 @@ import type { AuditLog } from './audit-log.ts';
 
 /**
  * Turns anything that a request fails with into the error that its client gets. Logs bugs, and each database fault
- * once.
+ * once. Outages are left to the outage log, if there is one.
  */
 export class RequestErrors {
   readonly #loggedFaults = new Set<string>();
   readonly #auditLog: AuditLog;
+  readonly #report: ReportFailure | undefined;
 
-  constructor(auditLog: AuditLog) {
+  constructor(auditLog: AuditLog, report?: ReportFailure) {
+    this.#report = report;
     this.#auditLog = auditLog;
   }
 
   toSqsError(thrown: unknown, request: FastifyRequest): SqsError {
     const error = toClientError(thrown);
-    if (error instanceof DatabaseFault) {
-      this.#logOnce(error, request);
-    }
     if (error instanceof SqsError) {
+      if (error.errorName === 'ServiceUnavailable') {
+        this.#noteRefusal(error, request);
+      }
       this.#auditLog.denied(request, error);
       return error;
     }
@@ -44,6 +47,14 @@ export class RequestErrors {
       'InternalFailure',
       'The request failed because of an error in the server. Its log has the details under this request id.',
     );
+  }
+
+  #noteRefusal(error: SqsError, request: FastifyRequest): void {
+    const isReported = this.#report !== undefined && reportIfUnreachable(this.#report, error.cause);
+    if (error instanceof DatabaseFault && !isReported) {
+      this.#logOnce(error, request);
+    }
+    this.#report?.({ type: 'refusal' });
   }
 
   #logOnce({ logMessage, cause }: DatabaseFault, request: FastifyRequest): void {

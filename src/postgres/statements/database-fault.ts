@@ -8,12 +8,15 @@ export class DatabaseFault extends SqsError {
   override readonly name = 'DatabaseFault';
   /** For the log. It says what has happened and what to do. */
   readonly logMessage: string;
+  /** The log message without its subject. */
+  readonly fault: string;
   override readonly cause: PlacedError;
 
   constructor({ clientMessage, fault }: FaultTexts, cause: PlacedError) {
     const database = describeDatabaseOf(cause);
     super('ServiceUnavailable', clientMessage.replace('The database', database));
     this.logMessage = `${database}${cause.place ? ` at ${cause.place}` : ''} ${fault}`;
+    this.fault = fault;
     this.cause = cause;
   }
 }

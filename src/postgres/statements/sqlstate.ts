@@ -19,6 +19,19 @@ export function isConnectionFailure(error: unknown): boolean {
     : error instanceof Error && isNetworkFailure(error);
 }
 
+/**
+ * A connection failure, or a rejected login. CheckMyDatabase rejects logins to a closed database and those without the
+ * CONNECT privilege, with SQLSTATEs that statements raise too.
+ */
+export function isUnreachable(error: unknown): boolean {
+  return (
+    isConnectionFailure(error) ||
+    error instanceof ConnectionError ||
+    (error instanceof DatabaseError &&
+      (/^(28...|3D000|53300)$/.test(error.code ?? '') || error.routine === 'CheckMyDatabase'))
+  );
+}
+
 /** Class 08: connection; 53: out of resources; 57: operator intervention. */
 function isOutage(error: DatabaseError): boolean {
   return /^(08|53|57|XX000)/.test(error.code ?? '');
@@ -65,10 +78,8 @@ export function toClientError(error: unknown): unknown {
       ? isOutage(error)
       : error instanceof ConnectionError || isNetworkFailure(error);
   if (isUnavailable) {
-    return new SqsError(
-      'ServiceUnavailable',
-      `${describeDatabaseOf(error)} cannot be reached at the moment. Try again.`,
-    );
+    const message = `${describeDatabaseOf(error)} cannot be reached at the moment. Try again.`;
+    return Object.assign(new SqsError('ServiceUnavailable', message), { cause: error });
   }
   return error;
 }
