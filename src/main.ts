@@ -231,7 +231,7 @@ async function openAll(
   try {
     const server = await withDatabase(databaseWait(config, databaseUrl, signal), async () => {
       await requireDistinctDatabases(config.databases ?? []);
-      await migrate(databaseUrl, say);
+      await migrate(databaseUrl, say, { isRollingOnly: config.databaseUrl !== undefined });
       await migrateOthers(config);
       // Before the queues file, whose queues depend on the account, region and limits.
       const resolved = await storeConfigEverywhere(config, databaseUrl, say);
@@ -267,7 +267,7 @@ async function openAll(
 /** The server migrates a database that is down when it is back. */
 async function migrateOthers({ databases }: GivenConfig): Promise<void> {
   for (const { name, url } of databases?.slice(1) ?? []) {
-    await migrate(url, say).catch((error: unknown) =>
+    await migrate(url, say, { isRollingOnly: true }).catch((error: unknown) =>
       say(`Starting without the database ${name}: ${explainMissingPrivilege(error) ?? error}`),
     );
   }
