@@ -8,6 +8,10 @@ import { perPool } from './pools.ts';
 export class Background {
   readonly #pending = new Set<Promise<unknown>>();
 
+  get size(): number {
+    return this.#pending.size;
+  }
+
   track<Result>(work: Promise<Result>): Promise<Result> {
     this.#pending.add(work);
     return work.finally(() => this.#pending.delete(work));

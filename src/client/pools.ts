@@ -13,10 +13,7 @@ const overflowOptions = {
 };
 
 export interface Client extends NodeJS.EventEmitter {
-  host: string;
-  port: number;
   processID?: unknown;
-  secretKey?: unknown;
   query(statement: string | object, values?: readonly unknown[]): ReturnType<PgClient['query']>;
   release(destroy?: Error | boolean): void;
   end(): Promise<void>;
@@ -24,7 +21,7 @@ export interface Client extends NodeJS.EventEmitter {
 }
 
 export interface Pool extends NodeJS.EventEmitter {
-  options: { max: number; password?: unknown; stream?: unknown; connectionTimeoutMillis?: unknown };
+  options: { max: number; password?: unknown; connectionTimeoutMillis?: unknown };
   Client?: new (options: object) => object;
   totalCount: number;
   idleCount: number;

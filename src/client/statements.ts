@@ -152,7 +152,7 @@ cross join lateral trunkline.change_message_visibility_batch(
   visibility_timeouts => given.timeouts
 )`,
 
-  proveNotAborted: `select 'true' as result`,
+  ping: `select 'true' as result`,
 
   isolationLevel: `select to_json(current_setting('transaction_isolation'))::text as result`,
 

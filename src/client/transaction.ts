@@ -23,7 +23,7 @@ export async function runInTransaction<Transaction, Result>(
     lost.signal.throwIfAborted();
     // PostgreSQL answers the commit of an aborted transaction with a rollback, which most drivers take for a success.
     // This statement fails in such a transaction, as any would.
-    await call(executor, statements.proveNotAborted, []);
+    await call(executor, statements.ping, []);
     return result;
   };
   let isRunning = false;

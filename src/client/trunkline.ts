@@ -61,11 +61,11 @@ import type {
   SendMessageRequest,
   SentMessage,
 } from './requests.ts';
+import { runUntilFailure } from './revocable.ts';
 import { Schedules } from './schedules/schedules.ts';
 import { searchInSteps } from './search-steps.ts';
 import { pollStatement, statements } from './statements.ts';
 import type { Tracing } from './tracing.ts';
-import { runInTransaction } from './transaction.ts';
 import { type QueueTarget, type ToQueue, withPlainMessages } from './typed/outgoing.ts';
 import { waitersOf } from './watcher/waiters.ts';
 
@@ -417,12 +417,12 @@ export class Trunkline<Database extends DatabaseLike = DatabaseLike> extends Sch
   /**
    * Runs work in a transaction of the database that the library was constructed with. It commits when the work resolves
    * and rolls back when it rejects, or when one of its statements had failed. The second argument of the work is the
-   * same transaction as an executor, for databases that need an adapter.
+   * same transaction as an executor, for databases that need an adapter. On a `pg` Pool, a rollback closes the connection.
    */
   async transaction<Result>(
     work: (transaction: TransactionOf<Database>, executor: Executor) => Promise<Result>,
   ): Promise<Result> {
-    return await runInTransaction(this.#connection, work);
+    return await runUntilFailure(this.#connection, work);
   }
 
   protected override executor(transaction: TransactionLike | undefined): Executor {

@@ -1,5 +1,7 @@
 import type { Connection, Executor } from '../executor.ts';
 import { StatementNames } from '../statement-names.ts';
+import { abortable } from '../waits.ts';
+import { closeClient } from './pg-close.ts';
 
 type ErrorListener = (error: Error) => void;
 
@@ -27,7 +29,7 @@ export function fromPgPool(pool: PgPool): Connection<PgClient> {
   return {
     query: (text, values) => names.run(text, (named) => pool.query({ text, values, ...named })),
     async transaction(work) {
-      const checkout = new Checkout(await pool.connect());
+      const checkout = new Checkout(await pool.connect(), pool);
       return await checkout.transaction(work).finally(() => checkout.release());
     },
   };
@@ -40,38 +42,50 @@ export class Checkout<Client extends PgClient> {
   error: Error | undefined;
   /** Whether the release closes the connection, for example because it may still be in a transaction. */
   mustClose = false;
+  /** With a custom stream, the client's host and port are not the server's. */
+  readonly #canCancel: boolean;
   readonly #onError = (error: Error): void => {
     this.error ??= error;
   };
 
-  constructor(client: Client) {
+  constructor(client: Client, pool: object) {
     this.client = client;
+    this.#canCancel = Object(pool).options?.stream === undefined;
     // The pool only listens to idle clients, and an unhandled 'error' event would crash the process.
     client.on('error', this.#onError);
   }
 
-  /** @param commit returns the SQL that ends the transaction */
+  /**
+   * Commits work, or closes the connection if it fails. A commit that has begun is never canceled.
+   *
+   * @param commit returns the SQL that ends the transaction
+   * @param signal makes the transaction fail without waiting for the work
+   */
   async transaction<Result>(
     work: (client: Client, executor: Executor) => Promise<Result>,
-    commit = (): string => 'commit',
+    { commit = () => 'commit', signal }: { commit?: () => string; signal?: AbortSignal } = {},
   ): Promise<Result> {
     const executor: Executor = {
       query: (text, values) =>
         this.error === undefined ? this.client.query(text, values) : Promise.reject(this.error),
     };
-    this.mustClose = true;
-    await this.client.query('begin');
-    try {
+    let isCommitting = false;
+    const run = async (): Promise<Result> => {
+      await this.client.query('begin');
       const result = await work(this.client, executor);
+      signal?.throwIfAborted();
+      isCommitting = true;
       const { command }: { rows: unknown; command?: string } = await executor.query(commit(), []);
       if (command === 'ROLLBACK') {
         throw new Error('The transaction was rolled back, because one of its statements failed.');
       }
-      this.mustClose = false;
       return result;
+    };
+    try {
+      return await (signal === undefined ? run() : abortable(run(), signal));
     } catch (error) {
-      await this.client.query('rollback').catch(() => Promise.reject(error));
-      this.mustClose = false;
+      this.mustClose = true;
+      await closeClient(this.client, this.#canCancel && !isCommitting && this.error === undefined);
       throw error;
     }
   }

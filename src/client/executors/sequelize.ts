@@ -24,8 +24,8 @@ export function fromSequelize<Transaction>(
     async query(text, bind) {
       // Our SELECT statements write, so they must not go to a read replica.
       const options = { bind, transaction: current, type: 'SELECT', useMaster: true };
-      // Sequelize prints every statement by default, and the commit watcher runs many per second.
-      const logging = /_find_(commits|idle_queues)/.test(text) && { logging: false };
+      // Sequelize prints every statement by default, and the commit watcher and pings never stop.
+      const logging = /_find_(commits|idle_queues)|^select 'true'/.test(text) && { logging: false };
       return { rows: rowsOf(await sequelize.query(text, { ...options, ...logging } as never)) };
     },
   });

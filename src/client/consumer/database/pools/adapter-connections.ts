@@ -1,15 +1,17 @@
 import { AsyncResource } from 'node:async_hooks';
 import { randomBytes } from 'node:crypto';
 import { type Background, backgroundOf } from '../../../background.ts';
+import { call } from '../../../call.ts';
 import { type DatabaseLike, toConnection } from '../../../database.ts';
 import type { Connection, Executor } from '../../../executor.ts';
 import { poolSizeOf } from '../../../pools.ts';
+import { revocable } from '../../../revocable.ts';
+import { statements } from '../../../statements.ts';
 import { runInTransaction } from '../../../transaction.ts';
 import { abortable, endsWithin, TimeoutError } from '../../../waits.ts';
 import { Semaphore } from '../../semaphore.ts';
 import type { CallOptions } from '../../source.ts';
 import { type Connections, permitsFor, permitsOf, type TransactionWork } from './connections.ts';
-import { revocable } from './revocable.ts';
 
 /** How long a probe waits for the first connection, the second, and each further one. */
 const firstConnectionsMs = [10_000, 1_000];
@@ -34,6 +36,8 @@ export class AdapterConnections implements Connections {
   #peak = 0;
   #probing: Promise<void> | undefined;
   #probeAtMs = 0;
+  /** A statement that is waiting for a connection, to find out whether the pool has one. */
+  #queued: Promise<unknown> | undefined;
   #probeIntervalMs = firstProbeIntervalMs;
 
   constructor(adapter: DatabaseLike) {
@@ -76,6 +80,19 @@ export class AdapterConnections implements Connections {
       this.#probing = undefined;
     });
     await abortable(this.#probing, signal);
+  }
+
+  /** A pool of one is meant to be full, and would fail this test beside every slow handler. */
+  async isExhausted(durationMs: number, signal: AbortSignal): Promise<boolean> {
+    if (this.isSingle) {
+      return false;
+    }
+    this.#queued ??= call(this.#background.tracked(this.#database), statements.ping, [])
+      .catch(() => {})
+      .finally(() => {
+        this.#queued = undefined;
+      });
+    return !(await endsWithin(abortable(this.#queued, signal), durationMs).catch(() => true));
   }
 
   async transaction(

@@ -1,10 +1,10 @@
-import { connect } from 'node:net';
+import { backgroundOf } from '../../../background.ts';
 import { sqlStateOf } from '../../../database-error.ts';
 import type { Executor } from '../../../executor.ts';
 import { Checkout } from '../../../executors/pg.ts';
 import { type Client, overflowFor, type Pool } from '../../../pools.ts';
 import { StatementNames } from '../../../statement-names.ts';
-import { abortable, endsWithin } from '../../../waits.ts';
+import { abortable, endsWithin, pause } from '../../../waits.ts';
 import { NotStartedError } from '../../errors.ts';
 import type { Semaphore } from '../../semaphore.ts';
 import type { TransactionOptions } from '../../source.ts';
@@ -21,8 +21,6 @@ import {
 /** How long a statement waits for a full pool before it also tries the overflow connection. */
 const overflowAfterMs = 100;
 const loginTimeoutMs = 30_000;
-const cancelRequestCode = 80_877_102;
-const cancelTimeoutMs = 2_000;
 
 /** A `pg` Pool, which reveals its size and lets us close a connection that hangs. */
 export class PgConnections implements Connections {
@@ -32,10 +30,16 @@ export class PgConnections implements Connections {
   readonly #names = new StatementNames();
   #overflow: Pool | undefined;
   #extraWaitMs = 0;
+  /** How many of the requests for a connection are the consumers' own. */
+  #connecting = 0;
+  #checkouts = 0;
 
   constructor(pool: Pool) {
     this.#pool = pool;
     limitLogins(pool);
+    pool.on('acquire', () => {
+      this.#checkouts += 1;
+    });
     this.permits = permitsOf(pool);
     this.permits.growTo(permitsFor(pool.options.max));
   }
@@ -54,11 +58,13 @@ export class PgConnections implements Connections {
             : this.#connectPromptly());
           onStart?.();
           return await this.#use(client, signal, (checkout) =>
-            checkout.client.query({ text, values, ...named }).catch((error: unknown) => {
-              // Like `pool.query`, this closes the connection after a failure, unless that was expected.
-              checkout.mustClose = !isLockTimeout(error) && !sqlStateOf(error)?.startsWith('TQ');
-              throw error;
-            }),
+            abortable(checkout.client.query({ text, values, ...named }), signal).catch(
+              (error: unknown) => {
+                // Like `pool.query`, this closes the connection after a failure, unless that was expected.
+                checkout.mustClose = !isLockTimeout(error) && !sqlStateOf(error)?.startsWith('TQ');
+                throw error;
+              },
+            ),
           );
         }),
     };
@@ -68,55 +74,64 @@ export class PgConnections implements Connections {
     work: TransactionWork,
     { signal, mayGiveBack }: TransactionOptions,
   ): Promise<void> {
-    let isCommitting = false;
     let commit = 'commit';
-    const run = (checkout: Checkout<Client>): Promise<void> =>
-      checkout.transaction(
-        async (client, executor) => {
-          await work(client, executor, (statement) => {
-            commit = `${statement}; commit`;
-          });
-          signal.throwIfAborted();
-          isCommitting = true;
-        },
-        () => commit,
-      );
-    const client = await (mayGiveBack ? this.#connectOrGiveUp() : this.#pool.connect());
-    await this.#use(client, signal, run, () => !isCommitting);
+    const withCommit = (statement: string): void => {
+      commit = `${statement}; commit`;
+    };
+    const client = await (mayGiveBack ? this.#connectOrGiveUp() : this.#connect());
+    await this.#use(client, signal, (checkout) =>
+      checkout.transaction((own, executor) => work(own, executor, withCommit), {
+        commit: () => commit,
+        signal,
+      }),
+    );
   }
 
-  /**
-   * Runs work and releases the client. When the signal aborts, closes the connection without waiting for the work.
-   *
-   * @param mayCancel whether the running statement is certain not to commit
-   */
+  /** Only the application's statements count, because those of the library can use the overflow connection. */
+  async isExhausted(durationMs: number, signal: AbortSignal): Promise<boolean> {
+    const pool = this.#pool;
+    const isAwaited = (): boolean =>
+      pool.totalCount >= pool.options.max &&
+      pool.waitingCount > this.#connecting + backgroundOf(pool).size;
+    const checkouts = this.#checkouts;
+    if (!isAwaited()) {
+      return false;
+    }
+    await pause(durationMs, signal);
+    return isAwaited() && this.#checkouts === checkouts;
+  }
+
+  /** Runs work and releases the client. */
   async #use<Result>(
     client: Client,
     signal: AbortSignal,
     work: (checkout: Checkout<Client>) => Promise<Result>,
-    mayCancel: () => boolean = () => false,
   ): Promise<Result> {
     if (signal.aborted) {
       client.release();
       throw signal.reason;
     }
-    const checkout = new Checkout(client);
+    const checkout = new Checkout(client, this.#pool);
     try {
-      return await abortable(work(checkout), signal);
+      return await work(checkout);
     } catch (error) {
-      checkout.mustClose ||= signal.aborted;
-      // With a custom stream, the client's host and port are not the server's.
-      if (signal.aborted && mayCancel() && this.#pool.options.stream === undefined) {
-        cancelStatement(client);
-      }
       throw checkout.error ?? error;
     } finally {
       checkout.release();
     }
   }
 
+  async #connect(): Promise<Client> {
+    this.#connecting += 1;
+    try {
+      return await this.#pool.connect();
+    } finally {
+      this.#connecting -= 1;
+    }
+  }
+
   async #connectUntil(signal: AbortSignal): Promise<Client> {
-    const pooled = this.#pool.connect();
+    const pooled = this.#connect();
     try {
       return await abortable(pooled, signal);
     } catch (error) {
@@ -130,7 +145,7 @@ export class PgConnections implements Connections {
     const pool = this.#pool;
     const isFull = pool.totalCount - pool.idleCount + pool.waitingCount >= pool.options.max;
     const extraWaitMs = this.#extraWaitMs;
-    const pooled = pool.connect();
+    const pooled = this.#connect();
     if (!isFull || (await endsWithin(pooled, maxWaitMs))) {
       this.#extraWaitMs = 0;
     } else if (!(await endsWithin(pooled, extraWaitMs))) {
@@ -145,7 +160,7 @@ export class PgConnections implements Connections {
   /** Handlers can occupy the whole pool, and a heartbeat that queued behind them would lose their messages. */
   async #connectPromptly(): Promise<Client> {
     const pool = this.#pool;
-    const pooled = pool.connect();
+    const pooled = this.#connect();
     if ((await endsWithin(pooled, overflowAfterMs)) || pool.totalCount < pool.options.max) {
       return await pooled;
     }
@@ -178,27 +193,4 @@ function limitLogins(pool: Pool): void {
       super(Object.assign(copy, { connectionTimeoutMillis: loginTimeoutMs }));
     }
   };
-}
-
-/**
- * Sends a CancelRequest, on a best-effort basis. A busy backend does not notice that its socket has closed, and would
- * keep its locks.
- */
-function cancelStatement({ host, port, processID, secretKey }: Client): void {
-  if (typeof processID !== 'number' || typeof secretKey !== 'number') {
-    return;
-  }
-  const request = Buffer.alloc(16);
-  for (const [index, field] of [
-    request.length,
-    cancelRequestCode,
-    processID,
-    secretKey,
-  ].entries()) {
-    request.writeInt32BE(field, index * 4);
-  }
-  const socket = host.startsWith('/') ? connect(`${host}/.s.PGSQL.${port}`) : connect(port, host);
-  socket.on('error', () => {});
-  socket.setTimeout(cancelTimeoutMs, () => socket.destroy());
-  socket.resume().write(request);
 }

@@ -1,5 +1,32 @@
-import { neverAfter } from '../../../transaction.ts';
-import { abortable } from '../../../waits.ts';
+import type { Connection, Executor } from './executor.ts';
+import { neverAfter, runInTransaction } from './transaction.ts';
+import { abortable } from './waits.ts';
+
+/**
+ * Runs work in a transaction that refuses further statements once the work has failed, because the other branches of
+ * a `Promise.all` keep running. A driver that refuses them itself hands out its own transaction object.
+ */
+export async function runUntilFailure<Transaction, Result>(
+  connection: Executor | Connection<unknown>,
+  work: (transaction: Transaction, executor: Executor) => Promise<Result>,
+): Promise<Result> {
+  let failed: AbortController | undefined;
+  const revoke = (error: unknown): never => {
+    failed?.abort(new Error('The transaction has failed, and accepts no more statements.'));
+    throw error;
+  };
+  return await runInTransaction(connection, async (transaction: Transaction, executor) => {
+    if (![isDrizzle, isTypeOrm, isPostgresJs].some((isKind) => isKind(Object(transaction)))) {
+      return await work(transaction, executor);
+    }
+    failed = new AbortController();
+    try {
+      return await work(revocable(transaction, failed.signal), revocable(executor, failed.signal));
+    } catch (error) {
+      return revoke(error);
+    }
+  }).catch(revoke);
+}
 
 /**
  * Wraps a transaction so that its methods throw once the signal has aborted. Drizzle and postgres.js accept statements
@@ -13,15 +40,16 @@ export function revocable<Transaction>(transaction: Transaction, signal: AbortSi
     return transaction;
   }
   // Drizzle's query builders and nested transactions bypass the transaction, but all go through its session.
-  if ('session' in transaction && 'dialect' in transaction) {
+  if (isDrizzle(transaction)) {
     // A prepared statement keeps the session's client.
     const session = Object.create(Object(transaction.session), {
       client: { value: revocable(Object(transaction.session).client, signal) },
     });
     return Object.create(transaction, { session: { value: revocable(session, signal) } });
   }
-  if ('queryRunner' in transaction && 'getRepository' in transaction) {
-    revokeQueryRunner(transaction.queryRunner as QueryRunner, signal);
+  if (isTypeOrm(transaction)) {
+    revokeQueryRunner(transaction.queryRunner, signal);
+    return transaction;
   }
   const wrapCallback = (value: unknown): unknown => {
     if (typeof value !== 'function') {
@@ -102,6 +130,14 @@ function revokeQueryRunner(runner: QueryRunner, signal: AbortSignal): void {
     }
     await release();
   };
+}
+
+function isDrizzle(transaction: object): transaction is { session: unknown } {
+  return 'session' in transaction && 'dialect' in transaction;
+}
+
+function isTypeOrm(transaction: object): transaction is { queryRunner: QueryRunner } {
+  return 'queryRunner' in transaction && 'getRepository' in transaction;
 }
 
 function isPostgresJs(transaction: object): boolean {
