@@ -65,6 +65,85 @@ describe('Without listeners', () => {
     await expect.poll(() => lines).toHaveLength(2);
   });
 
+  it("a failure has the handler's part of the stack, and nothing of the body", async () => {
+    const queueName = await openWithAttempts(1);
+    await send(queueName, ['{}\n    at a secret place']);
+    const source = new DatabaseSource(trunkline, queueName);
+    function chargeCustomer(body: string): never {
+      throw new TypeError(`Bad: ${body}`);
+    }
+    const { lines } = startWithoutListeners({
+      source,
+      handler: async ({ body }) => chargeCustomer(body),
+    });
+    await expect.poll(() => lines).toHaveLength(2);
+    expect(lines[0]?.split('\n')).toEqual([
+      expect.stringMatching(/TypeError: Bad: <body>$/),
+      expect.stringMatching(/at chargeCustomer .*consumer-reporting.test.ts:\d+/),
+      expect.stringMatching(/at handler .*consumer-reporting.test.ts:\d+/),
+    ]);
+  });
+
+  it.each(['handler', 'transactionalHandler'])(
+    'a message that a blocking %s loses is printed with the option to raise',
+    async (kind) => {
+      const queueName = await openQueue({ VisibilityTimeout: 600 });
+      const { messageId } = await trunkline.sendMessage({ queueName, messageBody: 'slow' });
+      const { lines } = startWithoutListeners({
+        source: new DatabaseSource(trunkline, queueName),
+        visibilityTimeout: 1,
+        concurrency: 1,
+        async [kind as 'handler']() {
+          Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1_100);
+          await trunkline.receiveMessages({ queueName });
+        },
+      });
+      await expect.poll(() => lines).toHaveLength(1);
+      expect(lines[0]).toContain(`Message ${messageId} of the queue ${queueName} was lost`);
+      expect(lines[0]).toContain(
+        "option visibilityTimeout (1 s). The queue's own attribute does not",
+      );
+    },
+  );
+
+  it('an outage takes one line, and its end another', async () => {
+    const source = new DatabaseSource(trunkline, await openQueue());
+    vi.spyOn(source, 'receive')
+      .mockRejectedValueOnce(new Error('Connection terminated'))
+      .mockRejectedValueOnce(new Error('connect ECONNREFUSED'));
+    const { lines } = startWithoutListeners({ source, handler: async () => {} });
+    await expect
+      .poll(() => lines)
+      .toEqual([
+        expect.stringContaining('Connection terminated'),
+        expect.stringContaining('has recovered after'),
+      ]);
+  });
+
+  it('deploys that interrupt a long job are printed, and use none of its attempts', async () => {
+    const queueName = await openWithAttempts(3);
+    await send(queueName, ['long']);
+    const receiveCounts: number[] = [];
+    const { consumer, lines } = startWithoutListeners({
+      source: new DatabaseSource(trunkline, queueName),
+      async handler({ receiveCount }, { signal }) {
+        receiveCounts.push(receiveCount);
+        await once(signal, 'abort');
+        signal.throwIfAborted();
+      },
+    });
+    for (let deploys = 1; deploys <= 4; deploys += 1) {
+      consumer.start();
+      await expect.poll(() => receiveCounts).toEqual(Array(deploys).fill(1));
+      await consumer.stop({ timeoutMs: 0 });
+    }
+    expect(lines).toEqual(
+      Array(4).fill(
+        expect.stringMatching(/interrupted by a stop after running for [\d.]+ s.* [\d.]+ s old/),
+      ),
+    );
+  });
+
   it('a flood of failures is counted, and hides no dead letter', async () => {
     const queueName = await openWithAttempts(3);
     await send(queueName, numbered(5));
@@ -154,6 +233,19 @@ it('stops eleven consumers with one listener for their signal', async () => {
   process.emit('SIGUSR2', 'SIGUSR2');
   await Promise.all(consumers.map((consumer) => once(consumer, 'stopped')));
   expect(process.listenerCount('SIGUSR2')).toBe(before);
+});
+
+it('says why the process outlives the signal that stopped its consumers', async () => {
+  const source = new DatabaseSource(trunkline, await openQueue());
+  const { lines } = startWithoutListeners({
+    source,
+    stopOnSignals: ['SIGHUP'],
+    handler: async () => {},
+  });
+  process.emit('SIGHUP', 'SIGHUP');
+  await expect
+    .poll(() => lines.join())
+    .toContain('stopped on SIGHUP, but the process is still running');
 });
 
 it('does not take an error that quotes a SQLSTATE for that error', async () => {

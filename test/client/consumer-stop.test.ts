@@ -117,6 +117,28 @@ it('does not hang up on a long poll that a FIFO delete has just unblocked', asyn
 });
 
 describe('A consumer', () => {
+  it('sends a message that it interrupts to the back, with its attempt', async () => {
+    const queueName = await openQueue();
+    await send(queueName, ['long']);
+    const begun = gate();
+    const { consumer } = startConsumer({
+      source: new DatabaseSource(trunkline, queueName),
+      concurrency: 1,
+      transactionalHandler() {
+        begun.open();
+        return new Promise(() => {});
+      },
+    });
+    await begun.opened;
+    await send(queueName, ['next']);
+    await consumer.stop({ timeoutMs: 0 });
+    const receive = () => trunkline.receiveMessages({ queueName });
+    expect([...(await receive()), ...(await receive())]).toMatchObject([
+      { body: 'next' },
+      { body: 'long', receiveCount: 1 },
+    ]);
+  });
+
   it('stops gracefully on a signal, even if it is repeated', async () => {
     const queueName = await openQueue();
     await send(queueName, ['message']);

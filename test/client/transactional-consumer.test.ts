@@ -154,7 +154,7 @@ describe('A transactional handler', () => {
     await expect.poll(() => database.pool.totalCount - database.pool.idleCount).toBe(0);
     expect(await effects()).toEqual([]);
     const [message] = await trunkline.receiveMessages({ queueName });
-    expect(message).toMatchObject({ body: 'abandoned', receiveCount: 2 });
+    expect(message).toMatchObject({ body: 'abandoned', receiveCount: 1 });
     await trunkline.deleteMessage({ queueName, receiptHandle: String(message?.receiptHandle) });
   });
 

@@ -1,19 +1,26 @@
 import { setMaxListeners } from 'node:events';
-import { pause, TimeoutError } from '../waits.ts';
+import { pauseAfterFailure, TimeoutError } from '../waits.ts';
+import { isRefusal } from './refusal.ts';
 import type { CallOptions } from './source.ts';
 
-const retryPausesMs = [100, 500, 2_000];
+/** After this many retries, a call has failed for long enough to be reported, and its pause stops growing. */
+const quickRetries = 3;
 
 type Call<Result> = (options: CallOptions) => Promise<Result>;
 
 /** Puts a deadline on calls to a source. It holds even if the source ignores its signal. */
 export class Calls {
   readonly timeoutMs: number;
+  /** How many calls are being retried because the source has not responded. */
+  unanswered = 0;
+  readonly #onOutage: () => void;
   readonly #closing = new AbortController();
   readonly #pending = new Set<(reason: unknown) => void>();
 
-  constructor(timeoutMs: number) {
+  /** @param onOutage called whenever `unanswered` changes */
+  constructor(timeoutMs: number, onOutage: () => void = () => {}) {
     this.timeoutMs = timeoutMs;
+    this.#onOutage = onOutage;
     setMaxListeners(0, this.#closing.signal);
   }
 
@@ -57,22 +64,42 @@ export class Calls {
     }
   }
 
-  /** For idempotent calls whose failure would run a handler twice. Rejects with the error of the last attempt. */
-  async retry<Result>(
-    call: Call<Result>,
-    onTimeout: (error: TimeoutError) => void,
-  ): Promise<Result> {
-    for (const pauseMs of retryPausesMs) {
-      try {
-        return await this.run(call);
-      } catch (error) {
-        if (error instanceof TimeoutError) {
-          onTimeout(error);
-        }
-        await pause(pauseMs * (0.5 + Math.random()), this.#closing.signal);
+  /**
+   * Repeats a call until the source responds or the consumer stops. The call must be harmless if the message has since
+   * been received again. One that keeps waiting for a lock is given up, because the lock may never be released.
+   */
+  async retry<Result>(call: Call<Result>, onError: (error: unknown) => void): Promise<Result> {
+    let isUnanswered = false;
+    const setUnanswered = (value: boolean): void => {
+      if (value !== isUnanswered) {
+        isUnanswered = value;
+        this.unanswered += value ? 1 : -1;
+        this.#onOutage();
       }
+    };
+    try {
+      for (let failures = 0, lockWaits = 0; ; failures += 1) {
+        let isLocked = false;
+        const onLockWait = (): void => {
+          isLocked = true;
+        };
+        try {
+          return await this.run(({ signal }) => call({ signal, onLockWait }));
+        } catch (error) {
+          lockWaits += Number(isLocked);
+          if (this.isClosed || isRefusal(error) || lockWaits > quickRetries) {
+            throw error;
+          }
+          setUnanswered(!isLocked);
+          if (error instanceof TimeoutError || failures >= quickRetries) {
+            onError(error);
+          }
+        }
+        await pauseAfterFailure(Math.min(failures, quickRetries), this.#closing.signal);
+      }
+    } finally {
+      setUnanswered(false);
     }
-    return await this.run(call);
   }
 
   /** Aborts pending calls, so that they hold no connection, and rejects new ones. */

@@ -14,11 +14,11 @@ export type ConsumerState = 'running' | 'stopping' | 'stopped';
  * messages of a group are handled one at a time, in order.
  */
 export class Consumer<Transaction = never> extends EventEmitter<ConsumerEvents> {
-  readonly #openSession: () => Pick<Session<never>, 'stop'>;
+  readonly #openSession: () => Pick<Session<never>, 'stop' | 'isHealthy'>;
   readonly #settings: ConsumerSettings;
   readonly #reporter: Reporter;
   #unsubscribes: (() => void)[] = [];
-  #session: Pick<Session<never>, 'stop'> | undefined;
+  #session: Pick<Session<never>, 'stop' | 'isHealthy'> | undefined;
   #stopped: Promise<void> | undefined;
   /** Whether `start` was called more recently than `stop`. */
   #shouldRun = false;
@@ -30,7 +30,7 @@ export class Consumer<Transaction = never> extends EventEmitter<ConsumerEvents> 
   constructor(options: ConsumerOptions<Transaction>) {
     super();
     this.#settings = toSettings(options);
-    this.#reporter = new Reporter(this, options.source);
+    this.#reporter = new Reporter(this, options.source, this.#settings.visibilityTimeout);
     this.#openSession = () => new Session(options, this.#settings, this.#reporter);
   }
 
@@ -45,6 +45,14 @@ export class Consumer<Transaction = never> extends EventEmitter<ConsumerEvents> 
   /** When a receive last succeeded, with or without messages. No receive is made while every slot is in use. */
   get lastReceiveAt(): Date | undefined {
     return this.#reporter.lastReceiveAt;
+  }
+
+  /**
+   * Whether the consumer is running, can reach its source, and did not fail its last receive. Use it for readiness, not
+   * liveness: a restart does not cure an outage of the database.
+   */
+  isHealthy(): boolean {
+    return this.state === 'running' && this.#session?.isHealthy() === true;
   }
 
   /** Starts or resumes receiving. During a stop, it takes effect when the stop has completed. */

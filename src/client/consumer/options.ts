@@ -69,7 +69,7 @@ interface Settings {
   handlerTimeoutMs?: number;
   /** The deadline of each call to the source, not counting the wait of a long poll; 10,000 by default. */
   requestTimeoutMs?: number;
-  /** How long a stop waits for handlers before it aborts them; 30 000 by default. */
+  /** How long a stop waits for handlers before it aborts them; 25,000 by default. */
   stopTimeoutMs?: number;
   /** Whether a consumer of a `DatabaseSource` runs maintenance when nothing else does; true by default. */
   maintenance?: boolean;
@@ -198,7 +198,7 @@ export function toSettings<Transaction>(options: ConsumerOptions<Transaction>): 
       limits.receiveWaitSeconds.maximum,
     ),
     backoff: options.backoff ?? exponentialBackoff(),
-    stopTimeoutMs: requireBetween('stopTimeoutMs', options.stopTimeoutMs ?? 30_000, 0, dayMs),
+    stopTimeoutMs: requireBetween('stopTimeoutMs', options.stopTimeoutMs ?? 25_000, 0, dayMs),
     handlerTimeoutMs,
     requestTimeoutMs: requireBetween(
       'requestTimeoutMs',

@@ -5,10 +5,11 @@ import type { Calls } from './calls.ts';
 import type { Deletions } from './deletions.ts';
 import type { Delivery } from './delivery.ts';
 import { DeadLetterError, RetryLaterError, unwrapFailure } from './errors.ts';
+import type { FailedCall } from './events.ts';
 import type { Heartbeat } from './heartbeat.ts';
 import type { ConsumerSettings } from './options.ts';
 import type { Reporter } from './reporter.ts';
-import type { FailureOutcome, MinimalSource } from './source.ts';
+import type { CallOptions, FailureOutcome, MinimalSource } from './source.ts';
 
 export interface OutcomesOptions {
   source: MinimalSource;
@@ -50,7 +51,11 @@ export class Outcomes {
     this.#reporter.tell('handled', message, { durationMs });
     try {
       const isDeleted = this.#settings.isTransactional || (await this.#deletions.delete(message));
-      this.#reporter.tell(isDeleted ? 'deleted' : 'stale', message);
+      if (isDeleted) {
+        this.#reporter.tell('deleted', message);
+      } else {
+        this.#reporter.stale(message);
+      }
       return isDeleted;
     } catch (error) {
       this.#reporter.error(error, 'delete');
@@ -60,8 +65,8 @@ export class Outcomes {
     }
   }
 
-  /** @param isStopped whether a stop has aborted the handlers, so that an ordinary error is not the message's fault */
-  async fail(failures: ReadonlyMap<Delivery, unknown>, isStopped: boolean): Promise<void> {
+  /** @param stoppedAfterMs the running time, if a stop has aborted the handlers. An error is then not the message's fault. */
+  async fail(failures: ReadonlyMap<Delivery, unknown>, stoppedAfterMs?: number): Promise<void> {
     const interrupted: Delivery[] = [];
     // One at a time, so that a failed batch does not take every connection of the application's pool.
     for (const [delivery, thrown] of failures) {
@@ -79,17 +84,16 @@ export class Outcomes {
       } else if (error instanceof RetryLaterError) {
         const delaySeconds = await this.#allowedDelay(delivery, error.delaySeconds);
         await this.#release([delivery], { delaySeconds, cause: error });
-      } else if (isStopped) {
+      } else if (stoppedAfterMs !== undefined) {
+        this.#reporter.interrupted(message, stoppedAfterMs);
         interrupted.push(delivery);
       } else {
         await this.#retry(delivery, error);
       }
     }
     if (interrupted.length > 0) {
-      await this.#makeVisible(interrupted, 0);
-      for (const { message } of interrupted) {
-        this.#reporter.tell('released', message);
-      }
+      // They go to the back, or a job that outlasts every process would be the first of each.
+      await this.#release(interrupted, { keepsPlace: false });
     }
   }
 
@@ -135,8 +139,10 @@ export class Outcomes {
           cause,
         });
         this.#reporter.deadLettered(delivery.message, reason);
+      } else if (held.has(delivery)) {
+        this.#reporter.tell('released', delivery.message);
       } else {
-        this.#reporter.tell(held.has(delivery) ? 'released' : 'stale', delivery.message);
+        this.#reporter.stale(delivery.message);
       }
     }
   }
@@ -148,7 +154,7 @@ export class Outcomes {
     this.#reporter.failed(message, error, seconds);
     const outcome = await this.#failAtSource(message, error, seconds);
     if (outcome === 'stale') {
-      this.#reporter.tell('stale', message);
+      this.#reporter.stale(message);
     } else if (outcome === 'dead_lettered') {
       const reason = new DeadLetterError('The last attempt failed.', { cause: error });
       this.#reporter.deadLettered(message, reason);
@@ -185,7 +191,10 @@ export class Outcomes {
       ...(this.#settings.recordErrors && { failure: { error } }),
     };
     try {
-      return await this.#calls.run(async (call) => await this.#source.fail?.(request, call));
+      return await this.#callFenced(
+        'release',
+        async (call) => await this.#source.fail?.(request, call),
+      );
     } catch (failure) {
       // The visibility timeout brings the message back.
       this.#reporter.error(failure, 'release');
@@ -228,7 +237,8 @@ export class Outcomes {
   /** Returns false when the message was no longer the consumer's, and undefined when it could not be moved. */
   async #deadLetter(message: Message, error: DeadLetterError): Promise<boolean | undefined> {
     try {
-      const isMoved = await this.#calls.run(
+      const isMoved = await this.#callFenced(
+        'dead-letter',
         async (call) => await this.#source.deadLetter?.(message, error.message, call),
       );
       if (isMoved) {
@@ -239,6 +249,16 @@ export class Outcomes {
       this.#reporter.error(failure, 'dead-letter');
       return undefined;
     }
+  }
+
+  /** Only a database checks the receipt handle. Elsewhere, a retry could hit the next receive of the message. */
+  #callFenced<Result>(
+    during: FailedCall,
+    call: (options: CallOptions) => Promise<Result>,
+  ): Promise<Result> {
+    return this.#settings.canExchange
+      ? this.#calls.retry(call, (error) => this.#reporter.error(error, during))
+      : this.#calls.run(call);
   }
 
   #backoffSeconds({ receiveCount }: Message, error: unknown): number {

@@ -42,7 +42,7 @@ export class Planner {
   /** Doubles with what arrives, because the source locks all that a receive asks for, even if it returns less. */
   #maxCount: number;
   /** How many short polls the backlog justifies at once; 0 when there is none. */
-  #parallel = 0;
+  #parallel: number;
   /** Whether the last receive brought messages that may wait for a slot. */
   #isPrefetching = false;
   #unblockedGroups = 0;
@@ -56,6 +56,8 @@ export class Planner {
     const most = isAdaptive ? Math.min(maxAdaptiveCount, source.receiveLimit) : least;
     this.#counts = { least, most };
     this.#maxCount = least;
+    // Only an exchange reports during a long poll. Elsewhere, a first short poll shows at once that the source responds.
+    this.#parallel = canExchange ? 0 : 1;
     this.#mayOverlap = !isBatched && !canExchange;
     this.#maxParallel = this.#mayOverlap ? (source.parallelReceives ?? 1) : 1;
   }

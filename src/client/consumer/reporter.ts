@@ -1,30 +1,43 @@
 import type { EventEmitter } from 'node:events';
-import { describeError } from '../describe-error.ts';
 import { ReceiptHandleExpiredError } from '../error.ts';
 import type { Message } from '../message.ts';
 import { type DeadLetterError, HandlerAbortedError, NotStartedError } from './errors.ts';
 import type { ConsumerEvents, FailedCall } from './events.ts';
+import { describeDuration, framesOf, LimitedLog, print, reasonOf } from './log.ts';
+import { isRefusal } from './refusal.ts';
 
-const linesPerMinute = 10;
-const minuteMs = 60_000;
-const maxReasonLength = 300;
-/** A shorter body, such as a number, would match unrelated parts of an error. */
-const minRedactedLength = 8;
+/** An outage makes all of these fail again and again, with a series of errors that say the same. */
+const callsToSource: readonly FailedCall[] = [
+  'receive',
+  'heartbeat',
+  'delete',
+  'release',
+  'maintenance',
+];
 
 /** Emits a consumer's events. A failure that no listener takes goes to standard error instead. */
 export class Reporter {
   lastReceiveAt: Date | undefined;
   readonly #events: EventEmitter<ConsumerEvents>;
   readonly #source: { readonly queueName?: string };
+  readonly #visibilityTimeout: number;
+  #failingSinceMs: number | undefined;
   // Each kind has its own limit, so that a flood of retries cannot hide a dead letter.
   readonly #failures = new LimitedLog(() => `failed messages of ${this.#queue}`, print);
   readonly #deadLetters = new LimitedLog(() => `dead letters of ${this.#queue}`, print);
+  readonly #losses = new LimitedLog(() => `lost messages of ${this.#queue}`, print);
+  readonly #interruptions = new LimitedLog(() => `interrupted messages of ${this.#queue}`, print);
   readonly #errors = new LimitedLog(
     () => `errors of ${this.#queue}`,
     (line) => process.emitWarning(line, 'TrunklineConsumer'),
   );
 
-  constructor(events: EventEmitter<ConsumerEvents>, source: { readonly queueName?: string }) {
+  constructor(
+    events: EventEmitter<ConsumerEvents>,
+    source: { readonly queueName?: string },
+    visibilityTimeout: number,
+  ) {
+    this.#visibilityTimeout = visibilityTimeout;
     this.#events = events;
     this.#source = source;
   }
@@ -44,8 +57,20 @@ export class Reporter {
     }
   }
 
+  get isReceiveFailing(): boolean {
+    return this.#failingSinceMs !== undefined;
+  }
+
   noteReceive(): void {
+    const sinceMs = this.#failingSinceMs;
     this.lastReceiveAt = new Date();
+    this.#failingSinceMs = undefined;
+    if (sinceMs !== undefined && this.#events.listenerCount('error') === 0) {
+      this.#errors.write(
+        () =>
+          `The consumer of ${this.#queue} has recovered after ${describeDuration(performance.now() - sinceMs)}.`,
+      );
+    }
   }
 
   failed(message: Message, error: unknown, retryInSeconds: number): void {
@@ -53,14 +78,31 @@ export class Reporter {
       const { messageId, receiveCount } = message;
       this.#failures.write(
         () =>
-          `Message ${messageId} of ${this.#queue} failed on receive ${receiveCount}: ${reasonOf(error, message)}`,
+          `Message ${messageId} of ${this.#queue} failed on receive ${receiveCount}: ${reasonOf(error, message)}${framesOf(error)}`,
       );
     }
   }
 
+  stale(message: Message): void {
+    if (!this.tell('stale', message)) {
+      this.#losses.write(
+        () =>
+          `Message ${message.messageId} of ${this.#queue} was lost, and may be handled again: its visibility timeout ended, or something else deleted it. If handlers block the event loop, raise the Consumer's option visibilityTimeout (${this.#visibilityTimeout} s). The queue's own attribute does not apply.`,
+      );
+    }
+  }
+
+  /** No event says why the message was released, and nothing else would reveal a job that every deploy interrupts. */
+  interrupted({ messageId, sentAt }: Message, durationMs: number): void {
+    this.#interruptions.write(
+      () =>
+        `Message ${messageId} of ${this.#queue} was interrupted by a stop after running for ${describeDuration(durationMs)}, and returns to the queue. It is ${describeDuration(Date.now() - Number(sentAt))} old.`,
+    );
+  }
+
   /** The handler failed after its message was lost, and no event has its error, so that is always printed. */
   failedStale(message: Message, cause: unknown): void {
-    this.tell('stale', message);
+    this.stale(message);
     const isOnlyLoss = [cause, Object(cause).cause].some(
       (each) =>
         each instanceof HandlerAbortedError ||
@@ -70,7 +112,7 @@ export class Reporter {
     if (!isOnlyLoss) {
       this.#failures.write(
         () =>
-          `Message ${message.messageId} of ${this.#queue} failed after it was lost: ${reasonOf(cause, message)}`,
+          `Message ${message.messageId} of ${this.#queue} failed after it was lost: ${reasonOf(cause, message)}${framesOf(cause)}`,
       );
     }
   }
@@ -94,18 +136,29 @@ export class Reporter {
 
   error(error: unknown, during: FailedCall): void {
     this.#nameMissingQueue(error);
+    if (during === 'receive') {
+      this.#failingSinceMs ??= performance.now();
+    }
     if (this.#events.listenerCount('error') > 0) {
       this.tell('error', error, { during });
     } else {
       this.#errors.write(
         () => `A consumer's ${during} failed for ${this.#queue}: ${reasonOf(error)}`,
+        callsToSource.includes(during) && !isRefusal(error) ? 'outage' : undefined,
       );
     }
   }
 
-  /** Says how many lines were left out so far. */
+  /** Says how many lines were left out so far, at the end of a session. */
   flush(): void {
-    for (const log of [this.#failures, this.#deadLetters, this.#errors]) {
+    this.#failingSinceMs = undefined;
+    for (const log of [
+      this.#failures,
+      this.#deadLetters,
+      this.#losses,
+      this.#interruptions,
+      this.#errors,
+    ]) {
       log.flush();
     }
   }
@@ -124,57 +177,4 @@ export class Reporter {
       Reflect.set(Object(error), 'message', `${message} Its name is ${queueName}.`);
     }
   }
-}
-
-/** Writes a few lines a minute, and then one that counts the rest. */
-class LimitedLog {
-  readonly #what: () => string;
-  readonly #write: (line: string) => void;
-  #count = 0;
-  #timer: NodeJS.Timeout | undefined;
-
-  constructor(what: () => string, write: (line: string) => void) {
-    this.#what = what;
-    this.#write = write;
-  }
-
-  write(toLine: () => string): void {
-    this.#timer ??= setTimeout(() => this.flush(), minuteMs).unref();
-    this.#count += 1;
-    if (this.#count <= linesPerMinute) {
-      this.#write(toLine());
-    }
-  }
-
-  flush(): void {
-    if (this.#count > linesPerMinute) {
-      this.#write(`${this.#count - linesPerMinute} more ${this.#what()} were not printed.`);
-    }
-    clearTimeout(this.#timer);
-    this.#timer = undefined;
-    this.#count = 0;
-  }
-}
-
-function print(line: string): void {
-  // biome-ignore lint/suspicious/noConsole: unlike a write to the stream, this cannot fail with EPIPE.
-  console.error('Trunkline: %s', line);
-}
-
-/** Returns one line without the message's body, which `JSON.parse` quotes, as Drizzle does a statement's parameters. */
-function reasonOf(error: unknown, message?: Message): string {
-  // A subclass of a source may return a parsed body.
-  const body = typeof message?.body === 'string' ? message.body : '';
-  let text = describeError(error)
-    .replace(/(\.\.\.)?".*"(\.\.\.)? is not valid JSON/s, 'not valid JSON')
-    .replace(
-      /(?<=^|\nCaused by: )Failed query: .*?\nparams: .*?(?=\nCaused by: |$)/s,
-      'A query failed.',
-    );
-  if (body.length >= minRedactedLength) {
-    // describeError may have cut a long body short.
-    const start = text.indexOf(body.slice(0, maxReasonLength));
-    text = start < 0 ? text : `${text.slice(0, start)}<body>`;
-  }
-  return text.replace(/\p{Cc}+/gu, ' ').slice(0, maxReasonLength);
 }

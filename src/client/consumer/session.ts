@@ -10,6 +10,7 @@ import { Delivery } from './delivery.ts';
 import { needsTurn } from './gate.ts';
 import { abortGraceMs, type CallScope, HandlerCall } from './handler-call.ts';
 import { type CallHandler, toCallHandler } from './handlers.ts';
+import { Health } from './health.ts';
 import { Heartbeat } from './heartbeat.ts';
 import { Isolation } from './isolation.ts';
 import { maintainUntilStopped } from './maintenance.ts';
@@ -55,6 +56,7 @@ export class Session<Transaction> {
   readonly #prefetch = new Prefetch();
   readonly #receiver: Receiver;
   readonly #heartbeat: Heartbeat;
+  readonly #health: Health;
   readonly #waiting: Waiting;
   readonly #slots: Slots;
   readonly #isolation: Isolation;
@@ -74,6 +76,8 @@ export class Session<Transaction> {
   /** While there are any, no receive starts. */
   #holds = 0;
   #failures = 0;
+  /** The outcomes from an outage go first, or a receive could return messages that are already handled. */
+  #isCatchingUp = false;
   /** What the next receive adds to the visibility timeout, in seconds. */
   #extraSeconds = 0;
   #isScheduled = false;
@@ -94,7 +98,12 @@ export class Session<Transaction> {
     const source: MinimalSource & { transactions?: TransactionPermits } = options.source;
     const { signal } = this.#stopping;
     const { canExchange, heartbeatIntervalMs: intervalMs, visibilityTimeout } = settings;
-    const calls = new Calls(settings.requestTimeoutMs);
+    const calls = new Calls(settings.requestTimeoutMs, () => {
+      this.#isCatchingUp = true;
+      this.#endLosslessWaits();
+      this.#schedule();
+    });
+    const health = new Health(source, calls, signal);
     const heartbeatTimeoutMs = Math.min(
       calls.timeoutMs,
       Math.max(intervalMs, minHeartbeatTimeoutMs),
@@ -102,7 +111,9 @@ export class Session<Transaction> {
     const heartbeat = new Heartbeat({
       source: {
         changeVisibility: (changes) =>
-          calls.run((call) => source.changeVisibility(changes, call), heartbeatTimeoutMs),
+          health.observe(
+            calls.run((call) => source.changeVisibility(changes, call), heartbeatTimeoutMs),
+          ),
       },
       visibilityTimeout,
       intervalMs,
@@ -126,6 +137,7 @@ export class Session<Transaction> {
     this.#planner = new Planner(source, settings);
     this.#receiver = new Receiver(source, settings, reporter, calls, signal);
     this.#heartbeat = heartbeat;
+    this.#health = health;
     this.#waiting = new Waiting({
       batchSize: settings.isBatched ? Math.floor(settings.batchSize) : undefined,
       canGiveBack: canExchange,
@@ -158,6 +170,15 @@ export class Session<Transaction> {
         reporter.error(error, 'maintenance'),
       );
     }
+    if (this.#transactions !== undefined) {
+      void health.watchPool(this.#transactions, this.#handlerCalls, (error) =>
+        reporter.error(error, 'transaction'),
+      );
+    }
+  }
+
+  isHealthy(): boolean {
+    return this.#health.check() && !this.#reporter.isReceiveFailing;
   }
 
   #advance(): void {
@@ -190,7 +211,8 @@ export class Session<Transaction> {
     // While deletes do not keep up, more messages would only fill the memory and be handled twice. A batch keeps its
     // slot until it is deleted.
     const isBehind = !isBatched && this.#deletions.flushed > concurrency;
-    if (this.#stopping.signal.aborted || this.#holds > 0 || isBehind) {
+    this.#isCatchingUp &&= this.#calls.unanswered + this.#deletions.flushed > 0;
+    if (this.#stopping.signal.aborted || this.#holds > 0 || isBehind || this.#isCatchingUp) {
       return undefined;
     }
     const running = [...this.#receives.keys()];
@@ -227,6 +249,7 @@ export class Session<Transaction> {
       onReport: (given) => {
         report = given;
         this.#hasReported = true;
+        this.#noteReceive();
         this.#hasMissedOldest ||= given.hasMissedOldest === true;
         deletions = this.#deletions.resolve(deletions, given.deleted);
         if (given.hasDeadLettered) {
@@ -257,7 +280,7 @@ export class Session<Transaction> {
         isAlone: Boolean(report?.waitUntil),
       };
       this.#failures = 0;
-      this.#reporter.noteReceive();
+      this.#noteReceive();
       if (wait === undefined) {
         this.#prefetch.recordRoundTrip(performance.now() - requestedAtMs);
       } else if (messages.length === 0 && !result.hasMore && !wait.signal.aborted) {
@@ -401,7 +424,8 @@ export class Session<Transaction> {
     }
 
     if (batch.failures.size > 0) {
-      await this.#outcomes.fail(batch.failures, this.#isAborted);
+      const stoppedAfterMs = this.#isAborted ? performance.now() - startedAtMs : undefined;
+      await this.#outcomes.fail(batch.failures, stoppedAfterMs);
     }
     const { skipped } = batch;
     if (skipped.length > 0) {
@@ -439,7 +463,12 @@ export class Session<Transaction> {
       }
     }
     await endsWithin(
-      Promise.allSettled([drained, this.#maintaining, this.#source.settle?.()]),
+      Promise.allSettled([
+        drained,
+        this.#maintaining,
+        this.#health.settle(),
+        this.#source.settle?.(),
+      ]),
       cleanupTimeoutMs,
     );
     this.#calls.close();
@@ -457,6 +486,11 @@ export class Session<Transaction> {
         this.#advance();
       });
     }
+  }
+
+  #noteReceive(): void {
+    this.#health.isReachable = true;
+    this.#reporter.noteReceive();
   }
 
   #onSlotFree(): void {

@@ -1,4 +1,8 @@
 import { perProcess } from '../copies.ts';
+import { print } from './log.ts';
+
+/** How long a process has to close its pool and exit after its last consumer has stopped. */
+const exitTimeoutMs = 2_000;
 
 interface Subscription {
   callbacks: Set<() => void>;
@@ -21,11 +25,26 @@ export function onSignal(signal: NodeJS.Signals, callback: () => void): () => vo
   if (!process.listeners(signal).includes(listener)) {
     process.on(signal, listener);
   }
-  callbacks.add(callback);
+  let isSignaled = false;
+  const onReceived = (): void => {
+    isSignaled = true;
+    callback();
+  };
+  callbacks.add(onReceived);
   return () => {
-    callbacks.delete(callback);
+    callbacks.delete(onReceived);
     if (callbacks.size === 0) {
       process.off(signal, listener);
+      // Nobody expects a user-defined signal to end the process.
+      if (isSignaled && !signal.startsWith('SIGUSR')) {
+        setTimeout(() => callbacks.size === 0 && explainSurvival(signal), exitTimeoutMs).unref();
+      }
     }
   };
+}
+
+function explainSurvival(signal: NodeJS.Signals): void {
+  print(
+    `The consumers have stopped on ${signal}, but the process is still running, because stopOnSignals replaces the default exit. Close your HTTP server and pools when run() resolves.`,
+  );
 }

@@ -4,6 +4,8 @@ import type { Semaphore } from './semaphore.ts';
 export interface CallOptions {
   /** Aborts when the consumer gives up on the call. The source should free its connection. */
   signal: AbortSignal;
+  /** Tells the consumer that the call is waiting for a lock, so that it does not take a timeout for an outage. */
+  onLockWait?: () => void;
 }
 
 export interface ReleaseOptions extends CallOptions {
@@ -128,6 +130,8 @@ export interface MessageSource {
    * keeps waiting for its overdue receive instead of starting another.
    */
   explainDelay?(ageMs: number, options?: CallOptions): Promise<string | undefined>;
+  /** Resolves if the source can be reached. A consumer calls it every second once `isHealthy` is in use. */
+  ping?(options?: CallOptions): Promise<void>;
   /** Waits for calls that the source started on its own. A consumer calls it as it stops. */
   settle?(): Promise<void>;
 }
@@ -168,4 +172,6 @@ export interface TransactionPermits {
   readonly isSingle?: boolean;
   /** Resolves when a permit may have become free. The caller has work for `wanted` more. */
   waitForPermit(wanted: number, signal: AbortSignal): Promise<void>;
+  /** Whether statements wait for a connection for this long, and none becomes free. Never rejects. */
+  isExhausted?(durationMs: number, signal: AbortSignal): Promise<boolean>;
 }

@@ -257,6 +257,13 @@ export class DatabaseSource<Database extends DatabaseLike>
     return delay && explanations[delay];
   }
 
+  async ping(options?: CallOptions): Promise<void> {
+    // A handler may keep the only connection for as long as it likes.
+    if (!(this.#connections.isSingle && this.#connections.permits.free === 0)) {
+      await call(this.#connection(options), statements.ping, []);
+    }
+  }
+
   async settle(): Promise<void> {
     await backgroundOf(databaseOf(this.#trunkline)).settle();
   }
@@ -279,7 +286,10 @@ export class DatabaseSource<Database extends DatabaseLike>
     options: CallOptions | undefined,
     { mayWait, ...checkout }: CheckoutOptions & { mayWait?: () => boolean } = {},
   ): Executor {
-    const isWanted = (): boolean => !options?.signal.aborted && (mayWait?.() ?? true);
+    const isWanted = (): boolean => {
+      options?.onLockWait?.();
+      return !options?.signal.aborted && (mayWait?.() ?? true);
+    };
     const executor = readCommitted(
       this.#connection(options, checkout),
       databaseOf(this.#trunkline),

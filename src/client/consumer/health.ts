@@ -1,0 +1,91 @@
+import { AsyncResource } from 'node:async_hooks';
+import { pause } from '../waits.ts';
+import type { Calls } from './calls.ts';
+import type { MinimalSource, TransactionPermits } from './source.ts';
+
+const intervalMs = 1_000;
+const maxPingTimeoutMs = 5_000;
+/** How long a pool must have had no free connection before that is reported. */
+const exhaustedAfterMs = 3_000;
+
+const poolAdvice =
+  'The connection pool is exhausted: statements have been waiting for seconds, and no connection has become free. ' +
+  'Each transactional handler holds one, so handlers that also query the pool can block each other forever. ' +
+  "Use the handler's transaction for those queries, lower concurrency, or enlarge the pool.";
+
+/** What a session knows about its ability to do work. */
+export class Health {
+  /** Whether the latest receive, heartbeat or ping to end got a response. */
+  isReachable = false;
+  readonly #source: MinimalSource;
+  readonly #calls: Calls;
+  readonly #stopping: AbortSignal;
+  /** A check may come from inside a transaction, which MikroORM and Sequelize would then use for every ping. */
+  readonly #startPinging = AsyncResource.bind(() => this.#ping());
+  #isPoolExhausted = false;
+  #pinging: Promise<void> | undefined;
+
+  constructor(source: MinimalSource, calls: Calls, stopping: AbortSignal) {
+    this.#source = source;
+    this.#calls = calls;
+    this.#stopping = stopping;
+  }
+
+  /** A busy consumer makes few calls, so the first check starts pings. Programs that never check pay nothing. */
+  check(): boolean {
+    this.#pinging ??= this.#startPinging();
+    return this.isReachable && !this.#isPoolExhausted && this.#calls.unanswered === 0;
+  }
+
+  /** Takes the result of a call as the latest evidence of whether the source can be reached. */
+  async observe<Result>(call: Promise<Result>): Promise<Result> {
+    try {
+      const result = await call;
+      this.isReachable = true;
+      return result;
+    } catch (error) {
+      this.isReachable = false;
+      throw error;
+    }
+  }
+
+  /** Reports each time that the pool becomes exhausted beside a slow handler, until the session stops. */
+  async watchPool(
+    transactions: TransactionPermits,
+    handlers: ReadonlySet<{ isRunning: boolean }>,
+    onError: (error: Error) => void,
+  ): Promise<void> {
+    const stopping = this.#stopping;
+    while (!stopping.aborted) {
+      const earlier = [...handlers];
+      await pause(intervalMs, stopping);
+      const isStuck = (): boolean => !stopping.aborted && earlier.some((each) => each.isRunning);
+      const isExhausted =
+        isStuck() &&
+        (await transactions.isExhausted?.(exhaustedAfterMs, stopping)) === true &&
+        isStuck();
+      if (isExhausted && !this.#isPoolExhausted) {
+        onError(new Error(poolAdvice));
+      }
+      this.#isPoolExhausted = isExhausted;
+    }
+  }
+
+  /** Resolves when the last ping of a stopped session has ended. */
+  async settle(): Promise<void> {
+    await this.#pinging;
+  }
+
+  async #ping(): Promise<void> {
+    const source = this.#source;
+    const timeoutMs = Math.min(this.#calls.timeoutMs, maxPingTimeoutMs);
+    // The first receive goes first, because only it shows that the queue exists.
+    await pause(intervalMs / 2, this.#stopping);
+    while (source.ping !== undefined && !this.#stopping.aborted) {
+      const ping = this.#calls.run(async (call) => await source.ping?.(call), timeoutMs);
+      // The receives and heartbeats report an outage.
+      await this.observe(ping).catch(() => {});
+      await pause(intervalMs, this.#stopping);
+    }
+  }
+}

@@ -1,0 +1,96 @@
+import { describeError } from '../describe-error.ts';
+import type { Message } from '../message.ts';
+
+const linesPerMinute = 10;
+const minuteMs = 60_000;
+const maxReasonLength = 300;
+/** A shorter body, such as a number, would match unrelated parts of an error. */
+const minRedactedLength = 8;
+
+/** Writes a few lines a minute, and then one that counts the rest. */
+export class LimitedLog {
+  readonly #what: () => string;
+  readonly #write: (line: string) => void;
+  readonly #topics = new Set<string>();
+  #written = 0;
+  #skipped = 0;
+  #timer: NodeJS.Timeout | undefined;
+
+  constructor(what: () => string, write: (line: string) => void) {
+    this.#what = what;
+    this.#write = write;
+  }
+
+  /** @param topic makes this the only line of the minute with that topic */
+  write(toLine: () => string, topic?: string): void {
+    this.#timer ??= setTimeout(() => this.flush(), minuteMs).unref();
+    if (this.#written === linesPerMinute || (topic !== undefined && this.#topics.has(topic))) {
+      this.#skipped += 1;
+      return;
+    }
+    this.#written += 1;
+    if (topic !== undefined) {
+      this.#topics.add(topic);
+    }
+    this.#write(toLine());
+  }
+
+  flush(): void {
+    if (this.#skipped > 0) {
+      this.#write(`${this.#skipped} more ${this.#what()} were not printed.`);
+    }
+    clearTimeout(this.#timer);
+    this.#timer = undefined;
+    this.#topics.clear();
+    this.#written = 0;
+    this.#skipped = 0;
+  }
+}
+
+export function print(line: string): void {
+  // biome-ignore lint/suspicious/noConsole: unlike a write to the stream, this cannot fail with EPIPE.
+  console.error('Trunkline: %s', line);
+}
+
+/** Returns one line without the message's body, which `JSON.parse` quotes, as Drizzle does a statement's parameters. */
+export function reasonOf(error: unknown, message?: Message): string {
+  // A subclass of a source may return a parsed body.
+  const body = typeof message?.body === 'string' ? message.body : '';
+  let text = describeError(error)
+    .replace(/(\.\.\.)?".*"(\.\.\.)? is not valid JSON/s, 'not valid JSON')
+    .replace(
+      /(?<=^|\nCaused by: )Failed query: .*?\nparams: .*?(?=\nCaused by: |$)/s,
+      'A query failed.',
+    );
+  if (body.length >= minRedactedLength) {
+    // describeError may have cut a long body short.
+    const start = text.indexOf(body.slice(0, maxReasonLength));
+    text = start < 0 ? text : `${text.slice(0, start)}<body>`;
+  }
+  return text.replace(/\p{Cc}+/gu, ' ').slice(0, maxReasonLength);
+}
+
+/** Returns the lines of an error's stack trace that lead from the handler to the place where it was thrown. */
+export function framesOf(error: unknown): string {
+  try {
+    const { stack, message } = Object(error);
+    // The message is left out whole, because it may quote the body, and with it something that looks like a frame.
+    const lines = String(stack).replace(message, '').split('\n');
+    const frames = lines.slice(lines.findLastIndex((line) => !/^ +at /.test(line)) + 1);
+    const ownAt = frames.findIndex((frame) => /at (async )?(\w*HandlerCall\.|#call )/.test(frame));
+    return (ownAt < 0 ? frames : frames.slice(0, ownAt))
+      .filter((frame) => !/[ (]node:|[/\\]client[/\\]consumer[/\\]/.test(frame))
+      .map((frame) => `\n${frame}`)
+      .join('');
+  } catch {
+    return '';
+  }
+}
+
+export function describeDuration(durationMs: number): string {
+  const seconds = Math.max(durationMs, 0) / 1000;
+  if (seconds < 120) {
+    return `${seconds.toFixed(seconds < 10 ? 1 : 0)} s`;
+  }
+  return seconds < 7_200 ? `${Math.round(seconds / 60)} min` : `${Math.round(seconds / 3_600)} h`;
+}
