@@ -25,15 +25,17 @@ end
 $$;
 
 -- Locks and returns up to p_limit emptied groups of a FIFO queue that have a visible head, the longest visible first.
--- Looks into the p_examined groups that were emptied last. Leaves out the groups in p_except, those that others have
--- locked, and those whose head may come after a message that this transaction does not see.
+-- Looks into the p_examined groups that were emptied last, and with p_finds_stranded also finds the earlier ones. Leaves
+-- out the groups in p_except, those that others have locked, and those whose head may come after a message that this
+-- transaction does not see.
 create or replace function trunkline._claim_emptied_groups(
   p_queue trunkline.queues,
   p_limit integer,
   p_except text[],
   p_emptied_from timestamptz,
   p_examined integer,
-  p_now timestamptz
+  p_now timestamptz,
+  p_finds_stranded boolean default false
 )
 returns trunkline.locked_group[]
 language plpgsql
@@ -41,11 +43,16 @@ set search_path = pg_catalog, pg_temp
 as $$
 declare
   v_first_unseen_id constant bigint := trunkline._first_unseen_id();
+  v_sent_after constant timestamptz := p_now - make_interval(secs => (p_queue).message_retention_seconds);
 begin
   return array(
     select row(locked.group_id, locked.head_id, locked.ctid)::trunkline.locked_group
-    from trunkline._latest_emptied_heads(
-      (p_queue).id, p_emptied_from, p_examined, p_now - make_interval(secs => (p_queue).message_retention_seconds)
+    from (
+      select * from trunkline._latest_emptied_heads((p_queue).id, p_emptied_from, p_examined, v_sent_after)
+      union
+      select *
+      from trunkline._stranded_heads((p_queue).id, p_emptied_from, p_examined, v_sent_after, p_now)
+      where p_finds_stranded
     ) as head
     join trunkline.message_groups as locked
       on locked.ctid = head.tid and locked.queue_id + 0 = (p_queue).id
@@ -66,8 +73,8 @@ $$;
 --
 -- An emptied group may have messages: those of a send that had not committed when the group was emptied. The first call
 -- looks into the 20 groups that were emptied last, and returns one of them if its head has been visible for longer than
--- all others. When no other group is left, a call looks into the thousand groups that were emptied last. Reaping looks
--- into the emptied groups that remain.
+-- all others. When no other group is left, a call looks into the thousand groups that were emptied last, and finds the
+-- earlier ones by their messages.
 create or replace function trunkline._claim_message_groups(
   p_queue trunkline.queues,
   p_limit integer,
@@ -119,6 +126,6 @@ begin
   if v_groups <> '{}' then
     return v_groups;
   end if;
-  return trunkline._claim_emptied_groups(p_queue, p_limit, p_except, v_emptied_from, 1000, p_now);
+  return trunkline._claim_emptied_groups(p_queue, p_limit, p_except, v_emptied_from, 1000, p_now, true);
 end
 $$;

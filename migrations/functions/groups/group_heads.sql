@@ -99,3 +99,56 @@ begin
   );
 end
 $$;
+
+-- Returns the heads of the emptied groups that have a message visible by p_until, if there are more emptied groups than
+-- the p_examined that the caller has looked into. Without maintenance their number has no bound, so this starts from
+-- the messages instead.
+--
+-- It starts at the commit horizon, which spares it the dead rows of an old snapshot. Only maintenance moves the horizon
+-- past a send, and then examines the emptied groups itself.
+create or replace function trunkline._stranded_heads(
+  p_queue_id bigint,
+  p_from timestamptz,
+  p_examined integer,
+  p_sent_after timestamptz,
+  p_until timestamptz
+)
+returns table (tid tid, id bigint, visible_at timestamptz)
+language plpgsql
+stable
+rows 1
+set search_path = pg_catalog, pg_temp
+as $$
+declare
+  v_visible_from timestamptz;
+begin
+  if not exists (select from trunkline._latest_emptied_groups(p_queue_id, p_from, p_examined + 1) offset p_examined) then
+    return;
+  end if;
+  select greatest(horizon.horizon_at, p_sent_after) into v_visible_from
+  from trunkline.commit_horizon as horizon
+  order by horizon.version desc
+  limit 1;
+
+  return query
+  with visible as materialized (
+    select message.group_id
+    from trunkline.messages as message
+    where message.queue_id = p_queue_id
+      and message.visible_at > '-infinity'
+      and message.visible_at between v_visible_from and p_until
+    order by message.visible_at
+  )
+  select latest.tid, head.id, head.visible_at
+  from (select distinct visible.group_id from visible) as waiting
+  cross join lateral (
+    select known.ctid as tid, known.head_id, known.emptied_at
+    from trunkline.message_groups as known
+    where known.queue_id = p_queue_id and known.group_id = waiting.group_id
+    order by known.changed_at desc
+    limit 1
+  ) as latest
+  cross join lateral trunkline._group_head(p_queue_id, waiting.group_id, latest.head_id, p_sent_after) as head
+  where latest.emptied_at is not null;
+end
+$$;

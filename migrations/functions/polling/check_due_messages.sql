@@ -39,7 +39,8 @@ begin
   cross join lateral (
     select
       trunkline._receive_start(latest.progress, queue.message_retention_seconds) as visible_from,
-      (latest.progress).emptied_from
+      (latest.progress).emptied_from,
+      v_now - make_interval(secs => queue.message_retention_seconds) as sent_after
   ) as start
   cross join lateral (
     select case
@@ -57,8 +58,12 @@ begin
         ),
         case
           when exists (select from trunkline._latest_emptied_groups(queue.id, start.emptied_from, 1))
-            then trunkline._oldest_in_emptied_groups(
-              queue.id, start.emptied_from, 1000, v_now - make_interval(secs => queue.message_retention_seconds)
+            then least(
+              trunkline._oldest_in_emptied_groups(queue.id, start.emptied_from, 1000, start.sent_after),
+              (
+                select min(head.visible_at)
+                from trunkline._stranded_heads(queue.id, start.emptied_from, 1000, start.sent_after, v_until) as head
+              )
             )
         end
       )

@@ -200,3 +200,21 @@ describe('Deferred idle groups', () => {
     expect(await receive(pool, queueId)).toEqual({ messages: 1, isUnfinished: false });
   });
 });
+
+it('costs an empty receive no more as emptied groups pile up without maintenance', async () => {
+  const queueId = await createFifoQueue(pool);
+  const session = await openSession(database);
+  await storeGroups(pool, queueId, { count: 1, messagesPerGroup: 1_000, isExpired: false });
+  await receive(session, queueId);
+  const pages: number[] = [];
+  for (const count of [1_100, 20_000]) {
+    await pool.query(
+      `insert into trunkline.message_groups (queue_id, group_id, head_id, visible_at, emptied_at)
+      select $1, gen_random_uuid(), 1, now(), clock_timestamp() from generate_series(1, $2)`,
+      [queueId, count],
+    );
+    expect(await receive(session, queueId)).toEqual({ messages: 0, isUnfinished: false });
+    pages.push(await pagesOfReceive(session, queueId));
+  }
+  expect(pages[1]).toBeLessThan(1.2 * (pages[0] ?? 0));
+});
