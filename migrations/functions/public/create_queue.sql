@@ -12,8 +12,10 @@ security definer
 set search_path = pg_catalog, pg_temp
 as $$
 declare
-  v_account_id constant text := trunkline._account_id();
+  v_account_id text;
 begin
+  perform trunkline._repair_empty_schema();
+  v_account_id := trunkline._account_id();
   perform trunkline._require_privilege(v_account_id, queue_name, 'manage');
   return trunkline._create_queue(
     v_account_id,

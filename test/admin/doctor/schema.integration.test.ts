@@ -95,11 +95,11 @@ const calls = [
   'list_queues()',
 ];
 
-async function expectCallsToFail(message: RegExp): Promise<void> {
+async function expectCallsToFail(message: RegExp, failing = calls): Promise<void> {
   const sessions = [await openSessionAs(database, owner), await openSessionAs(database, owner)];
   await sessions[1]?.query(`set trunkline.account_id = '111122223333'`);
   for (const session of sessions) {
-    for (const one of calls) {
+    for (const one of failing) {
       await expect(session.query(`select trunkline.${one}`), one).rejects.toMatchObject({
         code: 'TQ017',
         message: expect.stringMatching(message),
@@ -122,7 +122,8 @@ it.each([
   await pool.query(rows.map(({ tablename }) => `delete from trunkline.${tablename}`).join(';'));
 
   const advice = /initial rows.*`trunkline migrate`/;
-  await expectCallsToFail(advice);
+  // The owner's create_queue would repair the schema.
+  await expectCallsToFail(advice, calls.slice(1));
   expect(await call(url, 'CreateQueue', { QueueName: 'orders' })).toMatchObject({
     status: 503,
     output: { message: expect.stringMatching(advice) },
