@@ -23,15 +23,19 @@ describe.each(fixtures)('The script on %s', (file) => {
 });
 
 describe.each(releases.filter(({ commit }) => isInHistory(commit)))(
-  'The script on an installation by $version',
+  'The script from $version on an installation by it',
   ({ version, commit }) => {
     let command: string | undefined;
-    testScriptedUpgrade(version, async (url) => {
-      command ??= (await buildCommit(commit)).command;
-      execFileSync(process.execPath, [command, 'migrate'], {
-        env: { DATABASE_URL: url },
-        stdio: 'pipe',
-      });
-    });
+    testScriptedUpgrade(
+      version,
+      async (url) => {
+        command ??= (await buildCommit(commit)).command;
+        execFileSync(process.execPath, [command, 'migrate'], {
+          env: { DATABASE_URL: url },
+          stdio: 'pipe',
+        });
+      },
+      { isPartial: true },
+    );
   },
 );

@@ -1,6 +1,7 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { migrate } from '../../src/postgres/migrate/migrate.ts';
 import { previewMigration } from '../../src/postgres/migrate/migration-plan.ts';
+import { thisRelease } from '../../src/postgres/migrate/release.ts';
 import { buildScript } from '../../src/postgres/migrate/script.ts';
 import { describeInstallation, listWriters, urlAs } from '../postgres/migrate/scripted.ts';
 import { temporaryRole } from '../sql/access/temporary-role.ts';
@@ -21,11 +22,15 @@ async function countRows({ pool }: TestDatabase): Promise<unknown[]> {
  *
  * @param fill installs the earlier release with the given URL, whose role is no superuser
  * @param runner who runs the upgrade
+ * @param isPartial whether to use the script of `--from`, in which case `from` is a version
  */
 export function testScriptedUpgrade(
   from: string,
   fill: (url: string) => Promise<void>,
-  runner: 'owner' | 'superuser' = 'owner',
+  {
+    runner = 'owner',
+    isPartial = false,
+  }: { runner?: 'owner' | 'superuser'; isPartial?: boolean } = {},
 ): void {
   const scripted = useDatabase({ isMigrated: false });
   const migrated = useDatabase({ isMigrated: false });
@@ -47,7 +52,7 @@ export function testScriptedUpgrade(
     const asRunner = (url: string) => (runner === 'owner' ? urlAs(owner, url) : url);
     await migrate(asRunner(migrated.url));
 
-    const script = await buildScript();
+    const script = await buildScript(thisRelease, isPartial ? from : undefined);
     const session = await openSession({ ...scripted, url: asRunner(scripted.url) });
     const readRole = async () => (await session.query('select current_user')).rows;
     const role = await readRole();

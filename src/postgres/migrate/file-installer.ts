@@ -42,10 +42,6 @@ export function leftoversQuery(made: string, removed: string, writers: string): 
       order by kind desc`;
 }
 
-export function describeDependents(dropped: string, detail: string | undefined): string {
-  return `This version drops ${dropped}, but other objects depend on it: ${detail}. Drop or change them, and try again. Nothing has been changed.`;
-}
-
 /** Makes `installed_files` list exactly these files, which have the form of `listFiles`. */
 export function recordFilesSql(files: string): string {
   return `insert into trunkline.installed_files as installed (name, checksum, makes)

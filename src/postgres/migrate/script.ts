@@ -1,7 +1,7 @@
 import { describeEncoding, describeOldPostgres, oldestPostgres } from './compatibility.ts';
+import { dependentsMessage } from './dependents.ts';
 import { embed, quote, runFilesBlock } from './embedded-files.ts';
 import {
-  describeDependents,
   functionWriters,
   installSettings,
   leftoversQuery,
@@ -11,8 +11,10 @@ import { format1Notice } from './format-1.ts';
 import { recordVersionSql } from './installed-schema.ts';
 import { longLockWait, migrationLock } from './migration-locks.ts';
 import { describeTooNew, describeUnknownMigration } from './migration-plan.ts';
+import { migrationSettings, readMigrations } from './numbered-migrations.ts';
 import { lockRelationsBlock, namesIn, relationsNamed } from './relation-locks.ts';
 import { type Release, thisRelease } from './release.ts';
+import { findStartingPoint } from './released-files.ts';
 import {
   actAsOwner,
   builtInRoles,
@@ -22,28 +24,22 @@ import {
   snapshotPrivileges,
 } from './roles.ts';
 import { describeHiddenTables, hiddenTablesQuery } from './row-security.ts';
-import {
-  fileChangesQuery,
-  listFiles,
-  readSchemaFiles,
-  readScript,
-  type Script,
-} from './schema-files.ts';
-import { catchUpHistory, firstObjectOf, initialRowsOf, objectsQuery } from './schema-repair.ts';
+import { fileChangesQuery, listFiles, readSchemaFiles, type Script } from './schema-files.ts';
+import { catchUpHistory, firstObjectOf } from './schema-repair.ts';
 import {
   checksumOf,
-  firstStampedVersion,
   installedChecksum,
-  type Stamp,
   stampPattern,
   stampQuery,
   stampSql,
 } from './schema-stamp.ts';
+import { eachMigration, isLater, message, refuse, textArray } from './script-expressions.ts';
+import { checkInstalled, initialRowsAfter } from './script-repair.ts';
 
 /**
- * Builds the script of `trunkline sql`, which does in PL/pgSQL what `planMigration` and `applyPlan` do for a healthy
- * schema. It is one statement, so it is atomic even without a transaction. Only the embedded files are escaped, so the
- * code here must avoid the characters that embedded-files.ts lists.
+ * Builds the script of `trunkline sql`, which does in PL/pgSQL what `planMigration` and `applyPlan` do. It is one
+ * statement, so it is atomic even without a transaction. Only the embedded files are escaped, so the code here must
+ * avoid the characters that embedded-files.ts lists.
  */
 
 /**
@@ -55,49 +51,25 @@ const turnWait = '5s';
 /** A private SQLSTATE. Raising it rolls back a run that has nothing to do, which releases its locks. */
 const nothingToDo = 'TQ999';
 
-/** Returns an expression for a message, in which `{{…}}` encloses an expression. */
-function message(text: string): string {
-  const parts = text.split(/\{\{|\}\}/).map((part, index) => (index % 2 ? part : quote(part)));
-  return `concat(${parts.join(', ')})`;
-}
-
-function refuse(text: string): string {
-  return `raise object_not_in_prerequisite_state using message = ${message(text)};`;
-}
-
-function refuseRepair(reason: string): string {
-  return refuse(
-    `The schema trunkline needs a repair that this script cannot make: ${reason}. Run \`trunkline migrate\`. Nothing has been changed.`,
-  );
-}
-
-/** Returns an expression that sorts versions as Semantic Versioning does. `~` puts a release after its pre-releases. */
-function versionKey(version: string): string {
-  return `array(
-      select case when part ~ '^[0-9]+$' then lpad(part, 20, '0') else part end
-      from regexp_split_to_table(split_part(${version}, '+', 1) || case when ${version} ~ '^[^+]*-' then '' else '-~' end, '[.-]') as part
-    ) collate "C"`;
-}
-
-function isLater(version: string, other: string): string {
-  return `${versionKey(version)} > ${versionKey(other)}`;
-}
-
-/** Returns JSON that says how to recognize each migration, what it locks, and which tables it gives a row. */
+/** Returns JSON that says how to recognize each migration, what it locks, and how to restore its initial rows. */
 function listMigrations(migrations: readonly Script[]): string {
-  const lines = migrations.map((migration) =>
+  const lines = migrations.map((migration, index) =>
     JSON.stringify({
       name: migration.name,
       object: firstObjectOf(migration),
       mentions: namesIn(migration),
-      fills: initialRowsOf([migration]).map(({ table }) => table),
+      fills: initialRowsAfter(migrations.slice(0, index + 1)),
     }),
   );
   return `[\n${lines.join(',\n')}\n]`;
 }
 
-const eachMigration = `rows from (jsonb_to_recordset(v_migrations) as (name text, object text, mentions text[], fills text[]))
-      with ordinality as migration`;
+function changeSettings(settings: Record<string, string>): string {
+  const calls = Object.entries(settings).map(
+    ([name, value]) => `pg_catalog.set_config(${quote(name)}, ${quote(value)}, true)`,
+  );
+  return `perform ${calls.join(', ')};`;
+}
 
 const checkRowSecurity = `v_text := array_to_string(array(${hiddenTablesQuery}), ', ');
   if v_text <> '' then
@@ -133,6 +105,8 @@ function readInstalled(release: Release): string {
     select coalesce(jsonb_agg(file), '[]') into v_installed from trunkline.installed_files as file;
     v_checksum := ${installedChecksum};
     v_stamp := regexp_match((${stampQuery}), ${quote(stampPattern)});
+    -- A schema-only dump has kept only the comment.
+    v_version := coalesce(v_version, v_stamp[1]);
   end if;
 
   if ${isLater('v_oldest_server', version)} then
@@ -141,31 +115,9 @@ function readInstalled(release: Release): string {
     raise notice using message = ${message(`The schema was installed by Trunkline {{v_version}}, which still works with ${release.version}.`)};
     raise sqlstate '${nothingToDo}';
   end if;
-  v_text := (select min(name) from unnest(v_history) as name where v_texts -> name is null);
+  v_text := (select min(name) from unnest(v_history) as name where name not in (select name from ${eachMigration}));
   if v_text is not null then
     ${refuse(describeUnknownMigration(release, '{{v_text}}'))}
-  end if;`;
-}
-
-/** Refuses a schema whose bookkeeping disagrees with the catalog. */
-function checkInstalled(stamp: Stamp): string {
-  return `select coalesce(max(ordinality), 0) into v_applied
-  from ${eachMigration}
-  where case when object is null then name = any (v_history) else object in (${objectsQuery}) end;
-  if exists (select from ${eachMigration} where (name = any (v_history)) <> (ordinality <= v_applied))
-    or v_applied > 0 and v_version is null
-  then
-    ${refuseRepair('its migration history does not match its tables, as after a schema-only dump or a test cleaner')}
-  end if;
-  foreach v_text in array array(select unnest(fills) from ${eachMigration} where ordinality <= v_applied) loop
-    execute concat('select exists (select from ', v_text, ')') into v_has_row;
-    if not v_has_row then
-      ${refuseRepair('{{v_text}} lacks its initial row')}
-    end if;
-  end loop;
-  v_is_confirmed := (v_stamp[2] in (${quote(stamp.checksum)}, v_checksum)) is true;
-  if not v_is_confirmed and v_version is not null and not ${isLater(quote(firstStampedVersion), 'v_version')} then
-    ${refuseRepair('the comment on trunkline.installed_files does not confirm its rows')}
   end if;`;
 }
 
@@ -179,12 +131,26 @@ function plan(release: Release): string {
   v_made := array(
     select unnest(makes) from jsonb_to_recordset(v_files) as file (name text, makes text[]) where name = any (v_changed)
   );
-  v_are_files_due := v_changed <> '{}' or v_removed <> '{}';
+  v_are_files_due := v_changed <> '{}' or v_removed <> '{}' or v_is_repaired;
   if not v_are_files_due and v_pending = '{}' and ${ownsSchema} then
     v_are_files_due := ${privilegesAreOutdated};
   end if;
   v_is_due := v_pending <> '{}' or v_are_files_due or v_version = ${version} and v_stamp[1] <> ${version};`;
 }
+
+/** Refuses a schema that needs a file which the script leaves out. */
+function checkStartingPoint(from: string): string {
+  return `if exists (select from unnest(v_pending || v_changed) as name where v_texts -> name is null) then
+    v_text := case
+      when v_applied = 0 then 'is not installed'
+      else concat('has other files, of ', coalesce('version ' || v_version, 'an unknown version'))
+    end;
+    ${refuse(`This script only upgrades from Trunkline ${from}, but the schema trunkline {{v_text}}. Run the full script instead: trunkline.sql, which \`trunkline sql\` prints without --from. Nothing has been changed.`)}
+  end if;`;
+}
+
+/** Migrations skip what was built ahead, and PostgreSQL's notices about that would only confuse. */
+const quietMigrationSettings = { ...migrationSettings, client_min_messages: 'warning' };
 
 /** The history table is the one that node-pg-migrate creates. */
 const runMigrations = `-- An older snapshot would hide the rows that were committed before the tables were locked.
@@ -201,23 +167,29 @@ const runMigrations = `-- An older snapshot would hide the rows that were commit
     if to_regclass('trunkline.schema_migrations') is null then
       create table trunkline.schema_migrations (id serial primary key, name varchar(255) not null, run_on timestamp not null);
     end if;
+    ${changeSettings(quietMigrationSettings)}
     ${runFilesBlock('v_texts', 'v_pending')}
+    perform set_config(name, v_settings ->> name, true) from unnest(${textArray(Object.keys(quietMigrationSettings))}) as name;
     perform ${catchUpHistory};
     insert into trunkline.schema_migrations (name, run_on) select unnest(v_pending), now();`;
+
+const leftoverRoutines = `array(
+      select oid
+      from pg_proc
+      where pronamespace = 'trunkline'::regnamespace and (proname = any (v_removed) or xmin::text = any (v_writers))
+    )`;
 
 const installFiles = `perform ${snapshotPrivileges};
     v_writers := ${functionWriters};
     v_names := array(select name from unnest(v_changed) as name where name <> all (v_afterwards));
     ${runFilesBlock('v_texts', 'v_names')}
+    v_text := ${dependentsMessage(leftoverRoutines, 'v_removed', 'v_made')};
+    if v_text is not null then
+      raise dependent_objects_still_exist using message = v_text;
+    end if;
     for v_kind, v_names in ${leftoversQuery('v_made', 'v_removed', 'v_writers')}
     loop
-      begin
-        execute concat('drop ', v_kind, ' ', array_to_string(v_names, ', '));
-      exception when dependent_objects_still_exist then
-        get stacked diagnostics v_text = pg_exception_detail;
-        raise dependent_objects_still_exist
-          using message = ${message(describeDependents(`{{array_to_string(v_names, ', ')}}`, '{{v_text}}'))};
-      end;
+      execute concat('drop ', v_kind, ' ', array_to_string(v_names, ', '));
     end loop;
     ${runFilesBlock('v_texts', 'v_afterwards')}
     ${recordFilesSql('v_files')}`;
@@ -232,24 +204,35 @@ const advise = `v_text := (
     end if;
     if exists (select from pg_publication_tables where schemaname = 'trunkline') then
       raise warning 'The schema trunkline is published for logical replication. Each subscriber needs \`trunkline migrate\` of this version. See docs/operations/logical-replication.md.';
-    end if;`;
+    end if;
+    raise notice 'Trunkline needs regular maintenance. Unless a server or a Consumer uses this database, schedule \`call trunkline.run_maintenance()\` at least once a minute, for example with pg_cron. See docs/operations/maintenance.md.';`;
 
-function textArray(values: readonly string[]): string {
-  return `array[${values.map(quote).join(', ')}]::text[]`;
-}
-
-/** Returns the script that installs this release, or upgrades any release since 0.1.0 to it. */
-export async function buildScript(release: Release = thisRelease): Promise<string> {
+/**
+ * Returns the script that installs this release, or upgrades any release since 0.1.0 to it.
+ *
+ * @param from a version whose files the script leaves out, so that it upgrades only that version and later ones
+ */
+export async function buildScript(release: Release = thisRelease, from?: string): Promise<string> {
   const directory = release.migrationsDirectory;
-  const { migrations: names, definitions, afterwards } = await readSchemaFiles(directory);
-  const migrations = await Promise.all(names.map((name) => readScript(directory, name)));
+  const schemaFiles = await readSchemaFiles(directory);
+  const { definitions, afterwards } = schemaFiles;
+  const migrations = await readMigrations(directory);
   const files = [...definitions, ...afterwards];
+  const start =
+    from === undefined ? undefined : await findStartingPoint(from, release, schemaFiles);
+  const embedded = [...migrations, ...files].filter(({ name }) => !start?.unchanged.has(name));
+  const purpose =
+    from === undefined
+      ? `Installs Trunkline ${release.version} in the schema trunkline, or upgrades any release since 0.1.0`
+      : `Upgrades the schema trunkline from Trunkline ${from} to ${release.version}`;
   const stamp = { version: release.version, checksum: checksumOf(files) };
-  const settings = ['role', 'lock_timeout', privilegesSetting, ...Object.keys(installSettings)];
-  const changeSettings = Object.entries(installSettings).map(
-    ([name, value]) => `perform pg_catalog.set_config(${quote(name)}, ${quote(value)}, true);`,
-  );
-  return `-- Installs Trunkline ${release.version} in the schema trunkline, or upgrades any release since 0.1.0. A second run changes nothing.
+  const settings = [
+    'role',
+    'lock_timeout',
+    privilegesSetting,
+    ...Object.keys({ ...installSettings, ...quietMigrationSettings }),
+  ];
+  return `-- ${purpose}. A second run changes nothing.
 --
 -- This is one statement. Run it as the schema's owner, in a transaction or without one, and do not split it.
 -- Generated by \`trunkline sql\`; see docs/reference/sql-script.md.
@@ -257,7 +240,7 @@ do $trunkline$
 declare
   -- The files of Trunkline's directory migrations/. Characters that tools take for placeholders are written as @o and
   -- an octal code, such as @o045 for a percent sign. The code that runs the files is at the end.
-  v_texts constant jsonb := ${embed([...migrations, ...files])};
+  v_texts constant jsonb := ${embed(embedded)};
 
   v_migrations constant jsonb := ${quote(listMigrations(migrations))};
   v_files constant jsonb := ${quote(listFiles(files))};
@@ -276,6 +259,8 @@ declare
   v_stamp text[];
   v_is_confirmed boolean;
   -- What has to be done.
+  v_repairs text[] := '{}';
+  v_is_repaired boolean;
   v_pending text[];
   v_changed text[];
   v_made text[];
@@ -289,7 +274,7 @@ declare
   v_text text;
   v_writers text[];
 begin
-  ${changeSettings.join('\n  ')}
+  ${changeSettings(installSettings)}
   perform set_config('lock_timeout', '${turnWait}', true);
   perform pg_advisory_xact_lock(${migrationLock});
   if to_regclass('trunkline.queues') is not null then
@@ -300,9 +285,10 @@ begin
 
   ${readInstalled(release)}
 
-  ${checkInstalled(stamp)}
+  ${checkInstalled(stamp, start?.checksums ?? [])}
 
   ${plan(release)}
+  ${from === undefined ? '' : checkStartingPoint(from)}
 
   if v_pending <> '{}' then
     ${runMigrations}

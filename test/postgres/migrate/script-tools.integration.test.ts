@@ -23,8 +23,9 @@ const alembic = pythonWith('alembic, psycopg');
 
 afterEach(() => database.pool.query('drop schema if exists trunkline cascade'));
 
-function exampleOf(tool: string): string {
-  return /^```\w+\n(.*?)^```$/ms.exec(page.split(`\n### ${tool}\n`)[1] ?? '')?.[1] ?? '';
+function exampleOf(tool: string, index = 0): string {
+  const section = page.split(`\n### ${tool}\n`)[1] ?? '';
+  return [...section.matchAll(/^```\w+\n(.*?)^```$/gms)][index]?.[1] ?? '';
 }
 
 async function writeProject(files: Record<string, string>): Promise<string> {
@@ -74,10 +75,11 @@ it.runIf(prerequisite('Alembic', alembic !== undefined))('installs with Alembic'
     'alembic.ini': '[alembic]\nscript_location = .',
     'env.py': `import os, psycopg
 from alembic import context
-from sqlalchemy import create_engine
+from sqlalchemy import MetaData, create_engine
+target_metadata = MetaData()
 engine = create_engine("postgresql+psycopg://", creator=lambda: psycopg.connect(os.environ["DATABASE_URL"]))
 with engine.connect() as connection:
-    context.configure(connection=connection)
+    ${exampleOf('Alembic', 1)}
     with context.begin_transaction():
         context.run_migrations()`,
     'versions/trunkline.py': `${exampleOf('Alembic')}\nrevision, down_revision = "1", None`,
@@ -85,6 +87,8 @@ with engine.connect() as connection:
   });
   await run(project, alembic, '-m', 'alembic', 'upgrade', 'head');
   await expectInstalled();
+  // This fails if autogenerate would change anything.
+  await run(project, alembic, '-m', 'alembic', 'check');
 });
 
 it("installs with Drizzle's migrations", async () => {

@@ -124,8 +124,8 @@ describe('The script on an installed schema', () => {
     ['no settings', 'delete from trunkline.settings'],
     ['no record of its files', 'comment on table trunkline.installed_files is null'],
     ['storage format 1', 'create table trunkline.installed_functions ()'],
-  ])('refuses one with %s, and names the migrator', async (_what, damage) => {
-    const session = await begin(damage);
+  ])('refuses one with a queue and %s, and names the migrator', async (_what, damage) => {
+    const session = await begin(`select trunkline.create_queue('jobs'); ${damage}`);
     await expect(session.query(await scriptOfNext())).rejects.toMatchObject({
       code: '55000',
       message: expect.stringMatching(/[Rr]un `trunkline migrate`/),
@@ -186,7 +186,7 @@ describe('The script on an installed schema', () => {
     await session.query('create view public.mine as select trunkline._next()');
     await expect(
       session.query(await withFile('99.1.0', '_other() returns text return null')),
-    ).rejects.toThrow(/drops trunkline\._next\(integer\), but .* view public\.mine depends/);
+    ).rejects.toThrow(/^Drop view public\.mine before this upgrade.* trunkline\._next/);
   });
 
   it('names the file that fails, and changes nothing even without a transaction', async () => {

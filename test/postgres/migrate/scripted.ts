@@ -49,3 +49,11 @@ export function urlAs(role: string, url: string): string {
   changed.searchParams.set('options', `-crole=${role}`);
   return changed.href;
 }
+
+/** Leaves what a dump without data and privileges restores. The embedded PostgreSQL has no pg_dump. */
+export const reduceToDump = `do $$ begin
+  execute (select 'truncate ' || string_agg('trunkline.' || tablename, ', ') || ' restart identity' from pg_tables where schemaname = 'trunkline');
+end $$;
+update pg_proc set proacl = null where pronamespace = 'trunkline'::regnamespace;
+update pg_class set relacl = null where relnamespace = 'trunkline'::regnamespace;
+update pg_namespace set nspacl = null where nspname = 'trunkline'`;
