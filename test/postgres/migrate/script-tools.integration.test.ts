@@ -21,7 +21,11 @@ const migrated = useDatabase();
 const django = pythonWith('django, psycopg');
 const alembic = pythonWith('alembic, psycopg');
 
-afterEach(() => database.pool.query('drop schema if exists trunkline cascade'));
+afterEach(() =>
+  database.pool.query(
+    'drop schema if exists trunkline cascade; drop table if exists django_migrations',
+  ),
+);
 
 function exampleOf(tool: string, index = 0): string {
   const section = page.split(`\n### ${tool}\n`)[1] ?? '';
