@@ -6,12 +6,18 @@ import { expect, it } from 'vitest';
 import { readConfig } from '../../src/config/config.ts';
 import { packageDirectory } from '../../src/config/package.ts';
 import { secretFileNames } from '../../src/config/secret-files.ts';
+import { migrate } from '../../src/postgres/migrate/migrate.ts';
+import { thisRelease } from '../../src/postgres/migrate/release.ts';
 import { startServerProcess, useCompiledServer } from '../support/compiled-server.ts';
 import { useDatabase } from '../support/database.ts';
 import { createQueue, receive, send } from '../support/plain-requests.ts';
+import { requireDefined } from '../support/values.ts';
+import { extractCommit, isInHistory } from './released-build.ts';
+import { releases } from './released-upgrades.ts';
 import { expectReleasedFacts, flatten, releasesDirectory } from './releases.ts';
 
 const database = useDatabase();
+const upgraded = useDatabase({ isMigrated: false });
 const compiled = useCompiledServer();
 
 function read(file: string): string {
@@ -40,6 +46,53 @@ it('keeps the signatures and defaults of SQL functions, and the column order of 
     rows.map(({ fact }) => fact),
   );
 });
+
+/** Returns each public routine, with SQL that a user may have written for it. A procedure can have no such caller. */
+async function listRoutines(): Promise<{ name: string; caller: string | null; grant: string }[]> {
+  const { rows } = await upgraded.pool.query(
+    `select
+      oid,
+      proname as name,
+      case prokind when 'f' then
+        format('create function caller_%s() returns void begin atomic select from trunkline.%s(%s); end', oid, proname, nulls)
+      end as caller,
+      format(
+        'grant execute on routine trunkline.%s%s to trunkline_admin',
+        proname,
+        case when count(*) over (partition by proname) > 1 then format('(%s)', oidvectortypes(proargtypes)) end
+      ) as grant
+    from pg_proc, lateral (
+      select string_agg('null::' || regexp_replace(replace(type::regtype::text, 'anycompatible', 'jsonb'), 'array$', '[]'), ', ')
+      from unnest(proargtypes) as type
+    ) as arguments (nulls)
+    where pronamespace = 'trunkline'::regnamespace and not starts_with(proname, '_')
+    order by oid`,
+  );
+  return rows;
+}
+
+const previous = requireDefined(releases.at(-1));
+
+it.runIf(isInHistory(previous.commit))(
+  'neither replaces nor overloads a public function, on which a function or a GRANT may rely',
+  async () => {
+    const { url, pool } = upgraded;
+    const migrationsDirectory = join(await extractCommit(previous.commit), 'migrations');
+    await migrate(url, undefined, {
+      release: { ...thisRelease, version: previous.version, migrationsDirectory },
+    });
+    const released = await listRoutines();
+    const names = released.map(({ name }) => name);
+    expect(names).toContain('send_message');
+    const grants = released.map(({ grant }) => grant).join(';');
+    await pool.query(`${released.map(({ caller }) => caller).join(';')}; ${grants}`);
+
+    await migrate(url);
+    await pool.query(grants);
+    // A GRANT does not notice another overload of a function that has several already, but a call can.
+    expect((await listRoutines()).filter(({ name }) => names.includes(name))).toEqual(released);
+  },
+);
 
 it('keeps the types of the library', async () => {
   const compiler = join(packageDirectory, 'node_modules/typescript/bin/tsc');

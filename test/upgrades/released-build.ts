@@ -23,16 +23,21 @@ export function isInHistory(commit: string): boolean {
 
 export type ReleasedBuild = CompiledServer & { library: typeof Library };
 
-/** Bundles the server and the library of a commit against the dependencies installed now, by default for one test. */
-export async function buildCommit(
-  commit: string,
-  afterwards?: Parameters<typeof temporaryDirectory>[0],
-): Promise<ReleasedBuild> {
+type Afterwards = Parameters<typeof temporaryDirectory>[0];
+
+/** Returns a directory with the sources of a commit, which by default lasts for one test. */
+export async function extractCommit(commit: string, afterwards?: Afterwards): Promise<string> {
   const root = await temporaryDirectory(afterwards);
   const archive = join(root, 'sources.tar');
   const paths = ['src', 'migrations', 'package.json', 'tsconfig.json'];
   await run('git', ['archive', '--output', archive, commit, ...paths], { cwd: packageDirectory });
   await run('tar', ['-xf', archive], { cwd: root });
+  return root;
+}
+
+/** Bundles the server and the library of a commit against the dependencies installed now. */
+export async function buildCommit(commit: string, afterwards?: Afterwards): Promise<ReleasedBuild> {
+  const root = await extractCommit(commit, afterwards);
   await symlink(join(packageDirectory, 'node_modules'), join(root, 'node_modules'));
   const input = { main: 'src/main.ts', command: 'src/cli/main.ts', library: 'src/client/index.ts' };
   await build({
