@@ -15,3 +15,13 @@ export async function addBacklog(pool: Pool): Promise<void> {
     select from generate_series(1, 2), trunkline.send_message_batch('backlog', array_fill(repeat('x', 900), '{1000}'))`,
   );
 }
+
+export async function listIndexes(pool: Pool): Promise<unknown[]> {
+  const { rows } = await pool.query(
+    `select pg_get_indexdef(indexrelid) as definition, indisvalid
+    from pg_index join pg_class on oid = indrelid
+    where relnamespace = 'trunkline'::regnamespace
+    order by definition`,
+  );
+  return rows;
+}

@@ -1,6 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
+import { type Migration, readMigrations } from '../../src/postgres/migrate/numbered-migrations.ts';
 import { thisRelease } from '../../src/postgres/migrate/release.ts';
 
 /** What the installer relies on; docs/internals/schema-changes.md has the reasons. */
@@ -52,6 +53,36 @@ it('leaves lock timeouts to the installer in every migration', () => {
   const isWrong = ({ file, text }: (typeof files)[number]) =>
     !file.includes('/') && text.includes('lock_timeout');
   expect(filesThat(isWrong)).toEqual([]);
+});
+
+it('indexes an existing table only in ways that the migrator can build ahead', async () => {
+  const migrations = await readMigrations(thisRelease.migrationsDirectory);
+  const buildsUnderLock = ({ text }: Migration) =>
+    text
+      .replace(/--.*/g, '')
+      .split(';')
+      .some((statement) => {
+        const [, table] =
+          /^\s*create (?:unique )?index (?!if not exists).*?\bon trunkline\.(\w+)/s.exec(
+            statement,
+          ) ??
+          /alter table trunkline\.(\w+).*\b(?:primary key|unique)(?! using index)/s.exec(
+            statement,
+          ) ??
+          [];
+        return table && table !== 'queues' && !text.includes(`table trunkline.${table} (`);
+      });
+  expect(migrations.filter(buildsUnderLock).map(({ name }) => name)).toEqual([
+    '0030_schedule_versions',
+  ]);
+  // An index that replaces one of the same name could not be built while that one exists.
+  const names = migrations.flatMap(({ indexes }) => indexes.map(({ name }) => name));
+  const created = migrations.flatMap(
+    ({ text }) => text.match(/(?<=index (if not exists )?)\w+(?=\s+on )/g) ?? [],
+  );
+  expect(created.filter((name) => names.includes(name))).toEqual(
+    [...new Set(created)].filter((name) => names.includes(name)),
+  );
 });
 
 it('selects from a sequence only where a value that is 32 too high does no harm', () => {

@@ -3,9 +3,14 @@ import { version } from '../../src/config/package.ts';
 import { isOfLaterVersion } from '../../src/postgres/migrate/installed-schema.ts';
 import { migrate } from '../../src/postgres/migrate/migrate.ts';
 import { thisRelease } from '../../src/postgres/migrate/release.ts';
-import { startServerProcess, useCompiledServer } from '../support/compiled-server.ts';
+import {
+  runServerProcess,
+  startServerProcess,
+  useCompiledServer,
+} from '../support/compiled-server.ts';
 import { useDatabase } from '../support/database.ts';
 import { useServer } from '../support/server.ts';
+import { readFixture, restore } from './format-3/fixture.ts';
 import { makeRelease } from './made-up-release.ts';
 
 const database = useDatabase();
@@ -89,5 +94,19 @@ describe('On a schema of a later version that does not work with this one', () =
     await expect(migrate(database.url)).rejects.toThrow(
       `The database's schema is newer than this Trunkline ${version}: it was migrated by 99.2.0 and does not support servers before 99.1.0.`,
     );
+  });
+});
+
+describe('On a schema from before the oldest supported server', () => {
+  const old = useDatabase({ isMigrated: false });
+
+  it('does not start a server, and asks for the command instead of migrating', async () => {
+    await restore(old.url, readFixture(0).dump);
+    expect(await runServerProcess(compiled, { DATABASE_URL: old.url })).toEqual({
+      exitCode: 1,
+      output: expect.stringMatching(/Trunkline 0\.3\.0.*Stop all old servers.*`trunkline migrate`/),
+    });
+    const { rows } = await old.pool.query('select version from trunkline.schema_version');
+    expect(rows).toEqual([{ version: '0.3.0' }]);
   });
 });
