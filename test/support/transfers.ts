@@ -122,28 +122,32 @@ export async function moveQueue(
   return onlyItem(made).id;
 }
 
-/**
- * Ends the move of a queue that has left nothing in the old place.
- *
- * @param last a transfer from its detour, and whether that is in the old place; by default the last one, which is
- */
-export async function finishMove(
-  target: Connection,
-  queueId: string,
-  last?: { id: string; isStored: boolean },
-): Promise<boolean> {
+/** Ends the move of a queue that has left nothing in the old place. */
+export async function finishMove(target: Connection, queueId: string): Promise<boolean> {
   const { rows } = await target.query(
-    `select trunkline._finish_move(
-      account_id, name, moves_from, 0, coalesce($2, trunkline._last_transfer_of_detour(account_id, name)), $3
-    ) as is_over
-    from trunkline.queues
-    where id = $1`,
-    [queueId, last?.id, last?.isStored ?? true],
+    'select trunkline._complete_move(id, xmin, 0) as is_over from trunkline.queues where id = $1',
+    [queueId],
   );
   return onlyItem(rows).is_over;
 }
 
 /** Brings what is left on the next detour to its queue, and removes it if that is possible. */
 export async function endDetour(target: Connection): Promise<void> {
-  await target.query('select trunkline._end_detour(0, 100)');
+  await target.query(
+    `select trunkline._drain_detour(min(id), 100) from trunkline.queues where forwards_to = ''`,
+  );
+}
+
+/** Creates a forwarding queue whose home is in `database`, unless the name is taken. */
+export async function createRoute(
+  connection: Connection,
+  name: string,
+  database: string,
+): Promise<void> {
+  await connection.query(
+    `select trunkline._set_route(null, null, $2, trunkline._parse_queue_attributes('{}', is_fifo)
+      || jsonb_build_object('account_id', '000000000000', 'name', $1::text, 'is_fifo', is_fifo))
+    from (select $1 like '%.fifo') as kind (is_fifo)`,
+    [name, database],
+  );
 }

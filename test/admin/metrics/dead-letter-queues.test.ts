@@ -3,13 +3,14 @@ import { QueueMetrics } from '../../../src/admin/metrics/queue-metrics.ts';
 import { StatementRunner } from '../../../src/postgres/statements/statement.ts';
 import { foldAllCountDeltas } from '../../support/background-work.ts';
 import { useDatabase } from '../../support/database.ts';
+import { createRoute } from '../../support/transfers.ts';
 
 const { pool } = useDatabase();
 
 it('marks the targets of redrive policies, whatever their names and databases', async () => {
+  await createRoute(pool, 'elsewhere', 'other');
   await pool.query(`
     select trunkline.create_queue(name) from unnest(array['failed', 'deadlines']) as name;
-    select trunkline._create_forwarding_queue('000000000000', 'elsewhere', '{}', 'other');
     select trunkline.create_queue('to-' || name, jsonb_build_object('RedrivePolicy', json_build_object(
       'deadLetterTargetArn', 'arn:aws:sqs:us-east-1:000000000000:' || name, 'maxReceiveCount', 1
     )::text)) from unnest(array['failed', 'elsewhere']) as name;

@@ -28,11 +28,11 @@ describe.skipIf(!hasPgBouncer)('Behind PgBouncer with one connection', () => {
   });
 });
 
-describe.runIf(isInHistory('506a00f'))('Beside the migrator of 0.3.0', () => {
+describe.runIf(isInHistory('a432ec7'))('Beside the migrator of 0.5.1', () => {
   const database = useDatabase({ isMigrated: false });
 
   it('waits until that has finished, and then upgrades its schema', async () => {
-    const released = await buildCommit('506a00f');
+    const released = await buildCommit('a432ec7');
     // Pauses whichever migrator creates the schema, until the table gate has a row.
     await database.pool.query(
       `create table public.gate ();
@@ -57,7 +57,7 @@ describe.runIf(isInHistory('506a00f'))('Beside the migrator of 0.3.0', () => {
     await current;
     expect(await old).toMatchObject({
       exitCode: 0,
-      errors: expect.stringContaining('of Trunkline 0.3.0'),
+      errors: expect.stringContaining('of Trunkline 0.5.1'),
     });
     expect(await query(database.url, 'select version from trunkline.schema_version')).toEqual([
       [version],

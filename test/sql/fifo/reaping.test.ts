@@ -85,19 +85,6 @@ describe('Expired messages of a FIFO queue', () => {
     expect(rows).toEqual([{ changed: ['missing'], deleted: ['stale'] }]);
   });
 
-  it('reports a stale handle as missing to servers of earlier releases', async () => {
-    const queueId = await createFifoQueue(pool);
-    await send(pool, queueId, 'g', 'late');
-    const [late] = await receive(pool, queueId, { visibilityTimeoutSeconds: 0 });
-    const { rows } = await pool.query(
-      `select trunkline._set_fifo_visibility(queue, $2, '{9}') as current,
-        trunkline._change_fifo_visibility(queue, $2, '{9}') as previous
-      from trunkline._require_queue($1) as queue`,
-      [queueId, [late?.receiptHandle]],
-    );
-    expect(rows).toEqual([{ current: ['stale'], previous: ['missing'] }]);
-  });
-
   it('does not return expired messages to a repeated receive', async () => {
     const queueId = await createFifoQueue(pool, { message_retention_seconds: 60 });
     await send(pool, queueId, 'g', 'expired', { now: start });

@@ -5,6 +5,7 @@ import * as fifo from '../../support/fifo-calls.ts';
 import { runTasks, startTask } from '../../support/move-tasks.ts';
 import { type Connection, openParty } from '../../support/sessions.ts';
 import {
+  createRoute,
   endDetour,
   finishMove,
   moveQueue,
@@ -108,23 +109,14 @@ it.each([
   expect(await storedIn(target, detour)).toMatchObject([{ body: '1' }]);
 });
 
-it.each([
-  { what: 'has arrived in the old place', isStored: true },
-  { what: 'has not left', isStored: false },
-])('ends when the last transfer $what', async ({ isStored }) => {
+it('ends when the last transfer has arrived in the old place', async () => {
   const { from, to, name, detour } = await createMoved();
   await send(target, name, '1');
-  const last = requireDefined(await nextTransfer(target, detour));
-  if (isStored) {
-    expect(await storeTransfer(source, last, undefined, otherDatabase)).toBe('stored');
-  }
+  await transferAll(target, source, detour, { from: otherDatabase });
   await closeOldPlace(from);
-  const outcome = isStored ? 'stored' : 'busy';
-  expect(await storeTransfer(source, last, undefined, otherDatabase)).toBe(outcome);
   await send(target, name, '2');
 
-  expect(await finishMove(target, to, { id: from.padStart(32, '0'), isStored })).toBe(false);
-  expect(await finishMove(target, to, { id: last.id, isStored })).toBe(true);
+  expect(await finishMove(target, to)).toBe(true);
   await send(target, name, '3');
   await endDetour(target);
   expect(await hasDetour(to)).toBe(false);
@@ -164,10 +156,7 @@ it('fails a transaction under repeatable read that still sees a forwarding queue
   const from = await fifo.createFifoQueue(source);
   const { rows } = await source.query('select name from trunkline.queues where id = $1', [from]);
   const { name } = requireDefined(rows[0]);
-  await target.query(
-    `select trunkline._create_forwarding_queue('000000000000', $1, '{"FifoQueue": "true"}', 'main')`,
-    [name],
-  );
+  await createRoute(target, name, 'main');
   const party = await openParty(targetDatabase);
   await party.begin('repeatable read');
   await party.client.query('select from trunkline.queues');

@@ -6,6 +6,7 @@ import { releaseMessages } from '../../support/repair-calls.ts';
 import { openParty } from '../../support/sessions.ts';
 import * as standard from '../../support/standard-calls.ts';
 import {
+  createRoute,
   endDetour,
   finishMove,
   moveQueue,
@@ -113,7 +114,7 @@ it('keeps order and deduplication of a FIFO queue until all servers send to the 
   expect(await endMove(from, after(301))).toBe(false);
   await nextTransfer(source, from, { now: after(301), stored: transfer });
   expect(await endMove(from, after(301))).toBe(true);
-  await source.query('select trunkline._forget_move($1)', [from]);
+  await source.query('delete from trunkline.queue_moves where queue_id = $1', [from]);
   await expect(sendThrough(from, '5', after(301))).rejects.toMatchObject({ code: 'TQ001' });
 });
 
@@ -145,17 +146,13 @@ it('stays a queue that moves here while somebody wants it to forward', async () 
     [from, otherDatabase],
   );
   const { name, queue } = requireDefined(rows[0]);
-  const forward = () =>
-    target.query(`select trunkline._create_forwarding_queue('000000000000', $1, $2, 'main')`, [
-      name,
-      '{"DelaySeconds": "0"}',
-    ]);
+  const forward = () => createRoute(target, name, 'main');
   await forward();
   const party = await openParty(targetDatabase);
   await party.begin();
   await party.client.query(`select trunkline._take_over_queue($1, 'main')`, [queue]);
   const forwarding = Promise.allSettled([forward()]);
-  await untilStatementsWait(target, '_create_forwarding_queue');
+  await untilStatementsWait(target, '_set_route');
   await party.commit();
   await forwarding;
   const { rows: moved } = await target.query(

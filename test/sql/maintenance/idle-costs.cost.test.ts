@@ -28,8 +28,6 @@ const services = {
     (select max(id) from trunkline.queues)
   )`,
   'forgetting statistics': 'trunkline._reap_statistics(2000)',
-  'finding changed queues':
-    'trunkline._changed_queues((select horizon_delta_id from trunkline.commit_horizon), 1000)',
 };
 
 const lookForTransfers = 'trunkline._queues_to_forward()';
