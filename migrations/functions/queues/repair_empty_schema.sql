@@ -9,7 +9,7 @@ language plpgsql
 set search_path = pg_catalog, pg_temp
 as $$
 begin
-  if exists (select from trunkline.settings) and exists (select from trunkline.commit_horizon)
+  if exists (select from trunkline.settings) and (select max(version) from trunkline.commit_horizon) is not null
     or not pg_has_role(trunkline._caller(), current_user, 'usage')
     or exists (select from trunkline.queues)
     or exists (select from trunkline.topics)
