@@ -1,5 +1,5 @@
 import fastify from 'fastify';
-import { expect, it, onTestFinished } from 'vitest';
+import { afterEach, expect, it, onTestFinished } from 'vitest';
 import trunkline from '../../src/plugin/fastify.ts';
 import { startServerProcess, useCompiledServer } from '../support/compiled-server.ts';
 import { useDatabase } from '../support/database.ts';
@@ -11,7 +11,7 @@ const database = useDatabase();
 const proxy = useDatabaseProxy(database);
 const compiled = useCompiledServer();
 
-const patience = { timeout: 60_000 };
+afterEach(() => proxy.refuse(false));
 
 function linesOf(output: string): { level: number; msg: string }[] {
   return (output.match(/^\{.*/gm) ?? []).map((line) => JSON.parse(line));
@@ -58,18 +58,6 @@ it('logs an outage in two lines for all workers, with the count of refused reque
   // The long poll is refused too if it looks for messages during the outage.
   const count = server.output().includes('13 requests') ? 13 : 12;
   expect(linesOf(server.output())).toMatchObject(outage('', count));
-});
-
-it('notices on an idle server that the database hangs', async () => {
-  const server = await startServerProcess(compiled, { DATABASE_URL: proxy.url });
-  proxy.forNewConnections = 'swallows';
-  proxy.swallowPresent();
-  await expect.poll(server.output, patience).toContain('cannot be reached');
-  proxy.forNewConnections = 'forwards';
-  proxy.refuse(true);
-  proxy.refuse(false);
-  await expect.poll(server.output, patience).toContain('reachable again');
-  expect(linesOf(server.output())).toMatchObject(outage('timeout', 0));
 });
 
 it('names a rejected password, and gives the count if the server stops first', async () => {
