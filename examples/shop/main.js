@@ -1,9 +1,9 @@
-import pg from 'pg';
 import { Consumer, Trunkline } from 'trunkline';
 import { applyQueues, migrate } from 'trunkline/migrate';
+import { databaseUrl, openPool } from './database.js';
 import { createTables, payOrder, placeOrder, queuesFile, workers } from './shop.js';
 
-const url = process.env.DATABASE_URL;
+const url = databaseUrl();
 const [command, first, second] = process.argv.slice(2);
 const argumentCounts = { work: 0, order: 2, pay: 1 };
 if (!url || argumentCounts[command] !== process.argv.length - 3) {
@@ -12,10 +12,26 @@ if (!url || argumentCounts[command] !== process.argv.length - 3) {
 }
 
 const print = (line) => process.stdout.write(`${line}\n`);
-const pool = new pg.Pool({ connectionString: url, connectionTimeoutMillis: 10_000 });
-// Without a listener, the process exits when the database closes an idle connection.
-pool.on('error', (error) => print(`Idle connection lost: ${error.message}`));
+const pool = openPool();
 const trunkline = new Trunkline(pool);
+
+/** Posts a mail to the service at MAIL_URL, or else prints it. */
+async function sendMail(mail, signal) {
+  if (!process.env.MAIL_URL) {
+    print(`Mail to ${mail.to}: ${mail.text}`);
+    return;
+  }
+  const response = await fetch(process.env.MAIL_URL, {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body: JSON.stringify(mail),
+    signal,
+  });
+  await response.body?.cancel();
+  if (!response.ok) {
+    throw new Error(`The mail service responded with ${response.status}.`);
+  }
+}
 
 await migrate(url);
 await applyQueues(url, queuesFile);
@@ -27,12 +43,9 @@ if (command === 'order') {
   await payOrder(trunkline, Number(first));
   print(`Paid order ${first}.`);
 } else {
-  const sendMail = async ({ to, text }) => print(`Mail to ${to}: ${text}`);
   await Promise.all(
     Object.values(workers(trunkline, sendMail)).map((options) =>
-      new Consumer({ ...options, stopOnSignals: ['SIGINT', 'SIGTERM'] })
-        .on('failed', ({ messageId }, error) => print(`${messageId} failed: ${error.message}`))
-        .run(),
+      new Consumer({ ...options, stopOnSignals: ['SIGINT', 'SIGTERM'] }).run(),
     ),
   );
 }

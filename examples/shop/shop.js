@@ -74,7 +74,10 @@ export function workers(trunkline, sendMail) {
       }),
     },
     // The queue's limits apply to all processes together.
-    mail: { source: source('mail'), handler: mail.handler(({ value }) => sendMail(value)) },
+    mail: {
+      source: source('mail'),
+      handler: mail.handler(({ value }, { signal }) => sendMail(value, signal)),
+    },
     totals: {
       source: source('totals'),
       transactionalHandler: totals.handler(async ({ value }, client) => {
