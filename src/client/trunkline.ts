@@ -417,7 +417,8 @@ export class Trunkline<Database extends DatabaseLike = DatabaseLike> extends Sch
   /**
    * Runs work in a transaction of the database that the library was constructed with. It commits when the work resolves
    * and rolls back when it rejects, or when one of its statements had failed. The second argument of the work is the
-   * same transaction as an executor, for databases that need an adapter. On a `pg` Pool, a rollback closes the connection.
+   * same transaction as an executor, for databases that need an adapter. On a `pg` Pool, a rollback closes the
+   * connection.
    */
   async transaction<Result>(
     work: (transaction: TransactionOf<Database>, executor: Executor) => Promise<Result>,

@@ -123,6 +123,36 @@ describe('When the database is down as handlers end', () => {
   });
 });
 
+it('takes a retry that finds nothing for a success, if only the response was lost', async () => {
+  const queueName = await openWithAttempts(5);
+  await send(queueName, ['good', 'dead', 'bad']);
+  const source = new DatabaseSource(trunkline, queueName);
+  for (const name of ['delete', 'deadLetter', 'fail'] as const) {
+    const original = source[name].bind(source);
+    vi.spyOn(source, name).mockImplementationOnce(async (...values: unknown[]) => {
+      await Reflect.apply(original, source, values);
+      throw new Error('Connection terminated unexpectedly');
+    });
+  }
+  const { consumer, history } = startConsumer({
+    source,
+    backoff: () => 3_600,
+    async handler({ body }) {
+      if (body !== 'good') {
+        throw body === 'dead' ? new DeadLetterError('No') : new Error('No');
+      }
+    },
+  });
+  await expect.poll(() => history).toContain('failed bad');
+  await consumer.stop({ timeoutMs: 60_000 });
+  expect(history.toSorted()).toEqual([
+    'deadLettered dead',
+    'deleted good',
+    'failed bad',
+    'handled good',
+  ]);
+});
+
 it('retries a delete over HTTP, but not the change of a visibility timeout', async () => {
   const queueName = await openQueue();
   await send(queueName, ['good', 'bad']);

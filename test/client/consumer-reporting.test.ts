@@ -120,6 +120,36 @@ describe('Without listeners', () => {
       ]);
   });
 
+  it('a stop names the handled message that an outage keeps it from deleting', async () => {
+    const queueName = await openQueue();
+    const { messageId } = await trunkline.sendMessage({ queueName, messageBody: 'done' });
+    const source = new DatabaseSource(trunkline, queueName);
+    vi.spyOn(source, 'delete').mockRejectedValue(new Error('connect ECONNREFUSED'));
+    const { consumer, lines } = startWithoutListeners({ source, handler: async () => {} });
+    await expect.poll(() => lines.join()).toContain('ECONNREFUSED');
+    await consumer.stop({ timeoutMs: 0 });
+    expect(lines.at(-1)).toContain(
+      `${messageId} of the queue ${queueName} was handled, but may be handled again`,
+    );
+  });
+
+  it('the place of a wrapped error is printed, but not again for each retry', async () => {
+    const queueName = await openWithAttempts(3);
+    await send(queueName, ['order']);
+    const findCustomer = () => new TypeError('No customer');
+    const { lines } = startWithoutListeners({
+      source: new DatabaseSource(trunkline, queueName),
+      handler: () => Promise.reject(new Error('No order', { cause: findCustomer() })),
+    });
+    await expect.poll(() => lines).toHaveLength(4);
+    expect(lines.map((line) => line.includes('at findCustomer'))).toEqual([
+      true,
+      false,
+      false,
+      false,
+    ]);
+  });
+
   it('deploys that interrupt a long job are printed, and use none of its attempts', async () => {
     const queueName = await openWithAttempts(3);
     await send(queueName, ['long']);

@@ -1,31 +1,34 @@
 import { AsyncResource } from 'node:async_hooks';
 import { pause } from '../waits.ts';
 import type { Calls } from './calls.ts';
+import type { Reporter } from './reporter.ts';
 import type { MinimalSource, TransactionPermits } from './source.ts';
 
 const intervalMs = 1_000;
 const maxPingTimeoutMs = 5_000;
-/** How long a pool must have had no free connection before that is reported. */
-const exhaustedAfterMs = 3_000;
+/** How long a pool has no free connection before that is reported. Plain handlers often queue for it by design. */
+const exhaustedAfterMs = { transactional: 3_000, other: 10_000 };
 
 const poolAdvice =
-  'The connection pool is exhausted: statements have been waiting for seconds, and no connection has become free. ' +
-  'Each transactional handler holds one, so handlers that also query the pool can block each other forever. ' +
-  "Use the handler's transaction for those queries, lower concurrency, or enlarge the pool.";
+  'The connection pool is exhausted, unless the database is hanging: a statement has been waiting for seconds. ' +
+  'Handlers that query the pool while they hold a transaction can block each other forever. ' +
+  'Run those queries in the transaction, lower concurrency, or enlarge the pool.';
 
 /** What a session knows about its ability to do work. */
 export class Health {
   /** Whether the latest receive, heartbeat or ping to end got a response. */
-  isReachable = false;
+  #isReachable = false;
   readonly #source: MinimalSource;
   readonly #calls: Calls;
+  readonly #reporter: Reporter;
   readonly #stopping: AbortSignal;
   /** A check may come from inside a transaction, which MikroORM and Sequelize would then use for every ping. */
   readonly #startPinging = AsyncResource.bind(() => this.#ping());
   #isPoolExhausted = false;
   #pinging: Promise<void> | undefined;
 
-  constructor(source: MinimalSource, calls: Calls, stopping: AbortSignal) {
+  constructor(source: MinimalSource, calls: Calls, reporter: Reporter, stopping: AbortSignal) {
+    this.#reporter = reporter;
     this.#source = source;
     this.#calls = calls;
     this.#stopping = stopping;
@@ -34,17 +37,27 @@ export class Health {
   /** A busy consumer makes few calls, so the first check starts pings. Programs that never check pay nothing. */
   check(): boolean {
     this.#pinging ??= this.#startPinging();
-    return this.isReachable && !this.#isPoolExhausted && this.#calls.unanswered === 0;
+    return (
+      this.#isReachable &&
+      !this.#reporter.isReceiveFailing &&
+      !this.#isPoolExhausted &&
+      this.#calls.unanswered === 0
+    );
+  }
+
+  noteReceive(): void {
+    this.#reporter.noteReceive();
+    this.#noteResponse();
   }
 
   /** Takes the result of a call as the latest evidence of whether the source can be reached. */
   async observe<Result>(call: Promise<Result>): Promise<Result> {
     try {
       const result = await call;
-      this.isReachable = true;
+      this.#noteResponse();
       return result;
     } catch (error) {
-      this.isReachable = false;
+      this.#isReachable = false;
       throw error;
     }
   }
@@ -53,19 +66,22 @@ export class Health {
   async watchPool(
     transactions: TransactionPermits,
     handlers: ReadonlySet<{ isRunning: boolean }>,
-    onError: (error: Error) => void,
+    isTransactional: boolean,
   ): Promise<void> {
+    const durationMs = exhaustedAfterMs[isTransactional ? 'transactional' : 'other'];
     const stopping = this.#stopping;
     while (!stopping.aborted) {
       const earlier = [...handlers];
       await pause(intervalMs, stopping);
       const isStuck = (): boolean => !stopping.aborted && earlier.some((each) => each.isRunning);
       const isExhausted =
-        isStuck() &&
-        (await transactions.isExhausted?.(exhaustedAfterMs, stopping)) === true &&
-        isStuck();
+        isStuck() && (await transactions.isExhausted?.(durationMs, stopping)) === true && isStuck();
       if (isExhausted && !this.#isPoolExhausted) {
-        onError(new Error(poolAdvice));
+        this.#reporter.error(
+          new Error(poolAdvice),
+          isTransactional ? 'transaction' : 'handler',
+          false,
+        );
       }
       this.#isPoolExhausted = isExhausted;
     }
@@ -74,6 +90,11 @@ export class Health {
   /** Resolves when the last ping of a stopped session has ended. */
   async settle(): Promise<void> {
     await this.#pinging;
+  }
+
+  #noteResponse(): void {
+    this.#isReachable = true;
+    this.#reporter.noteResponse();
   }
 
   async #ping(): Promise<void> {

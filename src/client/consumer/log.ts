@@ -2,7 +2,7 @@ import { describeError } from '../describe-error.ts';
 import type { Message } from '../message.ts';
 
 const linesPerMinute = 10;
-const minuteMs = 60_000;
+export const minuteMs = 60_000;
 const maxReasonLength = 300;
 /** A shorter body, such as a number, would match unrelated parts of an error. */
 const minRedactedLength = 8;
@@ -11,9 +11,7 @@ const minRedactedLength = 8;
 export class LimitedLog {
   readonly #what: () => string;
   readonly #write: (line: string) => void;
-  readonly #topics = new Set<string>();
-  #written = 0;
-  #skipped = 0;
+  #count = 0;
   #timer: NodeJS.Timeout | undefined;
 
   constructor(what: () => string, write: (line: string) => void) {
@@ -21,29 +19,23 @@ export class LimitedLog {
     this.#write = write;
   }
 
-  /** @param topic makes this the only line of the minute with that topic */
-  write(toLine: () => string, topic?: string): void {
+  /** Returns whether the line was within the limit. */
+  write(toLine: () => string): boolean {
     this.#timer ??= setTimeout(() => this.flush(), minuteMs).unref();
-    if (this.#written === linesPerMinute || (topic !== undefined && this.#topics.has(topic))) {
-      this.#skipped += 1;
-      return;
+    this.#count += 1;
+    if (this.#count <= linesPerMinute) {
+      this.#write(toLine());
     }
-    this.#written += 1;
-    if (topic !== undefined) {
-      this.#topics.add(topic);
-    }
-    this.#write(toLine());
+    return this.#count <= linesPerMinute;
   }
 
   flush(): void {
-    if (this.#skipped > 0) {
-      this.#write(`${this.#skipped} more ${this.#what()} were not printed.`);
+    if (this.#count > linesPerMinute) {
+      this.#write(`${this.#count - linesPerMinute} more ${this.#what()} were not printed.`);
     }
     clearTimeout(this.#timer);
     this.#timer = undefined;
-    this.#topics.clear();
-    this.#written = 0;
-    this.#skipped = 0;
+    this.#count = 0;
   }
 }
 
@@ -70,21 +62,26 @@ export function reasonOf(error: unknown, message?: Message): string {
   return text.replace(/\p{Cc}+/gu, ' ').slice(0, maxReasonLength);
 }
 
-/** Returns the lines of an error's stack trace that lead from the handler to the place where it was thrown. */
+/** Returns the stack frames between the handler and where an error or its cause was thrown, each on a new line. */
 export function framesOf(error: unknown): string {
   try {
-    const { stack, message } = Object(error);
-    // The message is left out whole, because it may quote the body, and with it something that looks like a frame.
-    const lines = String(stack).replace(message, '').split('\n');
-    const frames = lines.slice(lines.findLastIndex((line) => !/^ +at /.test(line)) + 1);
-    const ownAt = frames.findIndex((frame) => /at (async )?(\w*HandlerCall\.|#call )/.test(frame));
-    return (ownAt < 0 ? frames : frames.slice(0, ownAt))
-      .filter((frame) => !/[ (]node:|[/\\]client[/\\]consumer[/\\]/.test(frame))
-      .map((frame) => `\n${frame}`)
-      .join('');
+    const { cause } = Object(error);
+    const frames = [Object(cause).cause, cause, error].flatMap(handlerFramesOf);
+    return ['', ...new Set(frames)].join('\n');
   } catch {
     return '';
   }
+}
+
+function handlerFramesOf(error: unknown): string[] {
+  const { stack, message } = Object(error);
+  // The message is left out whole, because it may quote the body, and with it something that looks like a frame.
+  const lines = String(stack).replace(message, '').split('\n');
+  const frames = lines.slice(lines.findLastIndex((line) => !/^ +at /.test(line)) + 1);
+  const ownAt = frames.findIndex((frame) => /at (async )?(\w*HandlerCall\.|#call )/.test(frame));
+  return (ownAt < 0 ? frames : frames.slice(0, ownAt)).filter(
+    (frame) => !/[ (]node:|[/\\]client[/\\]consumer[/\\]/.test(frame),
+  );
 }
 
 export function describeDuration(durationMs: number): string {

@@ -50,7 +50,9 @@ export class Outcomes {
     const { message } = delivery;
     this.#reporter.tell('handled', message, { durationMs });
     try {
-      const isDeleted = this.#settings.isTransactional || (await this.#deletions.delete(message));
+      const wasOwnCall = this.#watchForLostResponse(delivery);
+      const isDeleted =
+        this.#settings.isTransactional || (await this.#deletions.delete(message)) || wasOwnCall();
       if (isDeleted) {
         this.#reporter.tell('deleted', message);
       } else {
@@ -58,14 +60,14 @@ export class Outcomes {
       }
       return isDeleted;
     } catch (error) {
-      this.#reporter.error(error, 'delete');
+      this.#reporter.undeleted(message, error);
       return false;
     } finally {
       this.#heartbeat.remove([delivery]);
     }
   }
 
-  /** @param stoppedAfterMs the running time, if a stop has aborted the handlers. An error is then not the message's fault. */
+  /** @param stoppedAfterMs the running time, if a stop has aborted the handler, whose error then uses no attempt */
   async fail(failures: ReadonlyMap<Delivery, unknown>, stoppedAfterMs?: number): Promise<void> {
     const interrupted: Delivery[] = [];
     // One at a time, so that a failed batch does not take every connection of the application's pool.
@@ -74,7 +76,7 @@ export class Outcomes {
       const { message } = delivery;
       const error = unwrapFailure(thrown);
       const isMoved =
-        error instanceof DeadLetterError ? await this.#deadLetter(message, error) : undefined;
+        error instanceof DeadLetterError ? await this.#deadLetter(delivery, error) : undefined;
       if (isMoved) {
         continue;
       }
@@ -152,8 +154,9 @@ export class Outcomes {
     const seconds = await this.#allowedDelay(delivery, this.#backoffSeconds(message, error));
     // After the call, the next attempt could begin before this event.
     this.#reporter.failed(message, error, seconds);
+    const wasOwnCall = this.#watchForLostResponse(delivery);
     const outcome = await this.#failAtSource(message, error, seconds);
-    if (outcome === 'stale') {
+    if (outcome === 'stale' && !wasOwnCall()) {
       this.#reporter.stale(message);
     } else if (outcome === 'dead_lettered') {
       const reason = new DeadLetterError('The last attempt failed.', { cause: error });
@@ -235,20 +238,32 @@ export class Outcomes {
   }
 
   /** Returns false when the message was no longer the consumer's, and undefined when it could not be moved. */
-  async #deadLetter(message: Message, error: DeadLetterError): Promise<boolean | undefined> {
+  async #deadLetter(delivery: Delivery, error: DeadLetterError): Promise<boolean | undefined> {
+    const { message } = delivery;
+    const wasOwnCall = this.#watchForLostResponse(delivery);
     try {
-      const isMoved = await this.#callFenced(
+      const result = await this.#callFenced(
         'dead-letter',
         async (call) => await this.#source.deadLetter?.(message, error.message, call),
       );
+      const isMoved = result === false ? wasOwnCall() : result;
       if (isMoved) {
         this.#reporter.deadLettered(message, error);
       }
       return isMoved;
     } catch (failure) {
-      this.#reporter.error(failure, 'dead-letter');
+      this.#reporter.error(failure, 'dead-letter', false);
       return undefined;
     }
+  }
+
+  /**
+   * Returns a test for a retry that finds its message gone. If no other receive can have had the message yet, an
+   * earlier attempt took effect and only its response was lost.
+   */
+  #watchForLostResponse({ hiddenUntilMs }: Delivery): () => boolean {
+    const { failures } = this.#calls;
+    return () => this.#calls.failures > failures && performance.now() < hiddenUntilMs;
   }
 
   /** Only a database checks the receipt handle. Elsewhere, a retry could hit the next receive of the message. */

@@ -56,7 +56,7 @@ export class Planner {
     const most = isAdaptive ? Math.min(maxAdaptiveCount, source.receiveLimit) : least;
     this.#counts = { least, most };
     this.#maxCount = least;
-    // Only an exchange reports during a long poll. Elsewhere, a first short poll shows at once that the source responds.
+    // Only an exchange reports during a long poll. Otherwise, a first short poll shows that the source responds.
     this.#parallel = canExchange ? 0 : 1;
     this.#mayOverlap = !isBatched && !canExchange;
     this.#maxParallel = this.#mayOverlap ? (source.parallelReceives ?? 1) : 1;

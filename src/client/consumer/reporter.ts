@@ -3,25 +3,26 @@ import { ReceiptHandleExpiredError } from '../error.ts';
 import type { Message } from '../message.ts';
 import { type DeadLetterError, HandlerAbortedError, NotStartedError } from './errors.ts';
 import type { ConsumerEvents, FailedCall } from './events.ts';
-import { describeDuration, framesOf, LimitedLog, print, reasonOf } from './log.ts';
+import { describeDuration, framesOf, LimitedLog, minuteMs, print, reasonOf } from './log.ts';
 import { isRefusal } from './refusal.ts';
 
-/** An outage makes all of these fail again and again, with a series of errors that say the same. */
-const callsToSource: readonly FailedCall[] = [
-  'receive',
-  'heartbeat',
-  'delete',
-  'release',
-  'maintenance',
-];
+/** An outage makes every call fail again and again, so it gets one line a minute and one at its end. */
+interface Outage {
+  sinceMs: number;
+  errors: number;
+  printedAtMs?: number;
+}
 
 /** Emits a consumer's events. A failure that no listener takes goes to standard error instead. */
 export class Reporter {
   lastReceiveAt: Date | undefined;
+  isReceiveFailing = false;
   readonly #events: EventEmitter<ConsumerEvents>;
   readonly #source: { readonly queueName?: string };
   readonly #visibilityTimeout: number;
-  #failingSinceMs: number | undefined;
+  #outage: Outage | undefined;
+  /** The message and frames of the last printed failure, whose retries need no second stack trace. */
+  #lastTrace = '';
   // Each kind has its own limit, so that a flood of retries cannot hide a dead letter.
   readonly #failures = new LimitedLog(() => `failed messages of ${this.#queue}`, print);
   readonly #deadLetters = new LimitedLog(() => `dead letters of ${this.#queue}`, print);
@@ -57,18 +58,18 @@ export class Reporter {
     }
   }
 
-  get isReceiveFailing(): boolean {
-    return this.#failingSinceMs !== undefined;
+  noteReceive(): void {
+    this.lastReceiveAt = new Date();
+    this.isReceiveFailing = false;
   }
 
-  noteReceive(): void {
-    const sinceMs = this.#failingSinceMs;
-    this.lastReceiveAt = new Date();
-    this.#failingSinceMs = undefined;
-    if (sinceMs !== undefined && this.#events.listenerCount('error') === 0) {
-      this.#errors.write(
-        () =>
-          `The consumer of ${this.#queue} has recovered after ${describeDuration(performance.now() - sinceMs)}.`,
+  noteResponse(): void {
+    const outage = this.#outage;
+    this.#outage = undefined;
+    if (outage?.printedAtMs !== undefined) {
+      const duration = describeDuration(performance.now() - outage.sinceMs);
+      print(
+        `The consumer of ${this.#queue} has recovered after ${duration}. Failed calls: ${outage.errors}.`,
       );
     }
   }
@@ -78,7 +79,7 @@ export class Reporter {
       const { messageId, receiveCount } = message;
       this.#failures.write(
         () =>
-          `Message ${messageId} of ${this.#queue} failed on receive ${receiveCount}: ${reasonOf(error, message)}${framesOf(error)}`,
+          `Message ${messageId} of ${this.#queue} failed on receive ${receiveCount}: ${reasonOf(error, message)}${this.#newFrames(message, error)}`,
       );
     }
   }
@@ -112,7 +113,7 @@ export class Reporter {
     if (!isOnlyLoss) {
       this.#failures.write(
         () =>
-          `Message ${message.messageId} of ${this.#queue} failed after it was lost: ${reasonOf(cause, message)}${framesOf(cause)}`,
+          `Message ${message.messageId} of ${this.#queue} failed after it was lost: ${reasonOf(cause, message)}${this.#newFrames(message, cause)}`,
       );
     }
   }
@@ -134,24 +135,47 @@ export class Reporter {
     );
   }
 
-  error(error: unknown, during: FailedCall): void {
-    this.#nameMissingQueue(error);
-    if (during === 'receive') {
-      this.#failingSinceMs ??= performance.now();
+  /** A delete was given up. */
+  undeleted(message: Message, error: unknown): void {
+    if (this.#events.listenerCount('error') > 0) {
+      this.error(error, 'delete');
+    } else {
+      this.#losses.write(
+        () =>
+          `Message ${message.messageId} of ${this.#queue} was handled, but may be handled again because its delete failed: ${reasonOf(error)}`,
+      );
     }
+  }
+
+  /** @param isCall whether the error is that of a call to the source, which may be down */
+  error(
+    error: unknown,
+    during: FailedCall,
+    isCall: boolean = during !== 'handler' && during !== 'backoff',
+  ): void {
+    this.#nameMissingQueue(error);
+    this.isReceiveFailing ||= during === 'receive';
+    const toLine = (): string =>
+      `A consumer's ${during} failed for ${this.#queue}: ${reasonOf(error)}`;
     if (this.#events.listenerCount('error') > 0) {
       this.tell('error', error, { during });
+    } else if (!isCall || isRefusal(error)) {
+      this.#errors.write(toLine);
     } else {
-      this.#errors.write(
-        () => `A consumer's ${during} failed for ${this.#queue}: ${reasonOf(error)}`,
-        callsToSource.includes(during) && !isRefusal(error) ? 'outage' : undefined,
-      );
+      const nowMs = performance.now();
+      this.#outage ??= { sinceMs: nowMs, errors: 0 };
+      this.#outage.errors += 1;
+      const { printedAtMs = Number.NEGATIVE_INFINITY } = this.#outage;
+      if (nowMs - printedAtMs >= minuteMs && this.#errors.write(toLine)) {
+        this.#outage.printedAtMs = nowMs;
+      }
     }
   }
 
   /** Says how many lines were left out so far, at the end of a session. */
   flush(): void {
-    this.#failingSinceMs = undefined;
+    this.isReceiveFailing = false;
+    this.#outage = undefined;
     for (const log of [
       this.#failures,
       this.#deadLetters,
@@ -161,6 +185,13 @@ export class Reporter {
     ]) {
       log.flush();
     }
+  }
+
+  #newFrames({ messageId }: Message, error: unknown): string {
+    const frames = framesOf(error);
+    const isRepeated = this.#lastTrace === messageId + frames;
+    this.#lastTrace = messageId + frames;
+    return isRepeated ? '' : frames;
   }
 
   get #queue(): string {

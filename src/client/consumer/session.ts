@@ -103,7 +103,7 @@ export class Session<Transaction> {
       this.#endLosslessWaits();
       this.#schedule();
     });
-    const health = new Health(source, calls, signal);
+    const health = new Health(source, calls, reporter, signal);
     const heartbeatTimeoutMs = Math.min(
       calls.timeoutMs,
       Math.max(intervalMs, minHeartbeatTimeoutMs),
@@ -170,15 +170,13 @@ export class Session<Transaction> {
         reporter.error(error, 'maintenance'),
       );
     }
-    if (this.#transactions !== undefined) {
-      void health.watchPool(this.#transactions, this.#handlerCalls, (error) =>
-        reporter.error(error, 'transaction'),
-      );
+    if (source.transactions !== undefined) {
+      void health.watchPool(source.transactions, this.#handlerCalls, settings.isTransactional);
     }
   }
 
   isHealthy(): boolean {
-    return this.#health.check() && !this.#reporter.isReceiveFailing;
+    return this.#health.check();
   }
 
   #advance(): void {
@@ -249,7 +247,7 @@ export class Session<Transaction> {
       onReport: (given) => {
         report = given;
         this.#hasReported = true;
-        this.#noteReceive();
+        this.#health.noteReceive();
         this.#hasMissedOldest ||= given.hasMissedOldest === true;
         deletions = this.#deletions.resolve(deletions, given.deleted);
         if (given.hasDeadLettered) {
@@ -280,7 +278,7 @@ export class Session<Transaction> {
         isAlone: Boolean(report?.waitUntil),
       };
       this.#failures = 0;
-      this.#noteReceive();
+      this.#health.noteReceive();
       if (wait === undefined) {
         this.#prefetch.recordRoundTrip(performance.now() - requestedAtMs);
       } else if (messages.length === 0 && !result.hasMore && !wait.signal.aborted) {
@@ -486,11 +484,6 @@ export class Session<Transaction> {
         this.#advance();
       });
     }
-  }
-
-  #noteReceive(): void {
-    this.#health.isReachable = true;
-    this.#reporter.noteReceive();
   }
 
   #onSlotFree(): void {

@@ -45,6 +45,6 @@ export function onSignal(signal: NodeJS.Signals, callback: () => void): () => vo
 
 function explainSurvival(signal: NodeJS.Signals): void {
   print(
-    `The consumers have stopped on ${signal}, but the process is still running, because stopOnSignals replaces the default exit. Close your HTTP server and pools when run() resolves.`,
+    `The consumers have stopped on ${signal}, but the process is still running, because stopOnSignals replaces the default exit. Unless they are already closing, close your HTTP server and pools when run() resolves.`,
   );
 }

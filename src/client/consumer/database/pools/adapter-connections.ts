@@ -82,9 +82,9 @@ export class AdapterConnections implements Connections {
     await abortable(this.#probing, signal);
   }
 
-  /** A pool of one is meant to be full, and would fail this test beside every slow handler. */
+  /** The pool does not show who is waiting, so this queues a statement itself. A pool of one is meant to be full. */
   async isExhausted(durationMs: number, signal: AbortSignal): Promise<boolean> {
-    if (this.isSingle) {
+    if (this.isSingle || this.#open === 0) {
       return false;
     }
     this.#queued ??= call(this.#background.tracked(this.#database), statements.ping, [])

@@ -72,3 +72,32 @@ it.concurrent('reports nothing when slow handlers merely fill a pg pool', async 
   finish.open();
   await end();
 });
+
+it.concurrent('names the cause when plain handlers query the pool inside their own transactions', async ({
+  expect,
+}) => {
+  const queueName = await openQueue();
+  await send(queueName, numbered(2));
+  const pool = new Pool({ connectionString: database.url, max: 2 });
+  const trunkline = new Trunkline(pool);
+  const [bothBegan, giveUp] = [gate(), gate()];
+  let began = 0;
+  const consumer = new Consumer({
+    source: new DatabaseSource(trunkline, queueName),
+    handler: () =>
+      trunkline.transaction(async () => {
+        began += 1;
+        if (began === 2) {
+          bothBegan.open();
+        }
+        await bothBegan.opened;
+        await Promise.race([pool.query('select'), giveUp.opened]);
+      }),
+  });
+  const errors: unknown[] = [];
+  consumer.on('error', (error) => errors.push(error)).start();
+  await expect.poll(() => errors.join(), { timeout: 60_000 }).toContain('pool is exhausted');
+  giveUp.open();
+  await consumer.stop();
+  await pool.end();
+});
