@@ -8,7 +8,7 @@ export async function restore051(url: string, pool: Pool): Promise<void> {
   await restoreDump(url, readShifted<Fixture>(fixtureFile, 0).dump, creatorRole);
 }
 
-/** Fills a new queue with about 500 pages of messages, on the schema of any release. */
+/** Fills a new queue with about 250 pages of messages, on the schema of any release. */
 export async function addBacklog(pool: Pool): Promise<void> {
   await pool.query(
     `select trunkline.create_queue('backlog');
