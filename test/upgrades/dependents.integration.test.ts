@@ -35,7 +35,10 @@ it('fails a dry run and an upgrade alike, and begins with the objects to drop', 
   await expect(pool.query('select precedence from trunkline.messages')).rejects.toThrow();
 
   await pool.query('drop function throttle, remind');
-  await migrate(url);
+  const messages: string[] = [];
+  await migrate(url, (message) => messages.push(message));
+  expect(messages.join()).toContain('Dropped trunkline.set_queue_limits(');
+  expect(messages.join()).not.toContain('Dropped trunkline._');
   await pool.query('select enqueue(); select from report');
 });
 

@@ -140,6 +140,9 @@ async function applyPlan(
   await prepareForPublisher(client, replication);
 
   const functionCount = new Set(changed.flatMap(({ makes }) => makes)).size;
+  // A long list of private functions would bury the other notices.
+  const named =
+    dropped.length > 10 ? dropped.filter((name) => !name.startsWith('trunkline._')) : dropped;
   return [
     plan.isRecordForeign &&
       'Repaired a schema that did not match its migration history, as on a logical replica whose publisher was upgraded first.',
@@ -148,7 +151,7 @@ async function applyPlan(
       'Restored the migration history and initial rows, which the schema lacked.',
     functionCount > 0 &&
       `Installed ${functionCount} functions and views of Trunkline ${release.version}.`,
-    ...dropped.map(
+    ...named.map(
       (name) => `Dropped ${name}, which Trunkline ${release.version} does not have any more.`,
     ),
   ].filter((message) => message !== false);
