@@ -28,6 +28,7 @@ export const releases: Released[] = [
   { version: '0.8.0', commit: '1ba0110116e22f7e7af82a88e3e438f2b51fc7d5' },
   { version: '0.9.0', commit: '8f1c9f9ea5e99f73e40dc99e117daf7c219f8af6' },
   { version: '0.9.1', commit: '41d7e46a1d4afda45a5d1bc35fd5472930655403' },
+  { version: '0.10.0', commit: '43b3f054cc7922a7ec8a4b88d82851b0e6f67a6e' },
 ];
 
 /** Defines the tests of a rolling upgrade from a release, which is built from the git history. */
