@@ -4,13 +4,15 @@ export interface StoredGroups {
   count: number;
   messagesPerGroup?: number;
   isExpired: boolean;
+  /** The start of the groups' IDs. */
+  prefix?: string;
 }
 
 /** Adds groups, which have waited for the longer the earlier they are added. */
 export async function storeGroups(
   connection: Connection,
   queueId: string,
-  { count, messagesPerGroup = 1, isExpired }: StoredGroups,
+  { count, messagesPerGroup = 1, isExpired, prefix = 'group ' }: StoredGroups,
 ): Promise<void> {
   await connection.query(
     `with stored as (
@@ -19,7 +21,7 @@ export async function storeGroups(
       select
         $1::bigint, nextval('trunkline.messages_id_seq'), clock_timestamp(),
         clock_timestamp() - case when $4 then interval '30 days' else '0' end,
-        gen_random_uuid(), 'sender', 'group ' || gen_random_uuid(), 'id', 'receivable'
+        gen_random_uuid(), 'sender', $5::text || gen_random_uuid(), 'id', 'receivable'
       from generate_series(1, $2)
       returning *
     ),
@@ -36,6 +38,6 @@ export async function storeGroups(
     )
     insert into trunkline.message_groups (queue_id, group_id, head_id, visible_at)
     select queue_id, group_id, id, visible_at from stored`,
-    [queueId, count, messagesPerGroup, isExpired],
+    [queueId, count, messagesPerGroup, isExpired, prefix],
   );
 }

@@ -100,12 +100,45 @@ begin
 end
 $$;
 
+-- Returns the first p_limit groups that have a message in a FIFO queue, with one index lookup for each.
+create or replace function trunkline._groups_with_messages(p_queue_id bigint, p_limit integer)
+returns text[]
+language plpgsql
+stable
+set search_path = pg_catalog, pg_temp
+as $$
+begin
+  return array(
+    with recursive walked (group_id) as (
+      select ''::text collate "C"
+      union all
+      select next.group_id
+      from walked
+      cross join lateral (
+        select message.group_id
+        from trunkline.messages as message
+        where message.queue_id = p_queue_id
+          and message.group_id > walked.group_id
+          and message.deduplication_id is not null
+        order by message.group_id
+        limit 1
+      ) as next
+    )
+    select walked.group_id from walked offset 1 limit p_limit
+  );
+end
+$$;
+
 -- Returns the heads of the emptied groups that have a message visible by p_until, if there are more emptied groups than
 -- the p_examined that the caller has looked into. Without maintenance their number has no bound, so this starts from
 -- the messages instead.
 --
--- It starts at the commit horizon, which spares it the dead rows of an old snapshot. Only maintenance moves the horizon
--- past a send, and then examines the emptied groups itself.
+-- It either reads the visible messages or skips from group to group. A backlog makes the first way slow, and many
+-- groups the second, so it tries them in turn with growing limits until one reaches its end.
+--
+-- The first way starts at the commit horizon, which spares it the dead rows of an old snapshot. Only maintenance moves
+-- the horizon past a send, and then examines the emptied groups itself. The second way would pass those rows, so while
+-- the horizon is recent, this leaves a backlog to maintenance.
 create or replace function trunkline._stranded_heads(
   p_queue_id bigint,
   p_from timestamptz,
@@ -120,27 +153,38 @@ rows 1
 set search_path = pg_catalog, pg_temp
 as $$
 declare
-  v_visible_from timestamptz;
+  v_horizon_at timestamptz;
+  v_limit integer := 1000;
+  v_group_ids text[];
 begin
   if not exists (select from trunkline._latest_emptied_groups(p_queue_id, p_from, p_examined + 1) offset p_examined) then
     return;
   end if;
-  select greatest(horizon.horizon_at, p_sent_after) into v_visible_from
+  select horizon.horizon_at into v_horizon_at
   from trunkline.commit_horizon as horizon
   order by horizon.version desc
   limit 1;
 
+  loop
+    v_group_ids := array(
+      select message.group_id
+      from trunkline.messages as message
+      where message.queue_id = p_queue_id
+        and message.visible_at > '-infinity'
+        and message.visible_at between greatest(v_horizon_at, p_sent_after) and p_until
+      order by message.visible_at
+      limit v_limit
+    );
+    exit when cardinality(v_group_ids) < v_limit or v_horizon_at > p_until - interval '1 minute';
+    -- A step to the next group costs about as much as reading ten messages.
+    v_group_ids := trunkline._groups_with_messages(p_queue_id, v_limit / 10);
+    exit when cardinality(v_group_ids) < v_limit / 10;
+    v_limit := 4 * v_limit;
+  end loop;
+
   return query
-  with visible as materialized (
-    select message.group_id
-    from trunkline.messages as message
-    where message.queue_id = p_queue_id
-      and message.visible_at > '-infinity'
-      and message.visible_at between v_visible_from and p_until
-    order by message.visible_at
-  )
   select latest.tid, head.id, head.visible_at
-  from (select distinct visible.group_id from visible) as waiting
+  from (select distinct unnest(v_group_ids)) as waiting (group_id)
   cross join lateral (
     select known.ctid as tid, known.head_id, known.emptied_at
     from trunkline.message_groups as known
@@ -148,7 +192,9 @@ begin
     order by known.changed_at desc
     limit 1
   ) as latest
-  cross join lateral trunkline._group_head(p_queue_id, waiting.group_id, latest.head_id, p_sent_after) as head
-  where latest.emptied_at is not null;
+  -- As in _latest_emptied_heads, this keeps the scan out of groups whose messages have all expired.
+  cross join lateral trunkline._last_of_group(p_queue_id, waiting.group_id, latest.head_id) as last
+  cross join lateral trunkline._group_head(p_queue_id, last.group_id, latest.head_id, p_sent_after) as head
+  where latest.emptied_at is not null and last.sent_at > p_sent_after and head.visible_at <= p_until;
 end
 $$;

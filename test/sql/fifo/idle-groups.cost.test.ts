@@ -201,20 +201,52 @@ describe('Deferred idle groups', () => {
   });
 });
 
-it('costs an empty receive no more as emptied groups pile up without maintenance', async () => {
-  const queueId = await createFifoQueue(pool);
-  const session = await openSession(database);
-  await storeGroups(pool, queueId, { count: 1, messagesPerGroup: 1_000, isExpired: false });
-  await receive(session, queueId);
-  const pages: number[] = [];
-  for (const count of [1_100, 20_000]) {
+describe('An empty receive with more emptied groups than it examines', () => {
+  async function addEmptied(queueId: string, count: number): Promise<void> {
     await pool.query(
       `insert into trunkline.message_groups (queue_id, group_id, head_id, visible_at, emptied_at)
       select $1, gen_random_uuid(), 1, now(), clock_timestamp() from generate_series(1, $2)`,
       [queueId, count],
     );
-    expect(await receive(session, queueId)).toEqual({ messages: 0, isUnfinished: false });
-    pages.push(await pagesOfReceive(session, queueId));
   }
-  expect(pages[1]).toBeLessThan(1.2 * (pages[0] ?? 0));
+
+  /** Adds a group whose head is in flight. */
+  async function addBacklog(queueId: string, messagesPerGroup: number): Promise<void> {
+    await storeGroups(pool, queueId, { count: 1, messagesPerGroup, isExpired: false });
+    await receive(pool, queueId);
+  }
+
+  async function measure(session: Client, queueId: string): Promise<number> {
+    expect(await receive(session, queueId)).toEqual({ messages: 0, isUnfinished: false });
+    return await pagesOfReceive(session, queueId);
+  }
+
+  it('costs no more as they and a backlog pile up without maintenance', async () => {
+    const queueId = await createFifoQueue(pool);
+    const session = await openSession(database);
+    // With fewer messages, their index would gain a level between the measurements.
+    await addBacklog(queueId, 20_000);
+    await addEmptied(queueId, 1_100);
+    const before = await measure(session, queueId);
+    await addEmptied(queueId, 20_000);
+    const withGroups = await measure(session, queueId);
+    expect(withGroups).toBeLessThan(1.2 * before);
+    await addBacklog(queueId, 20_000);
+    expect(await measure(session, queueId)).toBeLessThan(withGroups + 100);
+  });
+
+  it('passes no deleted messages under an old snapshot while maintenance runs', async () => {
+    const queueId = await createFifoQueue(pool);
+    const session = await openSession(database);
+    await storeGroups(pool, queueId, { count: 1, messagesPerGroup: 20_000, isExpired: true });
+    const report = await openSession(database);
+    await report.query('begin isolation level repeatable read; select 1');
+    await pool.query('delete from trunkline.messages where queue_id = $1', [queueId]);
+    await addEmptied(queueId, 1_100);
+    await pool.query('update trunkline.commit_horizon set horizon_at = now()');
+    const before = await measure(session, queueId);
+    await addBacklog(queueId, 2_000);
+    expect(await measure(session, queueId)).toBeLessThan(before + 200);
+    await report.query('commit');
+  });
 });

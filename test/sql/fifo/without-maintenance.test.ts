@@ -34,10 +34,25 @@ async function isIdle(queueId: string): Promise<boolean> {
   return rows.length > 0;
 }
 
-it.each(['send', 'delete'])(
-  'delivers a group in order after a %s stayed open while it and many later groups were emptied',
-  async (open) => {
+it.each([
+  { open: 'send', heldGroups: 0, messagesPerGroup: 0 },
+  { open: 'delete', heldGroups: 0, messagesPerGroup: 0 },
+  { open: 'send', heldGroups: 1, messagesPerGroup: 1_500 },
+  { open: 'send', heldGroups: 150, messagesPerGroup: 10 },
+])(
+  'delivers a group in order after a $open stayed open while it and many later groups were emptied, behind $heldGroups held groups',
+  async ({ open, heldGroups, messagesPerGroup }) => {
     const { queueId, head } = await queueWithHeadInFlight(pool, '1');
+    // These come before the group g, both by their IDs and by their times.
+    await storeGroups(pool, queueId, {
+      count: heldGroups,
+      messagesPerGroup,
+      isExpired: false,
+      prefix: 'a',
+    });
+    for (let held = 0; held < heldGroups; held += 1) {
+      await receive(pool, queueId, { limit: 1 });
+    }
     const ann = await openParty(database);
     await ann.begin();
     const sendNext = (connection: Connection) =>
