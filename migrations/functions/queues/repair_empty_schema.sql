@@ -32,9 +32,10 @@ begin
   insert into trunkline.commit_horizon
   select where not exists (select from trunkline.commit_horizon)
   on conflict do nothing;
-  -- This row tells the script that the rest of the bookkeeping was lost before the queues were created.
+  -- This row tells the script that the rest of the bookkeeping was lost before the queues were created. Its second
+  -- value is oldestServerVersion of release.ts.
   insert into trunkline.schema_version (version, oldest_server_version)
-  select stamp[1], stamp[1]
+  select stamp[1], '0.5.1'
   from regexp_matches(obj_description('trunkline.installed_files'::regclass, 'pg_class'), 'Trunkline ([^ ]+),') as stamp
   on conflict do nothing;
 

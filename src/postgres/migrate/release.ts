@@ -7,6 +7,7 @@ export interface Release {
   /**
    * The oldest version whose servers work on the schema of this one. It is not later than the previous release, so that
    * servers can be replaced one after the other. A test runs the statements of that release.
+   * `_repair_empty_schema` repeats the value.
    */
   oldestServerVersion: string;
   /** Holds the numbered migrations. Its folders have the files of functions, views and rights. */

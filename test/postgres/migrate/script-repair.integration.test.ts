@@ -22,7 +22,11 @@ beforeAll(async () => {
 });
 
 async function readRows({ pool }: TestDatabase): Promise<unknown[]> {
-  return (await pool.query('select * from trunkline.settings, trunkline.commit_horizon')).rows;
+  const { rows } = await pool.query(
+    `select settings.*, commit_horizon.*, oldest_server_version
+    from trunkline.settings, trunkline.commit_horizon, trunkline.schema_version`,
+  );
+  return rows;
 }
 
 describe('A schema dump', () => {
