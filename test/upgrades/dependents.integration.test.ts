@@ -37,8 +37,8 @@ it('fails a dry run and an upgrade alike, and begins with the objects to drop', 
   await pool.query('drop function throttle, remind');
   const messages: string[] = [];
   await migrate(url, (message) => messages.push(message));
-  expect(messages.join()).toContain('Dropped trunkline.set_queue_limits(');
-  expect(messages.join()).not.toContain('Dropped trunkline._');
+  // Those two were only replaced, and the private functions are too many to list.
+  expect(messages.join()).not.toContain('Dropped');
   await pool.query('select enqueue(); select from report');
 });
 

@@ -76,7 +76,7 @@ describe('An upgrade from an older release', () => {
     await migrate(database.url, (message) => messages.push(message));
     expect(await signatures(database)).toEqual(expected);
     const dropped = messages.filter((message) => message.startsWith('Dropped'));
-    expect(dropped).toHaveLength(5);
+    expect(dropped).toHaveLength(3);
     expect(dropped[0]).toMatch(
       /^Dropped trunkline\.former_numbers, which Trunkline .* does not have any more\.$/,
     );

@@ -140,9 +140,10 @@ async function applyPlan(
   await prepareForPublisher(client, replication);
 
   const functionCount = new Set(changed.flatMap(({ makes }) => makes)).size;
+  // The others are former signatures of functions that still exist.
+  const gone = dropped.filter((name) => plan.removed.includes(/\.(\w+)/.exec(name)?.[1] ?? ''));
   // A long list of private functions would bury the other notices.
-  const named =
-    dropped.length > 10 ? dropped.filter((name) => !name.startsWith('trunkline._')) : dropped;
+  const named = gone.length > 10 ? gone.filter((name) => !name.startsWith('trunkline._')) : gone;
   return [
     plan.isRecordForeign &&
       'Repaired a schema that did not match its migration history, as on a logical replica whose publisher was upgraded first.',
