@@ -231,8 +231,8 @@ async function openAll(
   try {
     const server = await withDatabase(databaseWait(config, databaseUrl, signal), async () => {
       await requireDistinctDatabases(config.databases ?? []);
-      await migrate(databaseUrl, say, { isRollingOnly: config.databaseUrl !== undefined });
-      await migrateOthers(config);
+      await migrate(databaseUrl, say, { isRollingOnly: config.databaseUrl !== undefined, signal });
+      await migrateOthers(config, signal);
       // Before the queues file, whose queues depend on the account, region and limits.
       const resolved = await storeConfigEverywhere(config, databaseUrl, say);
       if (config.queuesFile !== undefined) {
@@ -265,11 +265,12 @@ async function openAll(
 }
 
 /** The server migrates a database that is down when it is back. */
-async function migrateOthers({ databases }: GivenConfig): Promise<void> {
+async function migrateOthers({ databases }: GivenConfig, signal: AbortSignal): Promise<void> {
   for (const { name, url } of databases?.slice(1) ?? []) {
-    await migrate(url, say, { isRollingOnly: true }).catch((error: unknown) =>
-      say(`Starting without the database ${name}: ${explainMissingPrivilege(error) ?? error}`),
-    );
+    await migrate(url, say, { isRollingOnly: true, signal }).catch((error: unknown) => {
+      signal.throwIfAborted();
+      say(`Starting without the database ${name}: ${explainMissingPrivilege(error) ?? error}`);
+    });
   }
 }
 

@@ -122,7 +122,7 @@ export class MonitoredDatabase {
   async openWhenUp(onUp: () => Promise<void>): Promise<void> {
     const { ended } = await retryUntilUp(
       async () => {
-        await migrate(this.#url, this.#info, { isRollingOnly: true });
+        await migrate(this.#url, this.#info, { isRollingOnly: true, signal: this.#closing.signal });
         await this.#pools.prepare();
         await onUp();
         // Last, because it must not be done twice.

@@ -52,7 +52,10 @@ interface Started {
   hasEnded: Promise<unknown>;
 }
 
-function spawnServer({ main }: CompiledServer, environment: Record<string, string>): Started {
+export function spawnServer(
+  { main }: CompiledServer,
+  environment: Record<string, string>,
+): Started {
   const child = spawn(process.execPath, [main], {
     env: {
       PATH: process.env['PATH'] ?? '',

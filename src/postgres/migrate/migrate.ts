@@ -232,7 +232,10 @@ async function upgrade(
  * It needs one connection, and takes its lock in the migration's own transaction. The lock of a session would not hold
  * behind PgBouncer in transaction mode.
  *
- * @throws {MigrationError} or the database's error
+ * The signal ends it by closing the connection. PostgreSQL then rolls a transaction back, but goes on with an index
+ * build, which the next migrator waits for.
+ *
+ * @throws {MigrationError}, the database's error, or the signal's reason
  */
 export async function migrate(
   connectionString: string,
@@ -241,7 +244,8 @@ export async function migrate(
     release = thisRelease,
     attempts = lockAttempts,
     isRollingOnly = false,
-  }: Partial<Omit<Options, 'log'>> = {},
+    signal,
+  }: Partial<Omit<Options, 'log'>> & { signal?: AbortSignal } = {},
 ): Promise<void> {
   const said = new Set<string>();
   // Every attempt plans anew, and would repeat the same notices.
@@ -254,8 +258,11 @@ export async function migrate(
   const options = { log: logOnce, release, attempts, isRollingOnly };
   const connection = new MigrationConnection(connectionString);
   const { client } = connection;
+  const stop = () => connection.close();
   try {
     await connection.open();
+    signal?.throwIfAborted();
+    signal?.addEventListener('abort', stop);
     const plan = await upgrade(connection, options);
     if (plan === undefined) {
       return;
@@ -267,7 +274,10 @@ export async function migrate(
     });
     notices?.forEach(logOnce);
     await reportMissingRoles(client, log);
+  } catch (error) {
+    throw signal?.aborted ? signal.reason : error;
   } finally {
+    signal?.removeEventListener('abort', stop);
     await connection.close();
   }
 }

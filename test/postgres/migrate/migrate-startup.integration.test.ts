@@ -1,12 +1,15 @@
 import { Client } from 'pg';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { migrationLock } from '../../../src/postgres/migrate/migration-locks.ts';
 import { jsonClient } from '../../support/clients.ts';
 import {
   runServerProcess,
+  spawnServer,
   startServerProcess,
   useCompiledServer,
 } from '../../support/compiled-server.ts';
 import { type TestDatabase, useDatabase } from '../../support/database.ts';
+import { openSession } from '../../support/sessions.ts';
 
 const forbidden = useDatabase({ isMigrated: false });
 const current = useDatabase();
@@ -55,6 +58,19 @@ describe('A server that starts', () => {
     expect(exitCode).toBe(1);
     expect(output).toContain('newer than this Trunkline');
     expect(output).not.toContain('    at ');
+  });
+
+  it('stops on SIGTERM while its migration waits', async () => {
+    const other = await openSession(current);
+    await other.query('select pg_advisory_lock($1)', [migrationLock]);
+    const { child, output, hasEnded } = spawnServer(compiled, { DATABASE_URL: current.url });
+    onTestFinished(() => void child.kill('SIGKILL'));
+    const migrators = `select from pg_stat_activity
+      where datname = current_database() and application_name = 'trunkline migration'`;
+    await expect.poll(async () => (await other.query(migrators)).rowCount).toBe(1);
+    child.kill('SIGTERM');
+    await hasEnded;
+    expect({ exitCode: child.exitCode, output: output() }).toEqual({ exitCode: 0, output: '' });
   });
 
   it('starts on a current schema with a role that may create nothing', async () => {
