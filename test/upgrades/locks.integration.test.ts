@@ -74,7 +74,7 @@ it('gives up a migration on a transaction that does not end, and names it', asyn
   ).rejects.toMatchObject({
     name: 'MigrationError',
     message: expect.stringMatching(
-      `in use by process ${rows[0]?.pid} \\(application_name nightly import, role \\w+, idle in transaction, transaction open for [\\d:]+\\)`,
+      `in use by process ${rows[0]?.pid} \\(application_name nightly import, role \\w+, idle in transaction, transaction open for [\\d:]+\\).* The schema keeps its version\\.$`,
     ),
   });
   await held.query('rollback');

@@ -144,7 +144,7 @@ export async function inTransactionWithLocks<Result>(
       }
       if (isLast) {
         throw new MigrationError(
-          `The schema cannot be migrated, because a table that has to change is in use by ${await describeBlockers(client, plan)}. Wait for that transaction or end it, for example with pg_terminate_backend, and try again. Nothing has been changed.`,
+          `The schema cannot be migrated, because a table that has to change is in use by ${await describeBlockers(client, plan)}. Wait for that transaction or end it, for example with pg_terminate_backend, and try again. The schema keeps its version.`,
           { cause: error },
         );
       }
