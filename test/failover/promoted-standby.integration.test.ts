@@ -56,7 +56,7 @@ const address = useDatabaseProxy(current);
 
 it('has doctor give the same advice on a standby with a slot as without', async () => {
   const DATABASE_URL = standby.connectionString;
-  const pool = new Pool({ connectionString: DATABASE_URL, max: 1 });
+  const pool = new Pool({ connectionString: DATABASE_URL, max: 1 }).on('error', () => {});
   onTestFinished(() => pool.end());
   const advise = async () =>
     (await examine({ config: readConfig({ DATABASE_URL }), pool })).filter(

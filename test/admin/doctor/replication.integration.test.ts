@@ -99,7 +99,7 @@ async function sendUntilStuck(count: number): Promise<{ committed: Promise<unkno
 function poolWith(change: (url: URL) => void): Pool {
   const url = new URL(postgres.connectionString);
   change(url);
-  const other = new Pool({ connectionString: url.href });
+  const other = new Pool({ connectionString: url.href }).on('error', () => {});
   onTestFinished(() => other.end());
   return other;
 }
