@@ -120,18 +120,32 @@ describe('Without listeners', () => {
       ]);
   });
 
-  it('a stop names the handled message that an outage keeps it from deleting', async () => {
-    const queueName = await openQueue();
-    const { messageId } = await trunkline.sendMessage({ queueName, messageBody: 'done' });
-    const source = new DatabaseSource(trunkline, queueName);
-    vi.spyOn(source, 'delete').mockRejectedValue(new Error('connect ECONNREFUSED'));
+  it('a health check does not end an outage in which only receives fail', async () => {
+    const source = new DatabaseSource(trunkline, await openQueue());
+    vi.spyOn(source, 'receive').mockRejectedValue(new Error('read-only transaction'));
+    const ping = vi.spyOn(source, 'ping');
     const { consumer, lines } = startWithoutListeners({ source, handler: async () => {} });
-    await expect.poll(() => lines.join()).toContain('ECONNREFUSED');
-    await consumer.stop({ timeoutMs: 0 });
-    expect(lines.at(-1)).toContain(
-      `${messageId} of the queue ${queueName} was handled, but may be handled again`,
-    );
+    consumer.isHealthy();
+    await expect.poll(() => ping.mock.calls.length).toBeGreaterThan(1);
+    expect(lines).toEqual([expect.stringContaining('read-only transaction')]);
   });
+
+  it.each(['stopped', 'error'] as const)(
+    'a stop names the handled message that an outage keeps it from deleting, beside a listener of %s',
+    async (event) => {
+      const queueName = await openQueue();
+      const { messageId } = await trunkline.sendMessage({ queueName, messageBody: 'done' });
+      const source = new DatabaseSource(trunkline, queueName);
+      const remove = vi.spyOn(source, 'delete').mockRejectedValue(new Error('ECONNREFUSED'));
+      const { consumer, lines } = startWithoutListeners({ source, handler: async () => {} });
+      consumer.on(event, () => {});
+      await expect.poll(() => remove).toHaveBeenCalled();
+      await consumer.stop({ timeoutMs: 0 });
+      expect(lines.at(-1)).toContain(
+        `${messageId} of the queue ${queueName} was handled, but may be handled again`,
+      );
+    },
+  );
 
   it('the place of a wrapped error is printed, but not again for each retry', async () => {
     const queueName = await openWithAttempts(3);

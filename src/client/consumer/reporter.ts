@@ -26,7 +26,7 @@ export class Reporter {
   // Each kind has its own limit, so that a flood of retries cannot hide a dead letter.
   readonly #failures = new LimitedLog(() => `failed messages of ${this.#queue}`, print);
   readonly #deadLetters = new LimitedLog(() => `dead letters of ${this.#queue}`, print);
-  readonly #losses = new LimitedLog(() => `lost messages of ${this.#queue}`, print);
+  readonly #losses = new LimitedLog(() => `lost or undeleted messages of ${this.#queue}`, print);
   readonly #interruptions = new LimitedLog(() => `interrupted messages of ${this.#queue}`, print);
   readonly #errors = new LimitedLog(
     () => `errors of ${this.#queue}`,
@@ -63,7 +63,11 @@ export class Reporter {
     this.isReceiveFailing = false;
   }
 
+  /** Other calls can succeed while receives fail, as on a read-only database. */
   noteResponse(): void {
+    if (this.isReceiveFailing) {
+      return;
+    }
     const outage = this.#outage;
     this.#outage = undefined;
     if (outage?.printedAtMs !== undefined) {
@@ -135,16 +139,15 @@ export class Reporter {
     );
   }
 
-  /** A delete was given up. */
+  /** A delete was given up. The event does not name the message, so the line is always printed. */
   undeleted(message: Message, error: unknown): void {
     if (this.#events.listenerCount('error') > 0) {
       this.error(error, 'delete');
-    } else {
-      this.#losses.write(
-        () =>
-          `Message ${message.messageId} of ${this.#queue} was handled, but may be handled again because its delete failed: ${reasonOf(error)}`,
-      );
     }
+    this.#losses.write(
+      () =>
+        `Message ${message.messageId} of ${this.#queue} was handled, but may be handled again because its delete failed: ${reasonOf(error)}`,
+    );
   }
 
   /** @param isCall whether the error is that of a call to the source, which may be down */
