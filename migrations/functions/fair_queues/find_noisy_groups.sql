@@ -1,6 +1,27 @@
+-- Returns the first and the last p_count visible messages of a queue. A short backlog has some of them twice. Inlined.
+create or replace function trunkline._ends_of_backlog(
+  p_queue_id bigint, p_from timestamptz, p_until timestamptz, p_count integer
+)
+returns table (id bigint, group_id text)
+language sql
+stable
+begin atomic
+  with backlog as not materialized (
+    select id, group_id, visible_at
+    from trunkline.messages
+    where queue_id = p_queue_id and visible_at > '-infinity' and visible_at between p_from and p_until
+  )
+  (select id, group_id from backlog order by visible_at limit p_count)
+  union all
+  (select id, group_id from backlog order by visible_at desc limit p_count);
+end;
+
 -- Returns the queues that _find_noisy_groups has to look at: standard queues in use that have noisy groups, a limit
--- per group, or a message with a group among the first or the last ten visible ones; and queues whose messages are being
--- flagged.
+-- per group, or a message with a group among the first or the last ten visible ones; and queues whose messages are
+-- being flagged.
+--
+-- A queue is watched once its count deltas are folded, which an open transaction can prevent for any length of time.
+-- So the queues of the latest deltas are in use too.
 create or replace function trunkline._queues_to_examine(p_now timestamptz default null)
 returns setof bigint
 language plpgsql
@@ -13,52 +34,34 @@ declare
   v_now constant timestamptz := coalesce(p_now, clock_timestamp());
 begin
   return query
+  with used as (
+    select queue_id from trunkline.queue_progress where watched_until > v_now
+    union (
+      select queue_id from trunkline.count_deltas
+      where id > (select horizon_delta_id from trunkline.commit_horizon order by version desc limit 1)
+      order by id desc
+      limit 10000
+    )
+  )
   select used.queue_id
-  from trunkline.queue_progress as used
+  from used
   cross join lateral (select * from trunkline.queues as known where known.id = used.queue_id limit 1) as queue
-  where used.watched_until > v_now
-    and not queue.is_fifo
+  where not queue.is_fifo
     and (
       queue.has_noisy_groups
       or queue.max_in_flight_per_group is not null
       or exists (
         select
-        from (
-          (
-            select message.group_id
-            from trunkline.messages as message
-            where message.queue_id = used.queue_id
-              and message.visible_at > '-infinity'
-              and message.visible_at >= trunkline._receive_start(used, queue.message_retention_seconds)
-              and message.visible_at <= v_now
-            order by message.visible_at
-            limit 10
-          )
-          union all
-          (
-            select message.group_id
-            from trunkline.messages as message
-            where message.queue_id = used.queue_id
-              and message.visible_at > '-infinity'
-              and message.visible_at >= trunkline._receive_start(used, queue.message_retention_seconds)
-              and message.visible_at <= v_now
-            order by message.visible_at desc
-            limit 10
-          )
+        from (select) as always
+        left join trunkline._latest_progress(queue.id) on true
+        cross join lateral trunkline._ends_of_backlog(
+          queue.id, trunkline._receive_start(progress, queue.message_retention_seconds), v_now, 10
         ) as sample
         where sample.group_id is not null
       )
     )
-  order by used.watched_until;
-
-  return query
-  select scan.queue_id
-  from trunkline.preference_scans as scan
-  where not exists (
-    select
-    from trunkline.queue_progress as used
-    where used.queue_id = scan.queue_id and used.watched_until > v_now
-  );
+  union
+  select queue_id from trunkline.preference_scans;
 end
 $$;
 
@@ -93,10 +96,7 @@ begin
   end if;
   v_progress := (select progress from trunkline._latest_progress(p_queue_id));
   v_known := trunkline._noisy_groups(p_queue_id);
-  -- Under a limit per group, the lanes keep receives fair.
-  if v_queue.max_in_flight_per_group is null then
-    v_noisy := trunkline._judge_groups(v_queue, v_progress, v_known, v_now);
-  end if;
+  v_noisy := trunkline._judge_groups(v_queue, v_progress, v_known, v_now);
   if v_noisy is not distinct from v_known then
     return v_noisy is not null and trunkline._flag_messages(p_queue_id, v_progress, v_noisy, p_limit, v_now);
   end if;

@@ -1,13 +1,11 @@
--- Returns which message groups of a standard queue are noisy, in order, given those that were until now. Null stands
--- for none.
+-- Returns the noisy groups of a standard queue, in order, given those that were noisy until now. Null stands for none.
 --
--- While none is, a group becomes noisy as on AWS: when it has more than a tenth of the messages in flight and at least
--- thirty of them; and also when it has that much of what is visible. There must be messages of others, which can be
--- preferred. A group stays noisy until it has less than half of that. While some are, others become noisy when too
--- many preferred messages wait (_crowding_groups). A message without a group is never noisy.
+-- A group is large when it has more than a tenth, and at least thirty, of the visible messages or of those in flight.
+-- It judges by samples: the first and the last thousand visible messages, and a thousand hidden ones.
 --
--- It judges by samples: the first and the last thousand visible messages, and what is in flight of a thousand that are
--- hidden.
+-- While no group is noisy, the large ones become so, unless all groups are about equal and the backlog is short. While
+-- some are, it takes a tenth of the whole queue to join them, or a brief burst would put a tenant behind their backlog.
+-- A group stays noisy until it falls below half of what makes it large. Messages without a group are never noisy.
 create or replace function trunkline._judge_groups(
   p_queue trunkline.queues,
   p_progress trunkline.queue_progress,
@@ -21,78 +19,59 @@ set search_path = pg_catalog, pg_temp
 as $$
 declare
   v_sample_size constant integer := 1000;
-  v_from constant timestamptz := trunkline._receive_start(p_progress, (p_queue).message_retention_seconds);
-  v_noisy_groups text[];
 begin
-  with sample as (
-    (
-      select message.id, message.group_id, false as is_in_flight
-      from trunkline.messages as message
-      where message.queue_id = (p_queue).id
-        and message.visible_at > '-infinity'
-        and message.visible_at >= v_from
-        and message.visible_at <= p_now
-      order by message.visible_at
-      limit v_sample_size
-    )
-    union
-    (
-      select message.id, message.group_id, false
-      from trunkline.messages as message
-      where message.queue_id = (p_queue).id
-        and message.visible_at > '-infinity'
-        and message.visible_at >= v_from
-        and message.visible_at <= p_now
-      order by message.visible_at desc
-      limit v_sample_size
-    )
-    union
-    select hidden.id, hidden.group_id, true
-    from (
-      select message.id, message.group_id, message.receive_count
-      from trunkline.messages as message
-      where message.queue_id = (p_queue).id
-        and message.visible_at > '-infinity'
-        and message.visible_at > p_now
-      order by message.visible_at
-      limit v_sample_size
-    ) as hidden
-    where hidden.receive_count > 0
-  ),
-  counted as (
-    select
-      sample.group_id,
-      count(*) as messages,
-      sum(count(*)) over (partition by sample.is_in_flight) as of_messages,
-      case when sample.group_id = any (p_noisy_groups) then 0.5 else 1 end as factor
-    from sample
-    group by sample.group_id, sample.is_in_flight
-  ),
-  judged as (
-    select
-      counted.group_id,
-      counted.group_id is not null
-        and bool_or(
-          counted.messages >= 30 * counted.factor and counted.messages > counted.of_messages * 0.1 * counted.factor
-        ) as is_noisy
-    from counted
-    group by counted.group_id
-  )
-  select array_agg(judged.group_id) filter (
-    where judged.is_noisy and (p_noisy_groups is null or judged.group_id = any (p_noisy_groups))
-  )
-  into v_noisy_groups
-  from judged
-  having p_noisy_groups is not null or not bool_and(judged.is_noisy);
-
   return (
-    select array_agg(judged.group_id order by judged.group_id)
-    from (
-      select unnest(v_noisy_groups) as group_id
+    with sample as (
+      select distinct id, group_id, false as is_in_flight
+      from trunkline._ends_of_backlog(
+        p_queue.id, trunkline._receive_start(p_progress, p_queue.message_retention_seconds), p_now, v_sample_size
+      )
+      union all
+      select id, group_id, true
+      from (
+        select id, group_id, receive_count
+        from trunkline.messages
+        where queue_id = p_queue.id and visible_at > '-infinity' and visible_at > p_now
+        order by visible_at
+        limit v_sample_size
+      ) as hidden
+      where receive_count > 0
+    ),
+    counted as (
+      select
+        group_id,
+        is_in_flight,
+        count(*) as messages,
+        sum(count(*)) over (partition by is_in_flight) as total,
+        case when group_id = any (p_noisy_groups) then 0.5 else 1 end as factor
+      from sample
+      group by group_id, is_in_flight
+    ),
+    judged as (
+      select
+        group_id,
+        case when group_id is null then 0 else sum(messages) end as messages,
+        group_id is not null and bool_or(messages >= 30 * factor and messages > total * 0.1 * factor) as is_large,
+        bool_or(
+          not is_in_flight and messages >= 30
+            and messages > greatest(total, (p_progress).added - (p_progress).removed) * 0.1
+        ) as is_large_in_queue
+      from counted
+      group by group_id
+    ),
+    noisy as (
+      select group_id
+      from judged
+      where is_large and case
+        when p_noisy_groups is not null then group_id = any (p_noisy_groups) or is_large_in_queue
+        else (select max(messages) > 2 * min(messages) from judged)
+          -- A long backlog would delay a tenant that has yet to send.
+          or (select bool_and(is_large) and sum(messages) >= v_sample_size from judged)
+      end
       union
-      select unnest(trunkline._crowding_groups((p_queue).id, p_progress, p_now))
-      where p_noisy_groups is not null
-    ) as judged
+      select unnest(trunkline._crowding_groups(p_queue.id, p_progress, p_now)) where p_noisy_groups is not null
+    )
+    select array_agg(group_id order by group_id) from noisy
   );
 end
 $$;

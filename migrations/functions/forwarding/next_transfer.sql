@@ -27,20 +27,8 @@ begin
       array[least(p_limit, trunkline._max_send_locks())], true, v_now, p_now
     );
   else
-    select claimed.tids into v_claimed
-    from trunkline._claim_live_messages(
-      p_queue,
-      p_limit,
-      coalesce(
-        (
-          select trunkline._receive_start(progress, (p_queue).message_retention_seconds)
-          from trunkline._latest_progress((p_queue).id)
-        ),
-        '-infinity'
-      ),
-      v_now,
-      p_now
-    ) as claimed;
+    select coalesce(tids, '{}') as tids into v_claimed
+    from trunkline._claim_oldest(p_queue, p_limit, null, v_now, p_now);
   end if;
   if v_claimed.tids = '{}' then
     return null;

@@ -1,32 +1,3 @@
--- Returns the lanes in which to look for the oldest message, if it has waited since p_until. Without a limit per group,
--- level 0's lane has all messages in order.
---
--- With a limit, no lane does, and an open transaction may hold the oldest message or its slot. The lower levels then
--- get its turn, so that they do not starve until that transaction ends.
-create or replace function trunkline._overdue_lanes(
-  p_queue trunkline.queues, p_progress trunkline.queue_progress, p_until timestamptz, p_now timestamptz
-)
-returns trunkline.lane[]
-language plpgsql
-set search_path = pg_catalog, pg_temp
-as $$
-declare
-  v_oldest trunkline.lane;
-begin
-  if p_queue.max_in_flight_per_group is null then
-    return trunkline._lanes(p_queue, p_progress, '{0}', p_until);
-  end if;
-  v_oldest := trunkline._oldest_lane(p_queue, p_progress, p_until, null, p_now);
-  if v_oldest.level is null then
-    return '{}';
-  end if;
-  v_oldest.visible_until := v_oldest.visible_from;
-  return v_oldest || trunkline._lanes(
-    p_queue, p_progress, case trunkline._roll(2) when 0 then array[0, 1] else array[1, 0] end, p_until
-  );
-end
-$$;
-
 -- Locks those candidates that nobody else has and for which a slot is free, and returns them in order with their slots.
 -- It also returns the groups that have run out of slots. p_given_groups and p_given_slots list the slots that this
 -- receive has given out already, the latest first. p_lost_slots are those that it could not take. Without a limit per
@@ -99,18 +70,20 @@ begin
       full_groups := full_groups || v_group_id;
     end if;
   end loop;
-  -- The slice makes the array start at 1, even if the first candidates were passed.
+  -- The slice makes the array start at 1, even if the first candidates were skipped.
   locked := coalesce((array_remove(locked, null))[:], '{}');
 end
 $$;
 
--- Takes the exhausted messages out of the candidates and moves them to the dead-letter queue, as _claim_live_messages
--- does. movable and movable_bytes are what the receive may still move, or pass while that queue is busy.
+-- Takes the exhausted messages out of the candidates and moves them to the dead-letter queue. It skips those that are
+-- locked, and all of them while that queue is busy. If that queue does not exist, they remain candidates.
+--
+-- budget bounds the work of one claim, in bytes. A move costs the message's size, but at least enough to stay within
+-- _max_moved_messages. Skipping a message costs a tenth of that minimum.
 create or replace function trunkline._move_exhausted_candidates(
   p_queue trunkline.queues,
   inout candidates trunkline.candidate[],
-  inout movable integer,
-  inout movable_bytes bigint,
+  inout budget bigint,
   p_now timestamptz,
   out dead_letter_queue_id bigint
 )
@@ -118,11 +91,12 @@ language plpgsql
 set search_path = pg_catalog, pg_temp
 as $$
 declare
+  v_min_cost constant bigint := trunkline._max_moved_bytes() / trunkline._max_moved_messages() + 1;
   v_candidate trunkline.candidate;
   v_live trunkline.candidate[] := '{}';
   v_lookup record;
   v_is_looked_up boolean := false;
-  v_bytes bigint;
+  v_cost bigint;
   v_tids tid[];
 begin
   foreach v_candidate in array candidates loop
@@ -136,18 +110,18 @@ begin
         return;
       end if;
     end if;
-    continue when movable <= 0 or movable_bytes <= 0;
-    movable := movable - 1;
-    continue when v_lookup.is_busy;
-    select trunkline._stored_bytes(message) into v_bytes
-    from trunkline.messages as message
-    where message.ctid = v_candidate.tid and message.queue_id + 0 = p_queue.id and message.id + 0 = v_candidate.id
-      and message.visible_at + interval '0' = v_candidate.visible_at
-    for update skip locked;
-    if found then
-      v_tids := v_tids || v_candidate.tid;
-      movable_bytes := movable_bytes - v_bytes;
+    v_cost := null;
+    if budget > 0 and not v_lookup.is_busy then
+      select greatest(trunkline._stored_bytes(message), v_min_cost) into v_cost
+      from trunkline.messages as message
+      where message.ctid = v_candidate.tid and message.queue_id + 0 = p_queue.id and message.id + 0 = v_candidate.id
+        and message.visible_at + interval '0' = v_candidate.visible_at
+      for update skip locked;
+      if found then
+        v_tids := v_tids || v_candidate.tid;
+      end if;
     end if;
+    budget := budget - coalesce(v_cost, v_min_cost / 10);
   end loop;
   candidates := v_live;
 
@@ -157,7 +131,7 @@ begin
       p_queue, v_lookup.dead_letter_queue, v_tids, null, false, coalesce(p_now, clock_timestamp())
     );
     dead_letter_queue_id := (v_lookup.dead_letter_queue).id;
-    if movable <= 0 or movable_bytes <= 0 then
+    if budget <= 0 then
       insert into trunkline.unfinished_receives (queue_id) values (p_queue.id);
     end if;
   elsif v_is_looked_up and trunkline._defers_dead_letters() then
@@ -167,7 +141,7 @@ end
 $$;
 
 -- Locks messages from lanes, in order, until p_claim has p_limit. Under a limit per group it takes a slot for each, and
--- passes the groups that have none left. p_lost_slots has the _slot_hint of slots that it must not take.
+-- skips the groups that have none left. p_lost_slots has the _slot_hint of slots that it must not take.
 --
 -- Each turn of the loop does one step: it locks some candidates, reads more, or takes the slots of those it has locked.
 -- If another receive has taken one of those slots in between, all the messages become candidates again. That way the
@@ -204,8 +178,7 @@ declare
   -- Reads leave out the first list, so candidates are only compared with the second.
   v_full_groups text[];
   v_newly_full text[];
-  v_movable integer := trunkline._max_moved_messages();
-  v_movable_bytes bigint := trunkline._max_moved_bytes();
+  v_budget bigint := trunkline._max_moved_bytes();
   v_step record;
   v_lost bigint[];
 begin
@@ -234,9 +207,7 @@ begin
         v_given_slots := v_candidate.slot || v_given_slots;
       end loop;
 
-    elsif v_missing > 0 and least(v_movable, v_movable_bytes) > 0
-      and (v_count is not null or v_lane_number < cardinality(p_lanes))
-    then
+    elsif v_missing > 0 and v_budget > 0 and (v_count is not null or v_lane_number < cardinality(p_lanes)) then
       if v_count is null then
         v_lane_number := v_lane_number + 1;
         v_lane := p_lanes[v_lane_number];
@@ -255,10 +226,9 @@ begin
       v_count := case when cardinality(v_read) = v_count then least(2 * v_count, 1000) end;
       v_candidates := v_read;
       if p_queue.max_receive_count is not null then
-        v_step := trunkline._move_exhausted_candidates(p_queue, v_read, v_movable, v_movable_bytes, p_now);
+        v_step := trunkline._move_exhausted_candidates(p_queue, v_read, v_budget, p_now);
         v_candidates := v_step.candidates;
-        v_movable := v_step.movable;
-        v_movable_bytes := v_step.movable_bytes;
+        v_budget := v_step.budget;
         p_claim.dead_letter_queue_id := coalesce(v_step.dead_letter_queue_id, p_claim.dead_letter_queue_id);
       end if;
 
@@ -284,43 +254,5 @@ begin
     end if;
   end loop;
   return p_claim;
-end
-$$;
-
--- Locks up to p_limit messages by priority, given the levels above 0 that have visible messages. Without a limit per
--- group it leaves level 0 to the ordinary claim.
---
--- So that no level starves, one receive in ten starts with the oldest message, if that has waited for ten seconds.
-create or replace function trunkline._claim_by_level(
-  p_queue trunkline.queues,
-  p_levels integer[],
-  p_limit integer,
-  p_claim trunkline.claim,
-  p_claimed_at timestamptz,
-  p_now timestamptz
-)
-returns trunkline.claim
-language plpgsql
-set search_path = pg_catalog, pg_temp
-as $$
-declare
-  v_progress constant trunkline.queue_progress := (select progress from trunkline._latest_progress(p_queue.id));
-  v_lanes trunkline.lane[];
-  v_taken_slots bigint[];
-begin
-  if p_levels <> '{}' and (trunkline._roll(10) = 0 or current_setting('trunkline.is_oldest_turn', true) = 'on') then
-    v_lanes := trunkline._overdue_lanes(p_queue, v_progress, p_claimed_at - interval '10 seconds', p_claimed_at);
-    p_claim := trunkline._claim_from_lanes(p_queue, v_lanes, 1, p_claim, null, p_claimed_at, p_now);
-    p_claim.has_oldest := p_claim.tids is not null;
-    -- The slot looks free until the receive has updated its message.
-    select array[trunkline._slot_hint(p_queue.id, group_id, p_claim.slots[1])] into v_taken_slots
-    from trunkline.messages
-    where ctid = p_claim.tids[1] and queue_id + 0 = p_queue.id and p_claim.slots[1] > 0;
-  end if;
-  v_lanes := trunkline._lanes(
-    p_queue, v_progress, case when p_queue.max_in_flight_per_group is null then p_levels else p_levels || 0 end,
-    p_claimed_at
-  );
-  return trunkline._claim_from_lanes(p_queue, v_lanes, p_limit, p_claim, v_taken_slots, p_claimed_at, p_now);
 end
 $$;

@@ -1,4 +1,4 @@
--- Finding messages by priority, and past full groups. docs/internals/lanes.md explains the lanes.
+-- A lane is a range of messages that one index has in the order of visible_at. See docs/internals/receiving.md.
 
 -- Returns a random number from 0 to p_count - 1. random() would depend on the application's setseed(), and disturb it.
 create or replace function trunkline._roll(p_count integer)
@@ -7,25 +7,30 @@ language sql
 volatile
 return (uuid_hash(gen_random_uuid()) & 2147483647) % p_count;
 
--- Returns the priority levels above 0 that have a message by p_until, the highest first. Inlined.
-create or replace function trunkline._waiting_levels(
-  p_queue_id bigint, p_priority_from timestamptz[], p_until timestamptz
+-- Returns the values of messages.precedence that have a message by p_until, the highest first. 2 and 1 are priorities,
+-- and 0 means given back, which it looks for only if p_given_back_from is not null. Inlined.
+create or replace function trunkline._waiting_precedences(
+  p_queue_id bigint, p_priority_from timestamptz[], p_given_back_from timestamptz, p_until timestamptz
 )
-returns table (levels integer[])
+returns table (precedences integer[])
 language sql
 stable
 begin atomic
   select array(
-    select raised.level
-    from (values (2), (1)) as raised (level)
+    select wanted.precedence
+    from (
+      values (2, coalesce(p_priority_from[2], '-infinity')), (1, coalesce(p_priority_from[1], '-infinity')),
+        (0, p_given_back_from)
+    ) as wanted (precedence, visible_from)
     cross join lateral (
       select
       from trunkline.messages as message
-      where message.queue_id = p_queue_id and message.precedence = raised.level
-        and message.visible_at between coalesce(p_priority_from[raised.level], '-infinity') and p_until
+      where message.queue_id = p_queue_id and message.precedence = wanted.precedence
+        and message.visible_at between wanted.visible_from and p_until
       order by message.visible_at
       limit 1
     ) as oldest
+    where wanted.visible_from is not null
   );
 end;
 
@@ -46,12 +51,18 @@ begin
 end
 $$;
 
--- Returns lanes that together have all messages of these levels up to p_until, in the order in which to read them.
+-- Returns lanes that together have all messages of these levels up to p_until, in the order in which to read them. With
+-- p_is_fair, a scan of the preferred messages goes before the scan of all.
 --
--- The passed groups of a level take turns, and half of the time the other groups go before them. The rest of the level
--- also comes last, because only there can it have the newer messages of passed groups.
+-- Under a limit per group, the scans start after the backlogs of the level's skipped groups, each of which has a lane of
+-- its own. So that no lane starves, those take turns, and the other groups go before them half of the time, or nine
+-- times in ten on a noisy group's turn. The scans also come last, with the newer messages of the skipped groups.
 create or replace function trunkline._lanes(
-  p_queue trunkline.queues, p_progress trunkline.queue_progress, p_levels integer[], p_until timestamptz
+  p_queue trunkline.queues,
+  p_progress trunkline.queue_progress,
+  p_levels integer[],
+  p_until timestamptz,
+  p_is_fair boolean default false
 )
 returns trunkline.lane[]
 language plpgsql
@@ -61,40 +72,82 @@ as $$
 declare
   v_lanes trunkline.lane[] := '{}';
   v_level integer;
-  v_from timestamptz;
+  v_scans trunkline.lane[];
+  v_scan trunkline.lane;
   v_scan_from timestamptz;
   v_group_ids text[];
   v_group_froms timestamptz[];
+  v_noisy_groups text[];
   v_until timestamptz;
-  v_index integer;
+  v_turn integer;
 begin
   foreach v_level in array p_levels loop
-    v_from := trunkline._level_start(p_queue, p_progress, v_level);
     if p_queue.max_in_flight_per_group is not null then
       select scan_from, group_ids, group_froms into v_scan_from, v_group_ids, v_group_froms
       from (
-        select * from trunkline.passed_groups where queue_id = p_queue.id and level = v_level order by version desc limit 1
+        select * from trunkline.passed_groups where queue_id = p_queue.id and level = v_level
+        order by version desc limit 1
       ) as latest
       where retention_seconds >= p_queue.message_retention_seconds;
-      v_from := greatest(v_from, v_scan_from);
     end if;
+    v_scan := row(
+      v_level, null, greatest(trunkline._level_start(p_queue, p_progress, v_level), v_scan_from), p_until, null,
+      case when v_level > 0 then 'precedence'::trunkline.lane_index else 'visible_at' end
+    );
+    v_scans := array[v_scan];
+    if p_is_fair then
+      v_scan.index := 'preferred';
+      v_scan.visible_from := greatest(p_progress.preferred_from, v_scan_from, '-infinity');
+      v_scans := v_scan || v_scans;
+    end if;
+
     if v_group_ids <> '{}' then
-      if trunkline._roll(2) = 0 then
-        v_lanes := v_lanes || row(v_level, null, v_from, p_until, v_group_ids)::trunkline.lane;
+      v_noisy_groups := case when p_is_fair then trunkline._noisy_groups(p_queue.id) end;
+      v_turn := 1 + trunkline._roll(cardinality(v_group_ids));
+      if trunkline._roll(case when v_group_ids[v_turn] = any (v_noisy_groups) then 10 else 2 end) > 0 then
+        foreach v_scan in array v_scans loop
+          v_scan.skipped_groups := v_group_ids;
+          v_lanes := v_lanes || v_scan;
+        end loop;
       end if;
       v_until := least(p_until, v_scan_from - interval '1 microsecond');
-      v_index := trunkline._roll(cardinality(v_group_ids));
       for v_count in 1..cardinality(v_group_ids) loop
-        v_index := v_index % cardinality(v_group_ids) + 1;
         v_lanes := v_lanes
-          || row(v_level, v_group_ids[v_index], v_group_froms[v_index], v_until, null)::trunkline.lane;
+          || row(v_level, v_group_ids[v_turn], v_group_froms[v_turn], v_until, null, 'limited')::trunkline.lane;
+        v_turn := v_turn % cardinality(v_group_ids) + 1;
       end loop;
     end if;
-    v_lanes := v_lanes || row(v_level, null, v_from, p_until, null)::trunkline.lane;
+    v_lanes := v_lanes || v_scans;
   end loop;
   return v_lanes;
 end
 $$;
+
+-- Returns the unexpired messages in a lane's range of time, except p_seen and those of p_groups, with the columns that
+-- select an index. Inlined.
+create or replace function trunkline._candidates(
+  p_queue trunkline.queues, p_lane trunkline.lane, p_seen tid[], p_groups text[], p_now timestamptz
+)
+returns table (
+  candidate trunkline.candidate, visible_at timestamptz, group_id text, precedence smallint, is_preferred boolean,
+  slot smallint
+)
+language sql
+stable
+begin atomic
+  select
+    row(
+      ctid, id, coalesce(group_id, ''), visible_at, trunkline._is_exhausted(message, (p_queue).max_receive_count),
+      0, null
+    )::trunkline.candidate,
+    visible_at, coalesce(group_id, ''), precedence, is_preferred, slot
+  from trunkline.messages as message
+  where queue_id = (p_queue).id
+    and visible_at between (p_lane).visible_from and (p_lane).visible_until
+    and coalesce(group_id, '') not in (select unnest(p_groups))
+    and sent_at > p_now - make_interval(secs => (p_queue).message_retention_seconds)
+    and ctid not in (select unnest(p_seen));
+end;
 
 -- Returns the first p_count messages of a lane that have not expired, without locking them. It leaves out p_seen and
 -- p_full_groups. A group that was full stays out, or a slot that frees meanwhile could go to a lower level.
@@ -112,51 +165,34 @@ stable
 set search_path = pg_catalog, pg_temp
 as $$
 declare
-  v_sent_after constant timestamptz := p_now - make_interval(secs => p_queue.message_retention_seconds);
+  v_groups constant text[] := case when p_lane.group_id is null then p_full_groups || p_lane.skipped_groups end;
 begin
-  -- Each kind of lane has a statement of its own, because it has its own index.
+  -- Each index needs a statement of its own, which names its condition and, for groups, its collation.
   if p_lane.group_id = any (p_full_groups) then
     return '{}';
-  elsif p_lane.group_id is not null then
+  elsif p_lane.index = 'limited' then
     return array(
-      select row(
-        ctid, id, p_lane.group_id, visible_at, trunkline._is_exhausted(message, p_queue.max_receive_count), 0, null
-      )::trunkline.candidate
-      from trunkline.messages as message
-      where queue_id = p_queue.id and slot is not null
-        and coalesce(group_id, '') = p_lane.group_id and coalesce(precedence, 0) = p_lane.level
-        and visible_at between p_lane.visible_from and p_lane.visible_until
-        and sent_at > v_sent_after and ctid not in (select unnest(p_seen))
-      order by visible_at
-      limit p_count
+      select candidate from trunkline._candidates(p_queue, p_lane, p_seen, v_groups, p_now)
+      where slot is not null and group_id collate "C" = p_lane.group_id and coalesce(precedence, 0) = p_lane.level
+      order by visible_at limit p_count
     );
-  end if;
-  p_full_groups := p_full_groups || p_lane.skipped_groups;
-  if p_lane.level > 0 then
+  elsif p_lane.index = 'precedence' then
     return array(
-      select row(
-        ctid, id, coalesce(group_id, ''), visible_at, trunkline._is_exhausted(message, p_queue.max_receive_count), 0, null
-      )::trunkline.candidate
-      from trunkline.messages as message
-      where queue_id = p_queue.id and precedence = p_lane.level
-        and visible_at between p_lane.visible_from and p_lane.visible_until
-        and coalesce(group_id, '') not in (select unnest(p_full_groups))
-        and sent_at > v_sent_after and ctid not in (select unnest(p_seen))
-      order by visible_at
-      limit p_count
+      select candidate from trunkline._candidates(p_queue, p_lane, p_seen, v_groups, p_now)
+      where precedence = p_lane.level
+      order by visible_at limit p_count
+    );
+  elsif p_lane.index = 'preferred' then
+    return array(
+      select candidate from trunkline._candidates(p_queue, p_lane, p_seen, v_groups, p_now)
+      where is_preferred
+      order by visible_at limit p_count
     );
   end if;
   return array(
-    select row(
-      ctid, id, coalesce(group_id, ''), visible_at, trunkline._is_exhausted(message, p_queue.max_receive_count), 0, null
-    )::trunkline.candidate
-    from trunkline.messages as message
-    where queue_id = p_queue.id and visible_at > '-infinity'
-      and visible_at between p_lane.visible_from and p_lane.visible_until
-      and coalesce(group_id, '') not in (select unnest(p_full_groups))
-      and sent_at > v_sent_after and ctid not in (select unnest(p_seen))
-    order by visible_at
-    limit p_count
+    select candidate from trunkline._candidates(p_queue, p_lane, p_seen, v_groups, p_now)
+    where visible_at > '-infinity'
+    order by visible_at limit p_count
   );
 end
 $$;
@@ -177,7 +213,7 @@ set search_path = pg_catalog, pg_temp
 as $$
 declare
   v_levels constant integer[] := (
-    select levels || 0 from trunkline._waiting_levels(p_queue.id, p_progress.priority_from, p_until)
+    select precedences || 0 from trunkline._waiting_precedences(p_queue.id, p_progress.priority_from, null, p_until)
   );
   v_oldest trunkline.lane;
   v_lane trunkline.lane;
@@ -229,7 +265,7 @@ declare
   v_lane trunkline.lane;
 begin
   for v_level in 0..2 loop
-    v_lane := row(v_level, p_group_id, trunkline._level_start(p_queue, v_progress, v_level), p_now, null);
+    v_lane := row(v_level, p_group_id, trunkline._level_start(p_queue, v_progress, v_level), p_now, null, 'limited');
     if cardinality(trunkline._read_lane(p_queue, v_lane, 1, '{}', '{}', p_now)) > 0 then
       return true;
     end if;

@@ -1,4 +1,4 @@
--- Runs one batch of the task 'find noisy groups'. A round examines each queue once, and passes its full groups. Queues
+-- Runs one batch of the task 'find noisy groups'. A round examines each queue once, and skips its full groups. Queues
 -- with more to do get extra rounds until the next full one is due, so that a large queue cannot delay the others.
 -- A round of thousands of queues outlasts the interval, so queues with a burst then go ahead once per interval.
 create or replace function trunkline._examine_queues(
@@ -38,7 +38,7 @@ begin
 
   -- A write ends the batch, which releases that queue's locks.
   while v_waiting <> '{}' loop
-    if trunkline._find_noisy_groups(v_waiting[1], p_limit) or trunkline._pass_groups(v_waiting[1], p_limit) then
+    if trunkline._find_noisy_groups(v_waiting[1], p_limit) or trunkline._skip_groups(v_waiting[1], p_limit) then
       v_unfinished := v_unfinished || v_waiting[1];
     end if;
     v_waiting := v_waiting[2:];

@@ -13,7 +13,6 @@ declare
     select unfinished.queue_id from trunkline.unfinished_receives as unfinished order by unfinished.id limit 1
   );
   v_queue trunkline.queues;
-  v_progress trunkline.queue_progress;
   v_now timestamptz;
   v_claimed record;
 begin
@@ -42,14 +41,8 @@ begin
       end if;
     end if;
   else
-    v_progress := (select progress from trunkline._latest_progress(v_queue_id));
-    perform trunkline._claim_by_level(v_queue, '{2,1}', 1, null, v_now, p_now);
-    if v_queue.has_noisy_groups then
-      perform trunkline._claim_preferred_messages(v_queue, 1, v_progress.preferred_from, v_now, p_now);
-    end if;
-    perform trunkline._claim_live_messages(
-      v_queue, 1, trunkline._receive_start(v_progress, v_queue.message_retention_seconds), v_now, p_now
-    );
+    perform trunkline._claim_in_order(v_queue, '{2,1}', 1, null, v_now, p_now);
+    perform trunkline._claim_oldest(v_queue, 1, null, v_now, p_now);
   end if;
   perform set_config('trunkline.is_finishing_receive', '', true);
   return true;

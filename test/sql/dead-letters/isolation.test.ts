@@ -100,3 +100,17 @@ it('unblocks a standard queue with more exhausted messages than a receive looks 
   await session.query(`call trunkline.run_maintenance('1 hour')`);
   expect(await receive(session, name)).toEqual(['good 1']);
 });
+
+it.each([null, 10])(
+  'delivers a message behind 2,000 exhausted ones with a limit per group of %s',
+  async (limit) => {
+    const name = await createBlockedQueue(false, 2_000, 1);
+    await pool.query('select trunkline.set_queue_limits($1, max_in_flight_per_group => $2)', [
+      name,
+      limit,
+    ]);
+    const session = await openSession(database);
+    await setDefaultLevel(session, 'repeatable read');
+    expect(await receive(session, name)).toEqual(['good 1']);
+  },
+);

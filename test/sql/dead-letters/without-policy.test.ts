@@ -14,7 +14,7 @@ const kinds = [
     create: () => standard.createQueue(pool),
     send: (queueId: string) => standard.send(pool, queueId, ['body']),
     call: 'trunkline._receive_messages(trunkline._require_queue($1), 10, 0, 120000)',
-    claim: '_claim_live_messages',
+    claim: '_move_messages',
   },
   {
     kind: 'FIFO',
@@ -39,7 +39,7 @@ it.each(kinds)(
       const { rows } = await session.query<{ funcname: string }>(
         `select funcname
         from pg_stat_xact_user_functions
-        where funcname ~ 'move|exhausted|claim_live|lock_dead_letter'`,
+        where funcname ~ 'move|exhausted|lock_dead_letter'`,
       );
       await session.query('rollback');
       return rows.map(({ funcname }) => funcname);
@@ -50,7 +50,7 @@ it.each(kinds)(
   },
 );
 
-it("a Consumer's receive makes the dead-letter claim only once the queue has a policy", async () => {
+it("a Consumer's receive reads lanes only while a message that was given back is waiting", async () => {
   const session = await openSession(database);
   await session.query(
     `set track_functions = 'all';
@@ -65,7 +65,7 @@ it("a Consumer's receive makes the dead-letter claim only once the queue has a p
       [limit],
     );
   const calls = `select coalesce(sum(calls), 0)::integer as claims
-    from pg_stat_xact_user_functions where funcname = '_claim_live_messages'`;
+    from pg_stat_xact_user_functions where funcname = '_claim_from_lanes'`;
 
   await session.query('begin');
   const [first] = (await receive(1)).rows;
@@ -76,7 +76,7 @@ it("a Consumer's receive makes the dead-letter claim only once the queue has a p
   const bodies = (await receive(3)).rows.map(({ body }) => body);
   expect(new Set(bodies).size).toBe(3);
   expect(bodies).toContain(first.body);
-  expect((await session.query(calls)).rows).toEqual([{ claims: 0 }]);
+  expect((await session.query(calls)).rows).toEqual([{ claims: 1 }]);
 
   await session.query(`select trunkline.set_queue_attributes('jobs', $1::jsonb)`, [
     { RedrivePolicy: { deadLetterTargetArn: 'failed', maxReceiveCount: 3 } },

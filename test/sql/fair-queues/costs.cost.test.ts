@@ -38,7 +38,7 @@ async function calledFunctions(session: Client, queueId: string): Promise<string
   const { rows } = await session.query<{ funcname: string }>(
     `select funcname
     from pg_stat_xact_user_functions
-    where funcname ~ 'noisy|fair|prefer|crowd|judge|flag_messages'
+    where funcname ~ 'noisy|from_lanes|prefer|crowd|judge|flag_messages'
     order by funcname`,
   );
   await session.query('rollback');
@@ -64,15 +64,11 @@ describe('On a queue without noisy groups', () => {
   it('sends and receives call nothing of fair queues', async () => {
     const session = await openSession(database);
     const queueId = await createQueue(pool);
-    await sendMany(pool, queueId, 'noisy', 1_000);
+    await sendMany(pool, queueId, 'noisy', 900);
     await findNoisyGroups(pool, queueId);
     expect(await calledFunctions(session, queueId)).toEqual([]);
     const noisyId = await createNoisyQueue(1_000);
-    expect(await calledFunctions(session, noisyId)).toEqual([
-      '_claim_fairly',
-      '_claim_preferred_messages',
-      '_noisy_groups',
-    ]);
+    expect(await calledFunctions(session, noisyId)).toEqual(['_claim_from_lanes', '_noisy_groups']);
   });
 
   it('a receive scans the index of preferred messages only beside a noisy group', async () => {
@@ -85,7 +81,7 @@ describe('On a queue without noisy groups', () => {
     // Every receive also looks for the two raised priorities.
     const always = { messages_visible_at_idx: 1, messages_precedence_idx: 2 };
     expect(await indexScans(queueId)).toEqual(always);
-    expect(await indexScans(noisyId)).toEqual({ ...always, messages_preferred_idx: 1 });
+    expect(await indexScans(noisyId)).toEqual({ ...always, messages_preferred_idx: 2 });
   });
 
   it('a send makes no entry in the index of preferred messages', async () => {

@@ -54,7 +54,9 @@ describe('Among visible messages', () => {
     { name: 'one with a large backlog', messages: { a: 3_000, b: 1 }, noisy: ['a'] },
     { name: 'one with thirty of thirty-one', messages: { a: 30, b: 1 }, noisy: ['a'] },
     { name: 'none with twenty-nine', messages: { a: 29, b: 1 }, noisy: [] },
-    { name: 'none that is alone', messages: { a: 3_000 }, noisy: [] },
+    { name: 'none that is alone with a short backlog', messages: { a: 999 }, noisy: [] },
+    { name: 'one that is alone with a long backlog', messages: { a: 1_000 }, noisy: ['a'] },
+    { name: 'none that are about equal', messages: { a: 25, b: 35, c: 40 }, noisy: [] },
     { name: 'none where all have as much', messages: { a: 100, b: 100, c: 100 }, noisy: [] },
     {
       name: 'none with a tenth',
@@ -119,13 +121,17 @@ it('keeps a group noisy until it has less than half of what makes it so', async 
   expect(await hasNoisyGroups(queueId)).toBe(false);
 });
 
-it('finds another group noisy when too many preferred messages wait', async () => {
-  const queueId = await queueWith({ a: 100, c: 1 });
+it.each([
+  { when: 'it has a tenth of the queue', backlog: 2_999, stays: 300 },
+  { when: 'too many preferred messages wait', backlog: 10_005, stays: 999 },
+])('finds another group noisy when $when', async ({ backlog, stays }) => {
+  const queueId = await queueWith({ a: backlog, c: 1 });
+  await foldCountDeltas(pool, queueId);
   await findNoisyGroups(pool, queueId);
-  await sendMany(pool, queueId, 'b', 999);
+  await sendMany(pool, queueId, 'b', stays);
   await findNoisyGroups(pool, queueId);
   expect(await noisyGroups(pool, queueId)).toEqual(['a']);
-  expect(await preferredMessages(pool, queueId)).toEqual({ b: 999, c: 1 });
+  expect(await preferredMessages(pool, queueId)).toEqual({ b: stays, c: 1 });
   await sendMany(pool, queueId, 'b', 1);
   await findNoisyGroups(pool, queueId);
   expect(await noisyGroups(pool, queueId)).toEqual(['a', 'b']);

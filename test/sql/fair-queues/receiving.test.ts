@@ -149,8 +149,8 @@ describe('With a dead-letter queue, a receive', () => {
     await exhaust(queueId, 3);
     await deleteQueue(pool, target);
     await sendMany(pool, queueId, 'alive', 1);
-    expect(await bodiesOfReceive(queueId, 3)).toEqual(['alive', 'quiet', 'quiet']);
-    expect(await bodiesOfReceive(queueId, 2)).toEqual(['noisy', 'quiet']);
+    expect(await bodiesOfReceive(queueId, 3)).toEqual(['quiet', 'quiet', 'quiet']);
+    expect(await bodiesOfReceive(queueId, 2)).toEqual(['alive', 'noisy']);
   });
 });
 

@@ -213,10 +213,13 @@ async function crash({ queue }: History, session: Session) {
 async function maintain({ queue, limit }: History, session: Session) {
   const { client } = session;
   const id = await queue.id();
-  const pass = () =>
-    client.query('select trunkline._pass_groups($1, $2)', [id, pick([2, 50, 5000])]);
+  const examine = () =>
+    client.query('select trunkline._find_noisy_groups($1, $2), trunkline._skip_groups($1, $2)', [
+      id,
+      pick([2, 50, 5000]),
+    ]);
   await advanceCommitHorizon(client);
-  await (roll(20) === 0 ? session.terminateDuring(pass()) : pass());
+  await (roll(20) === 0 ? session.terminateDuring(examine()) : examine());
   await session.client.query('select trunkline._reap_group_slots(1000)');
   await session.client.query('select trunkline.run_maintenance_step($1)', [roll(20) === 0]);
   if (roll(10) === 0) {

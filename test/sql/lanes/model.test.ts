@@ -7,6 +7,7 @@ import { runTasks, startTask } from '../../support/move-tasks.ts';
 import { runLength } from '../../support/run-length.ts';
 import { openSession } from '../../support/sessions.ts';
 import { changeVisibility, countMessages } from '../../support/standard-calls.ts';
+import { findNoisyGroupsOnce, noisyGroups } from '../fair-queues/fair-calls.ts';
 import { type Message, Model, maxReceiveCount, Transaction } from './model.ts';
 import { priorityOf, TenantQueue } from './tenant-queue.ts';
 
@@ -74,7 +75,8 @@ const anyStep = fc.oneof(
   step(1, 'pause', {}),
   step(1, 'purge', {}),
   step(4, 'advance horizon', {}),
-  step(12, 'pass groups', { batch: oneOf(1, 2, 7, 50, 5000, 5000), times: oneOf(1, 1, 3) }),
+  step(12, 'skip groups', { batch: oneOf(1, 2, 7, 50, 5000, 5000), times: oneOf(1, 1, 3) }),
+  step(5, 'find noisy groups', { batch: oneOf(7, 5000), times: oneOf(1, 3) }),
   step(2, 'reap slots', {}),
   step(1, 'expire', { batch: oneOf(1, 1000) }),
 );
@@ -88,7 +90,7 @@ const anySequence = fc
     const alone = { session: 0, pick: 1 };
     const inside = { session: 1, pick: 1 };
     const send: Step = { ...alone, do: 'send', ...one, delay: 0, count: 25 };
-    const pass: Step = { ...alone, do: 'pass groups', batch: 5000, times: 3 };
+    const pass: Step = { ...alone, do: 'skip groups', batch: 5000, times: 3 };
     const receive: Step = { ...alone, do: 'receive', wanted: 50, timeout: 2 };
     const begin: Step = { ...inside, do: 'begin' };
     const commit: Step = { ...inside, do: 'end', by: 'commit' };
@@ -227,13 +229,20 @@ class Run {
     } else if (step.do === 'purge') {
       await this.#call('purge_queue($1)');
       model.changeAll(null);
+      model.hasNoisyGroups = false;
     } else if (step.do === 'advance horizon') {
       await advanceCommitHorizon(client);
-    } else if (step.do === 'pass groups') {
+    } else if (step.do === 'skip groups') {
       for (let count = 0; count < step.times; count += 1) {
         await advanceCommitHorizon(client);
-        await this.#call(`_pass_groups((trunkline._find_queue($1, 'any')).id, $2)`, step.batch);
+        await this.#call(`_skip_groups((trunkline._find_queue($1, 'any')).id, $2)`, step.batch);
       }
+    } else if (step.do === 'find noisy groups') {
+      const id = await this.#queue.id();
+      for (let count = 0; count < step.times; count += 1) {
+        await findNoisyGroupsOnce(client, id, undefined, step.batch);
+      }
+      model.hasNoisyGroups = (await noisyGroups(client, id)).length > 0;
     } else if (step.do === 'reap slots') {
       await client.query('select trunkline._reap_group_slots(100000)');
     } else if (step.do === 'expire') {

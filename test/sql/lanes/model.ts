@@ -36,6 +36,8 @@ export class Model {
   maxInFlight: number | null = null;
   retentionSeconds = 345_600;
   isPaused = false;
+  /** Preferred messages then overtake others of level 0. */
+  hasNoisyGroups = false;
   readonly open = new Set<Transaction>();
   readonly #committed = new Map<string, Message | undefined>();
 
@@ -219,6 +221,7 @@ export class Model {
     }
     return (
       !second.isGivenBack &&
+      !(this.hasNoisyGroups && second.level === 0) &&
       (this.limit === null || first.group === second.group) &&
       first.visibleAt < (second.placeFrom ?? second.visibleAt)
     );

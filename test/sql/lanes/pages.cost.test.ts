@@ -3,6 +3,7 @@ import { expect, it, vi } from 'vitest';
 import { useDatabase } from '../../support/database.ts';
 import { pagesOf } from '../../support/pages.ts';
 import { openSession } from '../../support/sessions.ts';
+import { findNoisyGroups } from '../fair-queues/fair-calls.ts';
 import { TenantQueue } from './tenant-queue.ts';
 
 vi.setConfig({ testTimeout: 120_000 });
@@ -45,7 +46,7 @@ it('looks at slots by key although the table was empty when it was analyzed', as
 it.each([
   { priority: 0, isLimitedFirst: true },
   { priority: 2, isLimitedFirst: false },
-])('passes the backlog of a full group at no cost: %j', async ({ priority, isLimitedFirst }) => {
+])('skips the backlog of a full group at no cost: %j', async ({ priority, isLimitedFirst }) => {
   const queue = await TenantQueue.create(pool, isLimitedFirst ? 2 : null);
   await queue.fill(20_000, `case number when 10000 then 'between' else 'full' end`, { priority });
   await queue.setLimit(2);
@@ -55,6 +56,25 @@ it.each([
   await queue.send('behind', { group: 'quiet' });
   expect(await worstPages(queue, session)).toBeLessThan(150);
   expect(await queue.bodies()).toEqual(['behind']);
+});
+
+it('skips the preferred backlog of a full group, beside a noisy one and under an old snapshot', async () => {
+  const queue = await TenantQueue.create(pool, 2);
+  const report = await openSession(database);
+  await report.query('begin isolation level repeatable read; select from trunkline.queues');
+  await queue.fill(20_000, `'noisy'`);
+  await findNoisyGroups(pool, await queue.id());
+  await queue.fill(900, `'full'`);
+  await queue.receive(2);
+  await queue.maintain();
+  for (let round = 0; round < 5; round += 1) {
+    await queue.fill(1_000, 'null');
+    await queue.delete((await queue.receive(1_000)).filter((each) => !each.message_group_id));
+    await queue.maintain();
+  }
+  await queue.send('behind', { group: 'quiet' });
+  expect(await worstPages(queue, await openSession(database))).toBeLessThan(150);
+  expect(await queue.bodies(1)).toEqual(['behind']);
 });
 
 it('reads as little with many groups, visible or delayed', async () => {

@@ -119,8 +119,8 @@ export class TenantQueue {
   async maintain() {
     const id = await this.id();
     await foldCountDeltas(this.pool, id);
-    const pass = 'select trunkline._pass_groups($1, 5000) as has_more';
-    while ((await this.pool.query(pass, [id])).rows[0].has_more) {}
+    const skip = 'select trunkline._skip_groups($1, 5000) as has_more';
+    while ((await this.pool.query(skip, [id])).rows[0].has_more) {}
   }
 
   async isDue(): Promise<boolean> {

@@ -1,4 +1,5 @@
--- Maintenance that moves the start of a queue's scans past groups that are full or have many messages waiting.
+-- Maintenance that moves the start of a queue's scans past groups that are full or have many messages waiting. The
+-- table passed_groups lists these skipped groups.
 
 -- Returns the first p_limit messages of a level from p_from up to, but without, p_until. Level 0 has all messages.
 -- is_own is false for those that the lanes of another level find.
@@ -28,15 +29,15 @@ begin atomic
   );
 end;
 
--- Plans how far to move p_passed.scan_from. Returns the new time, how many messages it passes, the groups that it adds
+-- Plans how far to move p_skipped.scan_from. Returns the new time, how many messages it skips, the groups that it adds
 -- with their marks, and the messages that must first enter messages_limited_idx.
 --
--- It passes the stretch that saves the most. A passed group costs each receive about as much as scanning 20 messages,
+-- It skips the stretch that saves the most. A skipped group costs each receive about as much as scanning 20 messages,
 -- and a full one nothing, since receives look at its slots either way. Both prices rise with the length of the list,
 -- which keeps it short without ever shutting out a large backlog.
-create or replace function trunkline._plan_pass(
+create or replace function trunkline._plan_skip(
   p_queue trunkline.queues,
-  p_passed trunkline.passed_groups,
+  p_skipped trunkline.passed_groups,
   p_limit integer,
   p_horizon_at timestamptz,
   p_now timestamptz,
@@ -52,12 +53,12 @@ set search_path = pg_catalog, pg_temp
 as $$
 begin
   with front as materialized (
-    select * from trunkline._front_of_level(p_queue.id, p_passed.level, p_passed.scan_from, p_horizon_at, p_limit)
+    select * from trunkline._front_of_level(p_queue.id, p_skipped.level, p_skipped.scan_from, p_horizon_at, p_limit)
   ),
   newcomers as materialized (
     select group_id, min(visible_at) as visible_at, row_number() over (order by min(visible_at)) as number
     from front
-    where is_own and group_id not in (select unnest(p_passed.group_ids))
+    where is_own and group_id not in (select unnest(p_skipped.group_ids))
     group by group_id
   ),
   -- Looking at the slots of thousands of groups is only worth it if many are full.
@@ -73,8 +74,8 @@ begin
         when case
           when number <= 100 then group_id = any (full_groups)
           when cardinality(full_groups) >= 10 then trunkline._is_group_full(p_queue, group_id, p_now)
-        end then greatest(cardinality(p_passed.group_ids) + number - 2000, 0) / 200
-        else 20 + (cardinality(p_passed.group_ids) + number) / 4
+        end then greatest(cardinality(p_skipped.group_ids) + number - 2000, 0) / 200
+        else 20 + (cardinality(p_skipped.group_ids) + number) / 4
       end as price
     from newcomers, sampled
   ),
@@ -129,7 +130,7 @@ end
 $$;
 
 -- Advances one level's row in passed_groups. Returns whether there is more to do at once.
-create or replace function trunkline._pass_level(
+create or replace function trunkline._skip_in_level(
   p_queue trunkline.queues,
   p_progress trunkline.queue_progress,
   p_level integer,
@@ -144,12 +145,14 @@ as $$
 declare
   v_start constant timestamptz := trunkline._level_start(p_queue, p_progress, p_level);
   v_stored constant trunkline.passed_groups := (
-    select passed from trunkline.passed_groups as passed
-    where passed.queue_id = p_queue.id and passed.level = p_level
-    order by passed.version desc
+    select skipped from trunkline.passed_groups as skipped
+    where skipped.queue_id = p_queue.id and skipped.level = p_level
+    order by skipped.version desc
     limit 1
   );
-  v_passed trunkline.passed_groups := row(p_queue.id, p_level, 0, v_start, '{}', '{}', p_queue.message_retention_seconds);
+  v_skipped trunkline.passed_groups := row(
+    p_queue.id, p_level, 0, v_start, '{}', '{}', p_queue.message_retention_seconds
+  );
   v_plan record;
 begin
   -- A start beyond the horizon means that the clock was set back.
@@ -158,7 +161,7 @@ begin
       greatest(v_start, v_stored.scan_from),
       coalesce(array_agg(listed.group_id), '{}'),
       coalesce(array_agg(oldest.visible_at), '{}')
-    into v_passed.scan_from, v_passed.group_ids, v_passed.group_froms
+    into v_skipped.scan_from, v_skipped.group_ids, v_skipped.group_froms
     from unnest(v_stored.group_ids, v_stored.group_froms) as listed (group_id, visible_from)
     cross join lateral (
       select message.visible_at
@@ -171,32 +174,32 @@ begin
     ) as oldest;
   end if;
 
-  v_plan := trunkline._plan_pass(p_queue, v_passed, p_limit, p_horizon_at, p_now);
+  v_plan := trunkline._plan_skip(p_queue, v_skipped, p_limit, p_horizon_at, p_now);
   -- Consumers may be receiving these very messages, so each try keeps what it has indexed.
   for v_try in 1..3 loop
     if v_plan.unindexed is null or trunkline._index_messages(p_queue.id, v_plan.unindexed) then
-      v_passed.scan_from := v_plan.scan_from;
-      v_passed.group_ids := v_passed.group_ids || v_plan.group_ids;
-      v_passed.group_froms := v_passed.group_froms || v_plan.group_froms;
+      v_skipped.scan_from := v_plan.scan_from;
+      v_skipped.group_ids := v_skipped.group_ids || v_plan.group_ids;
+      v_skipped.group_froms := v_skipped.group_froms || v_plan.group_froms;
       exit;
     end if;
-    v_plan := trunkline._plan_pass(p_queue, v_passed, p_limit, p_horizon_at, p_now);
+    v_plan := trunkline._plan_skip(p_queue, v_skipped, p_limit, p_horizon_at, p_now);
   end loop;
 
-  -- With nothing passed, the level's own mark will do, and the row need not follow the horizon.
-  if v_passed.group_ids = '{}'
-    and not exists (select from trunkline._front_of_level(p_queue.id, p_level, v_start, v_passed.scan_from, 1))
+  -- With nothing skipped, the level's own mark will do, and the row need not follow the horizon.
+  if v_skipped.group_ids = '{}'
+    and not exists (select from trunkline._front_of_level(p_queue.id, p_level, v_start, v_skipped.scan_from, 1))
   then
-    v_passed.scan_from := null;
+    v_skipped.scan_from := null;
   end if;
-  v_passed.version := v_stored.version;
-  if coalesce(v_passed.scan_from, v_stored.scan_from) is not null and v_passed is distinct from v_stored then
-    -- The row is never just deleted, or under an old snapshot each lookup would pass all its versions.
+  v_skipped.version := v_stored.version;
+  if coalesce(v_skipped.scan_from, v_stored.scan_from) is not null and v_skipped is distinct from v_stored then
+    -- The row is never just deleted, or under an old snapshot each lookup would read all its versions.
     delete from trunkline.passed_groups where queue_id = p_queue.id and level = p_level and version = v_stored.version;
-    v_passed.version := coalesce(v_stored.version, 0) + 1;
-    insert into trunkline.passed_groups select (v_passed).*;
+    v_skipped.version := coalesce(v_stored.version, 0) + 1;
+    insert into trunkline.passed_groups select (v_skipped).*;
   end if;
-  return coalesce(v_plan.messages >= 100 and v_passed.scan_from = v_plan.scan_from, false);
+  return coalesce(v_plan.messages >= 100 and v_skipped.scan_from = v_plan.scan_from, false);
 end
 $$;
 
@@ -241,9 +244,9 @@ begin
 end
 $$;
 
--- Passes up to p_limit messages in each level of a queue, if it has a limit per group. Returns whether another call has
+-- Skips up to p_limit messages in each level of a queue, if it has a limit per group. Returns whether another call has
 -- more to do at once.
-create or replace function trunkline._pass_groups(p_queue_id bigint, p_limit integer, p_now timestamptz default null)
+create or replace function trunkline._skip_groups(p_queue_id bigint, p_limit integer, p_now timestamptz default null)
 returns boolean
 language plpgsql
 set search_path = pg_catalog, pg_temp
@@ -271,7 +274,7 @@ begin
 
   v_has_more := trunkline._rescue_oldest_message(v_queue, v_progress, v_now);
   for v_level in 0..2 loop
-    v_has_more := trunkline._pass_level(v_queue, v_progress, v_level, p_limit, v_horizon_at, v_now) or v_has_more;
+    v_has_more := trunkline._skip_in_level(v_queue, v_progress, v_level, p_limit, v_horizon_at, v_now) or v_has_more;
   end loop;
   -- Only count deltas move the horizon, and messages whose delay ends write none.
   if not v_has_more
@@ -284,7 +287,7 @@ end
 $$;
 
 -- Returns up to ten limited queues in use that have 200 visible messages after the start of their scan. It picks them
--- at random, because a backlog of many small groups is never passed and would always come first.
+-- at random, because a backlog of many small groups is never skipped and would always come first.
 create or replace function trunkline._queues_with_bursts(p_now timestamptz)
 returns bigint[]
 language plpgsql
@@ -299,7 +302,7 @@ begin
   for v_row in
     select
       queue.id,
-      greatest(trunkline._receive_start(progress, queue.message_retention_seconds), passed.scan_from) as start
+      greatest(trunkline._receive_start(progress, queue.message_retention_seconds), skipped.scan_from) as start
     from trunkline.queue_progress as progress
     cross join lateral (select * from trunkline.queues where id = progress.queue_id limit 1) as queue
     left join lateral (
@@ -307,7 +310,7 @@ begin
       where queue_id = queue.id and level = 0
       order by version desc
       limit 1
-    ) as passed on true
+    ) as skipped on true
     where progress.watched_until > p_now and queue.max_in_flight_per_group is not null
     order by gen_random_uuid()
   loop
