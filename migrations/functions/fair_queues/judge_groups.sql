@@ -4,7 +4,7 @@
 -- It judges by samples: the first and the last thousand visible messages, and a thousand hidden ones.
 --
 -- While no group is noisy, the large ones become so, unless all groups are about equal and the backlog is short. While
--- some are, it takes a tenth of the whole queue to join them, or a brief burst would put a tenant behind their backlog.
+-- some are, it takes more to join them, or a brief burst would put a tenant behind their whole backlog.
 -- A group stays noisy until it falls below half of what makes it large. Messages without a group are never noisy.
 create or replace function trunkline._judge_groups(
   p_queue trunkline.queues,
@@ -52,10 +52,7 @@ begin
         group_id,
         case when group_id is null then 0 else sum(messages) end as messages,
         group_id is not null and bool_or(messages >= 30 * factor and messages > total * 0.1 * factor) as is_large,
-        bool_or(
-          not is_in_flight and messages >= 30
-            and messages > greatest(total, (p_progress).added - (p_progress).removed) * 0.1
-        ) as is_large_in_queue
+        bool_or(not is_in_flight and messages >= 30 and messages > total / 2) as has_majority
       from counted
       group by group_id
     ),
@@ -63,8 +60,9 @@ begin
       select group_id
       from judged
       where is_large and case
-        when p_noisy_groups is not null then group_id = any (p_noisy_groups) or is_large_in_queue
-        else (select max(messages) > 2 * min(messages) from judged)
+        when p_noisy_groups is not null then group_id = any (p_noisy_groups) or has_majority
+        -- Small numbers differ by a factor of two by chance.
+        else (select max(messages) > 2 * min(messages) + 25 from judged)
           -- A long backlog would delay a tenant that has yet to send.
           or (select bool_and(is_large) and sum(messages) >= v_sample_size from judged)
       end

@@ -38,7 +38,9 @@ begin
     v_lanes := v_lanes || row(0, null, v_progress.given_back_from, p_claimed_at, null, 'precedence')::trunkline.lane;
   end if;
   if p_queue.max_in_flight_per_group is not null then
-    v_lanes := v_lanes || trunkline._lanes(p_queue, v_progress, '{0}', p_claimed_at, p_queue.has_noisy_groups);
+    -- One receive in ten has no preference, so that a limit serves every tenant.
+    v_lanes := v_lanes
+      || trunkline._lanes(p_queue, v_progress, '{0}', p_claimed_at, p_queue.has_noisy_groups and trunkline._roll(10) > 0);
   elsif p_queue.has_noisy_groups then
     v_lanes := v_lanes
       || row(0, null, coalesce(v_progress.preferred_from, '-infinity'), p_claimed_at, null, 'preferred')::trunkline.lane;

@@ -55,8 +55,8 @@ $$;
 -- p_is_fair, a scan of the preferred messages goes before the scan of all.
 --
 -- Under a limit per group, the scans start after the backlogs of the level's skipped groups, each of which has a lane of
--- its own. So that no lane starves, those take turns, and the other groups go before them half of the time, or nine
--- times in ten on a noisy group's turn. The scans also come last, with the newer messages of the skipped groups.
+-- its own. So that no lane starves, those take turns, and half of the time the other groups go before them. Their
+-- preferred messages always go before a noisy group. The scans also come last, with the skipped groups' newer messages.
 create or replace function trunkline._lanes(
   p_queue trunkline.queues,
   p_progress trunkline.queue_progress,
@@ -102,19 +102,26 @@ begin
     end if;
 
     if v_group_ids <> '{}' then
-      v_noisy_groups := case when p_is_fair then trunkline._noisy_groups(p_queue.id) end;
-      v_turn := 1 + trunkline._roll(cardinality(v_group_ids));
-      if trunkline._roll(case when v_group_ids[v_turn] = any (v_noisy_groups) then 10 else 2 end) > 0 then
+      v_noisy_groups := null;
+      if trunkline._roll(2) = 0 then
         foreach v_scan in array v_scans loop
           v_scan.skipped_groups := v_group_ids;
           v_lanes := v_lanes || v_scan;
         end loop;
+      elsif p_is_fair then
+        v_scan.skipped_groups := v_group_ids;
+        v_noisy_groups := trunkline._noisy_groups(p_queue.id);
       end if;
       v_until := least(p_until, v_scan_from - interval '1 microsecond');
+      v_turn := trunkline._roll(cardinality(v_group_ids));
       for v_count in 1..cardinality(v_group_ids) loop
+        v_turn := v_turn % cardinality(v_group_ids) + 1;
+        if v_group_ids[v_turn] = any (v_noisy_groups) then
+          v_lanes := v_lanes || v_scan;
+          v_noisy_groups := null;
+        end if;
         v_lanes := v_lanes
           || row(v_level, v_group_ids[v_turn], v_group_froms[v_turn], v_until, null, 'limited')::trunkline.lane;
-        v_turn := v_turn % cardinality(v_group_ids) + 1;
       end loop;
     end if;
     v_lanes := v_lanes || v_scans;

@@ -19,6 +19,7 @@ declare
   v_reordered_at timestamptz;
   v_waiting bigint[];
   v_unfinished bigint[];
+  v_has_more boolean;
 begin
   select * into v_listed_at, v_reordered_at, v_waiting, v_unfinished
   from jsonb_to_record(p_state)
@@ -38,7 +39,8 @@ begin
 
   -- A write ends the batch, which releases that queue's locks.
   while v_waiting <> '{}' loop
-    if trunkline._find_noisy_groups(v_waiting[1], p_limit) or trunkline._skip_groups(v_waiting[1], p_limit) then
+    v_has_more := trunkline._find_noisy_groups(v_waiting[1], p_limit);
+    if trunkline._skip_groups(v_waiting[1], p_limit) or v_has_more then
       v_unfinished := v_unfinished || v_waiting[1];
     end if;
     v_waiting := v_waiting[2:];

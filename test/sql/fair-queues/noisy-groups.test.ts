@@ -56,7 +56,7 @@ describe('Among visible messages', () => {
     { name: 'none with twenty-nine', messages: { a: 29, b: 1 }, noisy: [] },
     { name: 'none that is alone with a short backlog', messages: { a: 999 }, noisy: [] },
     { name: 'one that is alone with a long backlog', messages: { a: 1_000 }, noisy: ['a'] },
-    { name: 'none that are about equal', messages: { a: 25, b: 35, c: 40 }, noisy: [] },
+    { name: 'none that are about equal', messages: { a: 12, b: 30, c: 40 }, noisy: [] },
     { name: 'none where all have as much', messages: { a: 100, b: 100, c: 100 }, noisy: [] },
     {
       name: 'none with a tenth',
@@ -122,11 +122,10 @@ it('keeps a group noisy until it has less than half of what makes it so', async 
 });
 
 it.each([
-  { when: 'it has a tenth of the queue', backlog: 2_999, stays: 300 },
-  { when: 'too many preferred messages wait', backlog: 10_005, stays: 999 },
+  { when: 'it has most of the visible messages', backlog: 100, stays: 101 },
+  { when: 'too many preferred messages wait', backlog: 3_000, stays: 999 },
 ])('finds another group noisy when $when', async ({ backlog, stays }) => {
   const queueId = await queueWith({ a: backlog, c: 1 });
-  await foldCountDeltas(pool, queueId);
   await findNoisyGroups(pool, queueId);
   await sendMany(pool, queueId, 'b', stays);
   await findNoisyGroups(pool, queueId);

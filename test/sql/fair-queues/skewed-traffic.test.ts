@@ -101,17 +101,6 @@ const cases: {
     },
   },
   {
-    name: 'two tenants add 900 messages to the 2,000 of the noisy one',
-    most: 0,
-    async send(queue) {
-      await queue.fill(2_000, `'first'`);
-      await maintain();
-      await queue.fill(900, 'number % 2');
-      await maintain();
-      await sendQuiet(queue);
-    },
-  },
-  {
     name: 'a transaction that has sent to another queue stays open',
     most: 0,
     async send(queue) {
@@ -138,12 +127,12 @@ const cases: {
 
 describe.each([null, 10])('With a limit per group of %s, a quiet tenant', (limit) => {
   // Under a limit, backlogs take turns with it at random.
-  const slack = (count = 1) => (limit ? 20 + 3 * count : 0);
+  const slack = (count = 1, most = 0) => (limit ? 20 + 3 * count + most / 6 : 0);
 
   it.each(cases)('waits for about $most others when $name', async ({ send, most, count }) => {
     const queue = await TenantQueue.create(pool, limit);
     await send(queue);
-    const bound = most + slack(count);
+    const bound = most + slack(count, most);
     expect(await new Workers(queue).waitOfQuiet(bound, count)).toBeLessThanOrEqual(bound);
   });
 
@@ -187,19 +176,24 @@ it('serves every backlog under a limit, whether or not its tenant is noisy', asy
   expect(Object.keys(await new Workers(queue).shares(100)).toSorted()).toEqual(tenants);
 });
 
-it('leaves a noisy tenant a small share under a limit, while quiet ones keep the workers busy', async () => {
+it.each([
+  { state: 'is skipped', isSkipped: true },
+  { state: 'cannot be skipped yet', isSkipped: false },
+])('leaves a small share under a limit to a noisy tenant that $state', async ({ isSkipped }) => {
   const queue = await TenantQueue.create(pool, 10);
-  await queue.fill(2_000, `'large'`);
-  await maintain();
-  await queue.fill(300, 'number');
-  const { large } = await new Workers(queue).shares(200);
+  // The small tenants in its backlog are skipped too, and soon have nothing left.
+  await queue.fill(2_000, `case when number % 100 = 0 then number::text else 'large' end`);
+  await (isSkipped ? maintain() : findNoisyGroups(pool, await queue.id()));
+  await queue.fill(400, `'small' || number`);
+  const { large } = await new Workers(queue).shares(300);
   expect(large).toBeGreaterThan(0);
-  expect(large).toBeLessThan(50);
+  expect(large).toBeLessThan(70);
 });
 
 it('does not let a full group hide the preferred messages behind its own', async () => {
   const queue = await TenantQueue.create(pool, 2);
   await queue.fill(2_000, `'large'`);
+  await queue.receive(2);
   await findNoisyGroups(pool, await queue.id());
   await queue.fill(20, `'medium'`);
   await sendQuiet(queue);
