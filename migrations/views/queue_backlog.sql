@@ -50,7 +50,8 @@ select
   trunkline._report_dead_letters(queue.dead_letter_target_arn, queue.name) as dead_letters,
   trunkline._report_last_received_at(queue.id, statement_timestamp()) as last_received_at,
   trunkline._report_unattended_for(queue.id, statement_timestamp()) as unattended_for,
-  queue.max_in_flight_per_group
+  queue.max_in_flight_per_group,
+  trunkline._report_oldest_message_age(queue.id, statement_timestamp()) as oldest_message_age
 from trunkline.queues as queue
 -- The planner drops a subquery's unused columns, but never a function in FROM. OFFSET keeps it from repeating the call
 -- for each field.
@@ -106,3 +107,5 @@ comment on column trunkline.queue_backlog.unattended_for is
   'How long messages have been ready without any receive. Null below a minute, and for a paused, limited or dead-letter queue.';
 comment on column trunkline.queue_backlog.max_in_flight_per_group is
   'Limit on the messages of one message group held by consumers, or null.';
+comment on column trunkline.queue_backlog.oldest_message_age is
+  'Time since the oldest message that is not delayed was sent or became a dead letter. Null if there is none.';

@@ -15,7 +15,8 @@ select
   (history.outcomes).failed,
   (history.outcomes).dead_lettered,
   (history.outcomes).expired,
-  (history.outcomes).discarded
+  (history.outcomes).discarded,
+  history.timed_out
 from (
   select
     sample.account_id,
@@ -29,7 +30,8 @@ from (
     case when (before.sample).queue_id is not null
       then sample.sampled_at - greatest((before.sample).sampled_at, sample.unchanged_until)
     end as elapsed,
-    case when sample.is_merged is null then sample.outcomes end as outcomes
+    case when sample.is_merged is null then sample.outcomes end as outcomes,
+    case when sample.is_merged is null then sample.timed_out end as timed_out
   from trunkline.queue_statistics as sample
   -- As in queue_backlog, a query that uses none of these columns does not look up the previous sample.
   cross join lateral (
@@ -51,7 +53,7 @@ from (
     where hour.account_id = sample.account_id and hour.queue_name = sample.queue_name
   ) is null
   union all
-  select account_id, queue_name, sampled_at, visible, in_flight, delayed, added, removed, elapsed, outcomes
+  select account_id, queue_name, sampled_at, visible, in_flight, delayed, added, removed, elapsed, outcomes, timed_out
   from trunkline.hourly_statistics
 ) as history;
 
@@ -77,3 +79,5 @@ comment on column trunkline.queue_history.dead_lettered is
   'Messages moved to the dead-letter queue since the previous row.';
 comment on column trunkline.queue_history.expired is 'Messages removed by retention since the previous row.';
 comment on column trunkline.queue_history.discarded is 'Messages discarded or canceled since the previous row.';
+comment on column trunkline.queue_history.timed_out is
+  'Deliveries that ended without a delete, a failure or a release since the previous row. Null before version 0.12.0.';

@@ -141,6 +141,7 @@ export interface TrunklineCommitHorizon {
   candidate_xid: Generated<string>;
   horizon_at: Generated<Timestamp>;
   horizon_delta_id: Generated<Int8>;
+  horizon_message_id: Int8 | null;
   messages_last_id: Generated<Int8>;
   version: Generated<Int8>;
 }
@@ -155,6 +156,8 @@ export interface TrunklineCountDeltas {
   queue_id: Int8;
   received_at: Timestamp | null;
   removed: Int8;
+  timed_out: number | null;
+  timings: number[] | null;
 }
 
 export interface TrunklineDeadLetterCounts {
@@ -255,6 +258,7 @@ export interface TrunklineHourlyStatistics {
   queue_name: string;
   removed: Int8 | null;
   sampled_at: Timestamp;
+  timed_out: Int8 | null;
   visible: Int8;
 }
 
@@ -433,6 +437,7 @@ export interface TrunklineMessages {
   slot: number | null;
   trace_header: string | null;
   visible_at: Timestamp;
+  waited: number | null;
 }
 
 export interface TrunklineNoisyGroups {
@@ -492,6 +497,7 @@ export interface TrunklineQueueBacklog {
   max_per_second: number | null;
   noisy_groups: Int8 | null;
   oldest_in_flight_age: unknown | null;
+  oldest_message_age: unknown | null;
   oldest_visible_age: unknown | null;
   out_per_minute: Numeric | null;
   paused_at: Timestamp | null;
@@ -542,6 +548,7 @@ export interface TrunklineQueueHistory {
   removed: Int8 | null;
   sampled_at: Timestamp | null;
   sent: Int8 | null;
+  timed_out: Int8 | null;
   visible: Int8 | null;
 }
 
@@ -584,6 +591,15 @@ export interface TrunklineQueueMoves {
   until_id: Int8 | null;
 }
 
+export interface TrunklineQueueProblems {
+  account_id: string | null;
+  detail: string | null;
+  problem: string | null;
+  queue_name: string | null;
+  severity: string | null;
+  since: Timestamp | null;
+}
+
 export interface TrunklineQueueProgress {
   added: Generated<Int8>;
   emptied_from: Generated<Timestamp>;
@@ -603,6 +619,7 @@ export interface TrunklineQueueProgress {
   retention_seconds: number | null;
   retrying_sample: Int8 | null;
   sampled_at: Timestamp | null;
+  timed_out: Int8 | null;
   version: Generated<Int8>;
   visible_from: Generated<Timestamp>;
   watched_until: Timestamp | null;
@@ -668,6 +685,7 @@ export interface TrunklineQueueStatistics {
   account_id: string;
   added_total: Int8;
   delayed: Int8;
+  first_message_id: Int8 | null;
   in_flight: Int8;
   is_merged: boolean | null;
   outcome_totals: string | null;
@@ -677,6 +695,8 @@ export interface TrunklineQueueStatistics {
   removed_total: Int8;
   retrying: Int8 | null;
   sampled_at: Timestamp;
+  timed_out: Int8 | null;
+  timed_out_total: Int8 | null;
   unchanged_until: Timestamp | null;
   visible: Int8;
   visible_from: Timestamp;
@@ -885,6 +905,16 @@ export interface TrunklineSubscriptions {
   topic_id: Int8;
 }
 
+export interface TrunklineTimingStatistics {
+  account_id: string;
+  buckets: number[];
+  is_hourly: boolean;
+  processing: number[];
+  queue_name: string;
+  started_at: Timestamp;
+  waiting: number[];
+}
+
 export interface TrunklineTopicGrants {
   account_id: string;
   privilege: string;
@@ -988,6 +1018,7 @@ export interface DB {
   "trunkline.queue_history": TrunklineQueueHistory;
   "trunkline.queue_messages": TrunklineQueueMessages;
   "trunkline.queue_moves": TrunklineQueueMoves;
+  "trunkline.queue_problems": TrunklineQueueProblems;
   "trunkline.queue_progress": TrunklineQueueProgress;
   "trunkline.queue_reservations": TrunklineQueueReservations;
   "trunkline.queue_statistics": TrunklineQueueStatistics;
@@ -1005,6 +1036,7 @@ export interface DB {
   "trunkline.spent_tokens": TrunklineSpentTokens;
   "trunkline.stored_transfers": TrunklineStoredTransfers;
   "trunkline.subscriptions": TrunklineSubscriptions;
+  "trunkline.timing_statistics": TrunklineTimingStatistics;
   "trunkline.topic_grants": TrunklineTopicGrants;
   "trunkline.topic_overview": TrunklineTopicOverview;
   "trunkline.topic_subscriptions": TrunklineTopicSubscriptions;

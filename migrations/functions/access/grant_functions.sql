@@ -52,6 +52,7 @@ begin atomic
     ('change_message_visibility', 'receive'),
     ('change_message_visibility_batch', 'receive'),
     ('group_backlog', 'report'),
+    ('queue_timings', 'report'),
     ('message_status', 'any'),
     ('get_queue_attributes', 'any'),
     ('list_queues', 'any'),

@@ -90,6 +90,7 @@ begin
       v_horizon.candidate_xid := null;
     elsif trunkline._have_writers_ended(v_horizon.candidate_xid) then
       v_horizon.horizon_at := v_horizon.candidate_at;
+      v_horizon.horizon_message_id := v_horizon.messages_last_id;
       v_through := (
         select delta.id
         from trunkline.count_deltas as delta
@@ -125,6 +126,7 @@ begin
     set version = horizon.version + 1,
         horizon_at = v_horizon.horizon_at,
         horizon_delta_id = v_horizon.horizon_delta_id,
+        horizon_message_id = v_horizon.horizon_message_id,
         candidate_at = v_horizon.candidate_at,
         candidate_delta_id = v_horizon.candidate_delta_id,
         candidate_xid = v_horizon.candidate_xid,

@@ -24,9 +24,10 @@ declare
 begin
   -- Before a delta below gets its id.
   perform pg_current_xact_id();
+  perform trunkline._fold_timings(p_after, p_through, p_now);
 
   with taken as materialized (
-    select *, count(*) over () as queue_count from trunkline._take_deltas(p_after, p_through, p_now)
+    select *, count(*) over () as queue_count from trunkline._collect_deltas(p_after, p_through, p_now)
   ),
   advanced as materialized (
     select
@@ -39,6 +40,7 @@ begin
       coalesce(present.moved_out, 0) + taken.moved_out as moved_out,
       coalesce(present.expired, 0) + taken.expired as expired,
       trunkline._add_outcomes(present.outcomes, taken.outcomes) as outcomes,
+      coalesce(present.timed_out + taken.timed_out, present.timed_out, taken.timed_out) as timed_out,
       marks.*,
       trunkline._given_back_low_water_mark(taken.queue_id, present.given_back_from, p_horizon_at) as given_back_from,
       case when not (taken.queue).is_fifo
@@ -64,6 +66,7 @@ begin
         moved_out = advanced.moved_out,
         expired = advanced.expired,
         outcomes = advanced.outcomes,
+        timed_out = advanced.timed_out,
         last_received_at = advanced.last_received_at,
         folded_through = p_through,
         visible_from = advanced.visible_from,
@@ -84,12 +87,12 @@ begin
     insert into trunkline.queue_progress (
       queue_id, version, added, removed, moved_in, moved_out, expired, folded_through, visible_from, emptied_from,
       preferred_from, given_back_from, retention_seconds, in_flight_sample, hidden_sample, retrying_sample, sampled_at,
-      watched_until, outcomes, last_received_at, priority_from
+      watched_until, outcomes, last_received_at, priority_from, timed_out
     )
     select
       queue_id, version, added, removed, moved_in, moved_out, expired, p_through, visible_from, emptied_from,
       preferred_from, given_back_from, retention_seconds, in_flight_sample, hidden_sample, retrying_sample, sampled_at,
-      trunkline._watched_until(hidden_sample, p_now), outcomes, last_received_at, priority_from
+      trunkline._watched_until(hidden_sample, p_now), outcomes, last_received_at, priority_from, timed_out
     from advanced
     where advanced.tid is null
   ),
@@ -111,7 +114,7 @@ $$;
 --
 -- A transaction that found the queue before then may have added messages since. Its tombstone is then written again, so
 -- that they are reaped. Its outcomes still belong in the history.
-create or replace function trunkline._take_deltas(p_after bigint, p_through bigint, p_now timestamptz)
+create or replace function trunkline._collect_deltas(p_after bigint, p_through bigint, p_now timestamptz)
 returns table (
   queue_id bigint,
   delta_count bigint,
@@ -121,6 +124,7 @@ returns table (
   moved_out bigint,
   expired bigint,
   outcomes trunkline.outcomes,
+  timed_out bigint,
   dead_letters jsonb[],
   received_at timestamptz,
   queue trunkline.queues
@@ -150,6 +154,7 @@ begin
         sum(counted.sent), sum(counted.deleted), sum(counted.failed), sum(counted.dead_lettered), sum(counted.expired),
         sum(counted.discarded)
       )::trunkline.outcomes as outcomes,
+      sum(folded.timed_out) as timed_out,
       array_agg(folded.dead_letters) filter (where folded.dead_letters is not null) as dead_letters,
       max(folded.received_at) as received_at,
       (select queue from trunkline.queues as queue where queue.id = folded.queue_id) as queue

@@ -11,12 +11,16 @@ begin
   with gone as (
     delete from trunkline.messages as message
     where message.ctid = any (p_tids) and message.queue_id + 0 = p_queue_id
-    returning message.received_at, message.dead_letter_source_arn as source_arn
+    returning
+      message.received_at,
+      message.dead_letter_source_arn as source_arn,
+      trunkline._timings(message.sent_at, message.first_received_at, message.received_at, message.waited) as timings
   )
-  insert into trunkline.count_deltas (queue_id, added, removed, cause, received_at, dead_letters)
+  insert into trunkline.count_deltas (queue_id, added, removed, cause, received_at, dead_letters, timings)
   select
     p_queue_id, 0, count(*), p_cause, max(gone.received_at),
-    trunkline._tally_dead_letters(array_agg(gone.source_arn) filter (where gone.source_arn is not null), -1)
+    trunkline._tally_dead_letters(array_agg(gone.source_arn) filter (where gone.source_arn is not null), -1),
+    array_agg(gone.timings) filter (where p_cause is null)
   from gone
   having count(*) > 0
   returning removed into v_removed;

@@ -193,6 +193,7 @@ begin
   v_now := coalesce(p_now, clock_timestamp());
   -- Numbers are drawn in order, and under the send locks.
   v_ids := trunkline._number_dead_letters(v_dead_letter_queue.id, v_group_ids, v_last_id);
+  perform trunkline._count_timeouts((p_queue).id, v_tids, null);
   perform trunkline._move_messages(p_queue, v_dead_letter_queue, v_tids, v_ids, false, v_now);
   perform trunkline._open_message_groups(v_dead_letter_queue, v_group_ids, v_ids, v_now, p_is_autocommit, v_now);
   perform trunkline._refresh_message_groups(p_queue, v_left, p_is_autocommit, v_now);

@@ -98,7 +98,17 @@ begin
   with message as (
     update trunkline.messages as claimed
     set visible_at = v_now + v_timeout,
-        received_at = v_now,
+        -- The subquery runs at most once, and only if a message has timed out.
+        received_at = case
+          when claimed.receipt_nonce is null then v_now
+          else (select trunkline._count_timeouts((p_queue).id, v_claim.tids, v_now))
+        end,
+        -- A dead letter has the time of its move as sent_at, but keeps its first receive.
+        waited = case
+          when claimed.received_at is null and (claimed.visible_at <> claimed.sent_at or claimed.receive_count > 0)
+            then date_part('epoch', v_now - claimed.visible_at)::real
+          else claimed.waited
+        end,
         first_received_at = coalesce(claimed.first_received_at, v_now),
         receive_count = claimed.receive_count + 1,
         receipt_nonce = trunkline._receipt_nonce((p_queue).receipt_key, v_nonce_seed, claimed.id),

@@ -126,6 +126,7 @@ begin
   candidates := v_live;
 
   if v_tids is not null then
+    perform trunkline._count_timeouts(p_queue.id, v_tids, null);
     -- The commit horizon requires that the clock is read after the rows are locked.
     perform trunkline._move_messages(
       p_queue, v_lookup.dead_letter_queue, v_tids, null, false, coalesce(p_now, clock_timestamp())

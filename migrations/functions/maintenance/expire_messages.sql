@@ -162,6 +162,7 @@ begin
   if (p_queue).archive_id is not null then
     perform trunkline._archive_messages(p_queue, v_tids, 'expired', p_now);
   end if;
+  perform trunkline._count_timeouts((p_queue).id, v_tids, null);
   v_removed := trunkline._remove_messages((p_queue).id, v_tids, 'expired');
   if v_locked_groups <> '{}' then
     -- The commit horizon requires that the clock is read after rows are locked.

@@ -1,3 +1,21 @@
+-- Returns the time before which the history has a row per hour instead of per minute.
+create or replace function trunkline._merge_statistics_before(p_now timestamptz)
+returns timestamptz
+language plpgsql
+stable
+set search_path = pg_catalog, pg_temp
+as $$
+begin
+  return date_trunc('hour', p_now - (select statistics_retention from trunkline.settings), 'UTC');
+end
+$$;
+
+create or replace function trunkline._history_retention()
+returns interval
+language sql
+immutable
+return interval '90 days';
+
 -- Merges samples that are older than trunkline.settings says into hourly rows, and removes what the history no longer
 -- needs. Handles about p_limit rows, and returns how many. In an idle database it takes no lock.
 create or replace function trunkline._reap_statistics(p_limit integer, p_now timestamptz default null)
@@ -9,9 +27,7 @@ set enable_seqscan = off set enable_bitmapscan = off set enable_sort = off
 as $$
 declare
   v_now constant timestamptz := coalesce(p_now, clock_timestamp());
-  v_merge_before constant timestamptz := date_trunc(
-    'hour', v_now - (select settings.statistics_retention from trunkline.settings), 'UTC'
-  );
+  v_merge_before constant timestamptz := trunkline._merge_statistics_before(v_now);
   v_count bigint := 0;
   v_hours integer := 0;
   v_old record;
@@ -86,7 +102,8 @@ begin
         when v_count = 1 then v_row.elapsed
         else coalesce(v_hour.elapsed, '0') + (v_row.sampled_at - v_hour.sampled_at)
       end,
-      case when v_row.sent is null then v_hour.outcomes else trunkline._add_outcomes(v_hour.outcomes, v_row.outcomes) end
+      case when v_row.sent is null then v_hour.outcomes else trunkline._add_outcomes(v_hour.outcomes, v_row.outcomes) end,
+      coalesce(v_hour.timed_out + v_row.timed_out, v_hour.timed_out, v_row.timed_out)
     );
   end loop;
 
@@ -115,7 +132,7 @@ declare
   v_hours constant tid[] := array(
     select hour.ctid
     from trunkline.hourly_statistics as hour
-    where hour.sampled_at > '-infinity' and hour.sampled_at < p_now - interval '90 days'
+    where hour.sampled_at > '-infinity' and hour.sampled_at < p_now - trunkline._history_retention()
     order by hour.sampled_at
     limit p_limit
   );

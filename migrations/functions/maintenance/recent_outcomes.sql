@@ -28,3 +28,25 @@ begin
   );
 end
 $$;
+
+-- Returns the same for timeouts.
+create or replace function trunkline._recent_timeouts(p_queue trunkline.queues, p_since timestamptz)
+returns bigint
+language plpgsql
+stable
+set search_path = pg_catalog, pg_temp
+set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
+set enable_seqscan = off set enable_bitmapscan = off
+as $$
+declare
+  v_latest constant trunkline.queue_statistics := trunkline._latest_statistics(p_queue);
+  v_progress constant trunkline.queue_progress := (select progress from trunkline._latest_progress(p_queue.id));
+begin
+  return (select unsampled from trunkline._timeout_totals(p_queue.id, v_progress, v_latest)) + (
+    select coalesce(sum(timed_out), 0)
+    from trunkline.queue_history
+    where account_id = p_queue.account_id and queue_name = p_queue.name and sampled_at > p_since
+      and v_latest.sampled_at > p_since
+  );
+end
+$$;

@@ -166,12 +166,28 @@ begin
       counted.retrying,
       trunkline._add_outcomes(own.outcomes, carried.outcomes),
       own.totals,
-      null
+      null,
+      timeouts.unsampled,
+      timeouts.total,
+      least(p_horizon.horizon_message_id + 1, (
+        select message.id
+        from trunkline.messages as message
+        where message.queue_id = (candidate.queue).id and message.id >= coalesce(
+          case
+            when not v_are_all and (candidate.sample).queue_id = (candidate.queue).id
+              then (candidate.sample).first_message_id
+          end,
+          0
+        )
+        order by message.id
+        limit 1
+      ))
     )::trunkline.queue_statistics
     from trunkline._queues_to_sample(p_horizon, p_delta_id, p_queue_id, p_now) as candidate
     left join carried on carried.queue_id = (candidate.queue).id
     left join lateral trunkline._latest_progress((candidate.queue).id) as latest on true
     cross join lateral trunkline._unsampled_outcomes(candidate.queue, latest.progress, candidate.sample) as own
+    cross join lateral trunkline._timeout_totals((candidate.queue).id, latest.progress, candidate.sample) as timeouts
     cross join lateral trunkline._count_hidden_messages((candidate.queue).id, p_now) as counted
     cross join lateral trunkline._progress_totals((candidate.queue).id, latest.progress) as totals
     cross join lateral trunkline._counts_by_state(
@@ -199,14 +215,15 @@ begin
         totals.removed
       )
       or counted.retrying <> coalesce((candidate.sample).retrying, 0)
-      or (own.outcomes).failed > 0
+      or (own.outcomes).failed + timeouts.unsampled > 0
       or carried.queue_id is not null
       -- _queue_counts needs a new sample.
       or counted.hidden > trunkline._max_counted_hidden()
       or mark.visible_from < (candidate.sample).visible_from
     union all
     select row(
-      carried.account_id, carried.queue_name, p_now, 0, 0, 0, 0, 0, 0, '-infinity', null, 0, carried.outcomes, null, null
+      carried.account_id, carried.queue_name, p_now, 0, 0, 0, 0, 0, 0, '-infinity', null, 0, carried.outcomes, null, null,
+      0, null, null
     )::trunkline.queue_statistics
     from carried
     where carried.queue_id is null
@@ -236,16 +253,16 @@ begin
       changed.queue_id,
       max(changed.added) as added,
       max(changed.removed) as removed,
-      max(changed.failed) as failed,
+      max(changed.failures) as failures,
       bool_or(changed.has_delta) as has_delta
     from (
-      select progress.queue_id, progress.added, progress.removed, (progress.outcomes).failed, false as has_delta
-      from trunkline.queue_progress as progress
-      where progress.folded_through > case when v_are_all then -1 else p_delta_id end
+      select queue_id, added, removed, (outcomes).failed + coalesce(timed_out, 0) as failures, false as has_delta
+      from trunkline.queue_progress
+      where folded_through > case when v_are_all then -1 else p_delta_id end
       union all
-      select progress.queue_id, progress.added, progress.removed, (progress.outcomes).failed, false
-      from trunkline.queue_progress as progress
-      where progress.added <> progress.removed
+      select queue_id, added, removed, (outcomes).failed + coalesce(timed_out, 0), false
+      from trunkline.queue_progress
+      where added <> removed
       union all
       select delta.queue_id, null, null, null, true
       from trunkline.count_deltas as delta
@@ -283,7 +300,8 @@ begin
     or examined.has_delta
     or (latest.sample).added_total <> coalesce(examined.added, 0)
     or (latest.sample).removed_total <> coalesce(examined.removed, 0)
-    or coalesce(((latest.sample).outcome_totals).failed, 0) <> coalesce(examined.failed, 0)
+    or coalesce(((latest.sample).outcome_totals).failed, 0) + coalesce((latest.sample).timed_out_total, 0)
+      <> coalesce(examined.failures, 0)
     or (latest.sample).in_flight > 0
     or (latest.sample).delayed > 0
     or (

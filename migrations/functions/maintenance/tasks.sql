@@ -164,7 +164,8 @@ begin
       v_run := trunkline._sample_statistics(v_at, (p_state ->> 'delta_id')::bigint, (p_state ->> 'queue_id')::bigint);
       state := to_jsonb(v_run);
     when 'reap statistics' then
-      has_more := trunkline._reap_statistics(v_size) + trunkline._reap_delivery_failures(v_size) > 0;
+      has_more := trunkline._reap_statistics(v_size) + trunkline._reap_timings(v_size)
+        + trunkline._reap_delivery_failures(v_size) > 0;
     when 'reap transfers' then
       has_more := trunkline._reap_stored_transfers(v_size) >= v_size;
     when 'reap events' then

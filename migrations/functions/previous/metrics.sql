@@ -1,3 +1,31 @@
+-- Servers up to 0.11.0 call this instead of _metrics_of_queues.
+create or replace function trunkline._queue_counters(p_max_queues integer, p_now timestamptz default null)
+returns table (
+  account_id text,
+  queue_name text,
+  visible bigint,
+  in_flight bigint,
+  delayed bigint,
+  sent bigint,
+  deleted bigint,
+  expired bigint,
+  moved_in bigint,
+  moved_out bigint,
+  oldest_visible_age interval,
+  failed bigint,
+  dead_lettered bigint,
+  discarded bigint
+)
+language sql
+stable
+set search_path = pg_catalog, pg_temp
+as $$
+  select
+    account_id, queue_name, visible, in_flight, delayed, sent, deleted, expired, moved_in, moved_out,
+    oldest_visible_age, failed, dead_lettered, discarded
+  from trunkline._metrics_of_queues(p_max_queues, p_now)
+$$;
+
 -- Servers up to 0.7.0 call these for their metrics and console.
 
 create or replace function trunkline._queue_metrics(p_max_queues integer, p_now timestamptz default null)

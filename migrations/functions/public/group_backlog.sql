@@ -25,6 +25,10 @@ declare
 begin
   select * into v_queue from trunkline.queues where account_id = v_account_id and name = queue_name;
   if not found then
+    -- A join with a view passes the names of all accounts' queues.
+    if queue_name is null or exists (select from trunkline.queues where name = queue_name) then
+      return;
+    end if;
     perform trunkline._raise_queue_not_found(queue_name, null);
   elsif max_groups is null or max_groups not between 1 and 10000 then
     raise exception 'Value % for parameter max_groups is invalid. Reason: Must be between 1 and 10000.', max_groups

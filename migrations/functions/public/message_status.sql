@@ -1,4 +1,5 @@
--- Returns one row that says what has become of a message. Changes and locks nothing, so it works on a read replica, too.
+-- Returns one row that says what has become of a message, or none for the null ID of an outer join. Changes and locks
+-- nothing, so it works on a read replica, too.
 create or replace function trunkline.message_status(queue_name text, message_id uuid)
 returns table (
   state text,
@@ -25,7 +26,7 @@ declare
   v_traced trunkline.traced_message;
 begin
   if message_id is null then
-    raise exception 'The request must contain the parameter MessageId.' using errcode = 'TQ013';
+    return;
   end if;
   v_traced := trunkline._trace_message(v_queue, message_id);
   dead_letter_queue_name := nullif(v_traced.queue_name, v_queue.name);

@@ -1,3 +1,21 @@
+-- Returns a queue's latest row in queue_statistics, or null if it has none since its last purge.
+create or replace function trunkline._latest_statistics(p_queue trunkline.queues)
+returns trunkline.queue_statistics
+language plpgsql
+stable
+set search_path = pg_catalog, pg_temp
+as $$
+begin
+  return (
+    select case when sample.queue_id = p_queue.id then sample end
+    from trunkline.queue_statistics as sample
+    where sample.account_id = p_queue.account_id and sample.queue_name = p_queue.name
+    order by sample.sampled_at desc
+    limit 1
+  );
+end
+$$;
+
 -- Returns where a report starts to look for messages of a queue: none that has not expired has an earlier visible_at.
 --
 -- For a standard queue that is where receives start. A FIFO queue is received from by groups, whose marks pass
@@ -14,13 +32,7 @@ begin
   return (
     select coalesce(
       case
-        when (p_queue).is_fifo then (
-          select case when sample.queue_id = (p_queue).id then sample.visible_from end
-          from trunkline.queue_statistics as sample
-          where sample.account_id = (p_queue).account_id and sample.queue_name = (p_queue).name
-          order by sample.sampled_at desc
-          limit 1
-        )
+        when (p_queue).is_fifo then (trunkline._latest_statistics(p_queue)).visible_from
         else (
           select trunkline._receive_start(progress, (p_queue).message_retention_seconds)
           from trunkline._latest_progress((p_queue).id)

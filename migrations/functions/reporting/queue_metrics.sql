@@ -2,7 +2,7 @@
 -- of those that were used last. Queues that were never used are left out.
 --
 -- _queue_figures says how exact they are. Costs the same for any backlog.
-create or replace function trunkline._queue_counters(p_max_queues integer, p_now timestamptz default null)
+create or replace function trunkline._metrics_of_queues(p_max_queues integer, p_now timestamptz default null)
 returns table (
   account_id text,
   queue_name text,
@@ -17,7 +17,9 @@ returns table (
   oldest_visible_age interval,
   failed bigint,
   dead_lettered bigint,
-  discarded bigint
+  discarded bigint,
+  timed_out bigint,
+  oldest_message_age interval
 )
 language plpgsql
 stable
@@ -70,8 +72,13 @@ begin
     v_now - figures.oldest_visible_at,
     outcomes.failed,
     outcomes.dead_lettered,
-    outcomes.discarded
+    outcomes.discarded,
+    timeouts.total,
+    case
+      when figures.added > figures.removed then v_now - (trunkline._find_oldest_message(chosen.queue, v_now)).arrived_at
+    end
   from chosen
+  cross join lateral trunkline._timeout_totals((chosen.queue).id, chosen.progress, null) as timeouts
   cross join lateral trunkline._outcome_totals((chosen.queue).id, chosen.progress) as outcomes
   cross join lateral trunkline._queue_figures(
     chosen.queue,

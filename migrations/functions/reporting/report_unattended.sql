@@ -34,6 +34,39 @@ end
 $$;
 
 -- Returns how long messages have been ready for a receive without any taking place. Null if that is brief or intended.
+-- p_ready_at is when the oldest message became visible, if that is longer ago than _max_receive_gap.
+create or replace function trunkline._unattended_for(p_queue trunkline.queues, p_ready_at timestamptz, p_now timestamptz)
+returns interval
+language plpgsql
+stable
+set search_path = pg_catalog, pg_temp
+as $$
+declare
+  v_until constant timestamptz := p_now - trunkline._max_receive_gap();
+  v_received_at timestamptz;
+begin
+  if p_ready_at is null or p_queue.paused_at is not null then
+    return null;
+  end if;
+  v_received_at := trunkline._last_received_at(p_queue.id, p_now);
+  if v_received_at > v_until or trunkline._needs_no_consumer(p_queue) then
+    return null;
+  end if;
+  if trunkline._has_limits(p_queue) and trunkline._report_reached_limit(p_queue.id, p_now) is not null then
+    return null;
+  end if;
+  if p_queue.is_fifo then
+    -- The visible messages may all be in blocked groups.
+    select greatest(visible_at, p_ready_at) into p_ready_at
+    from trunkline.message_groups
+    where queue_id = p_queue.id and emptied_at is null and visible_at <= v_until
+    order by visible_at
+    limit 1;
+  end if;
+  return case when p_ready_at is not null then p_now - greatest(p_ready_at, v_received_at) end;
+end
+$$;
+
 create or replace function trunkline._report_unattended_for(p_queue_id bigint, p_now timestamptz)
 returns interval
 language plpgsql
@@ -45,29 +78,11 @@ set enable_seqscan = off set enable_bitmapscan = off set enable_sort = off
 as $$
 declare
   v_queue constant trunkline.queues := trunkline._require_queue(p_queue_id);
-  v_until constant timestamptz := p_now - trunkline._max_receive_gap();
-  v_ready_at timestamptz := trunkline._oldest_message(p_queue_id, trunkline._message_low_water_mark(v_queue), v_until);
-  v_received_at timestamptz;
+  v_ready_at constant timestamptz := trunkline._oldest_message(
+    p_queue_id, trunkline._message_low_water_mark(v_queue), p_now - trunkline._max_receive_gap()
+  );
 begin
-  if v_ready_at is null or v_queue.paused_at is not null then
-    return null;
-  end if;
-  v_received_at := trunkline._last_received_at(p_queue_id, p_now);
-  if v_received_at > v_until or trunkline._needs_no_consumer(v_queue) then
-    return null;
-  end if;
-  if trunkline._has_limits(v_queue) and trunkline._report_reached_limit(p_queue_id, p_now) is not null then
-    return null;
-  end if;
-  if v_queue.is_fifo then
-    -- The visible messages may all be in blocked groups.
-    select greatest(visible_at, v_ready_at) into v_ready_at
-    from trunkline.message_groups
-    where queue_id = p_queue_id and emptied_at is null and visible_at <= v_until
-    order by visible_at
-    limit 1;
-  end if;
-  return case when v_ready_at is not null then p_now - greatest(v_ready_at, v_received_at) end;
+  return trunkline._unattended_for(v_queue, v_ready_at, p_now);
 end
 $$;
 

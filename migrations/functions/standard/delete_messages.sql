@@ -26,6 +26,7 @@ declare
   v_gone record;
   v_received_at timestamptz;
   v_source_arns text[];
+  v_timings real[];
 begin
   -- Messages are locked in the order of ids, as by every statement that waits for messages of a standard queue. So two
   -- batches cannot deadlock.
@@ -70,16 +71,22 @@ begin
       and trunkline._receipt_handle(message.id, message.receipt_nonce) = p_receipt_handles[1]
     returning
       message.received_at,
-      case when message.dead_letter_source_arn is not null then array[message.dead_letter_source_arn] end
-    into v_received_at, v_source_arns;
+      case when message.dead_letter_source_arn is not null then array[message.dead_letter_source_arn] end,
+      trunkline._timings(message.sent_at, message.first_received_at, message.received_at, message.waited)
+    into v_received_at, v_source_arns, v_timings;
     get diagnostics v_removed = row_count;
   elsif current_setting('server_version_num')::integer < 170000 then
     -- For the statement below, these read the whole queue if the plan was made when it was empty.
     for v_handle in select id, nonce from trunkline._read_receipt_handles(p_receipt_handles) order by id loop
       delete from trunkline.messages as message
       where message.queue_id = (p_queue).id and message.id = v_handle.id and message.receipt_nonce = v_handle.nonce
-      returning message.received_at, message.dead_letter_source_arn into v_gone;
+      returning
+        message.received_at,
+        message.dead_letter_source_arn,
+        trunkline._timings(message.sent_at, message.first_received_at, message.received_at, message.waited) as timings
+      into v_gone;
       if found then
+        v_timings := v_timings || v_gone.timings;
         v_deleted := v_deleted || v_handle.nonce;
         v_received_at := greatest(v_received_at, v_gone.received_at);
         if v_gone.dead_letter_source_arn is not null then
@@ -97,21 +104,26 @@ begin
         and (
           trunkline._receipt_handle(message.id, message.receipt_nonce) in (select unnest(p_receipt_handles))
         ) is true
-      returning message.receipt_nonce, message.received_at, message.dead_letter_source_arn as source_arn
+      returning
+        message.receipt_nonce,
+        message.received_at,
+        message.dead_letter_source_arn as source_arn,
+        trunkline._timings(message.sent_at, message.first_received_at, message.received_at, message.waited) as timings
     )
     select
       array_agg(deleted.receipt_nonce),
       count(*),
       max(deleted.received_at),
-      array_agg(deleted.source_arn) filter (where deleted.source_arn is not null)
-    into v_deleted, v_removed, v_received_at, v_source_arns
+      array_agg(deleted.source_arn) filter (where deleted.source_arn is not null),
+      array_agg(deleted.timings)
+    into v_deleted, v_removed, v_received_at, v_source_arns, v_timings
     from deleted;
   end if;
   if v_removed > 0 then
     -- Messages that were deleted by TID are counted already.
     if v_tids is null then
-      insert into trunkline.count_deltas (queue_id, added, removed, received_at, dead_letters)
-      values ((p_queue).id, 0, v_removed, v_received_at, trunkline._tally_dead_letters(v_source_arns, -1));
+      insert into trunkline.count_deltas (queue_id, added, removed, received_at, dead_letters, timings)
+      values ((p_queue).id, 0, v_removed, v_received_at, trunkline._tally_dead_letters(v_source_arns, -1), v_timings);
     end if;
     if v_removed = cardinality(p_receipt_handles) then
       return array_fill('deleted'::text, array[v_removed]);

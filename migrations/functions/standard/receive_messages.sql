@@ -25,6 +25,7 @@ declare
   v_now constant timestamptz := coalesce(p_now, clock_timestamp());
   v_nonce_seed constant bytea := substring(trunkline._receipt_nonce_seed() for 5);
   v_tids tid[];
+  v_number integer := 1;
   v_last_row trunkline.received_message;
 begin
   if (v_claim.room).messages > 0 then
@@ -34,13 +35,22 @@ begin
   end if;
 
   -- An update returns its rows in the order of their TIDs, so an ordered claim is delivered one by one.
-  v_tids := v_claim.tids;
+  v_tids := case when v_claim.is_ordered then v_claim.tids[:1] else v_claim.tids end;
   while v_tids <> '{}' loop
     return query
     update trunkline.messages as message
     set visible_at = v_now
           + make_interval(secs => coalesce(p_visibility_timeout_seconds, (p_queue).visibility_timeout_seconds)),
-        received_at = v_now,
+        -- The subquery runs at most once, and only if a message has timed out.
+        received_at = case
+          when message.receipt_nonce is null then v_now
+          else (select trunkline._count_timeouts((p_queue).id, v_tids, v_now))
+        end,
+        waited = case
+          when message.received_at is null and message.visible_at <> message.sent_at
+            then date_part('epoch', v_now - message.visible_at)::real
+          else message.waited
+        end,
         first_received_at = coalesce(message.first_received_at, v_now),
         receive_count = message.receive_count + 1,
         receipt_nonce = trunkline._receipt_nonce(
@@ -48,8 +58,7 @@ begin
         ),
         precedence = nullif(message.precedence, 0::smallint),
         slot = v_claim.slots[array_position(v_claim.tids, message.ctid)]
-    where message.ctid = any (case when v_claim.is_ordered then v_tids[:1] else v_tids end)
-      and message.queue_id + 0 = (p_queue).id
+    where message.ctid = any (v_tids) and message.queue_id + 0 = (p_queue).id
     returning
       null::integer,
       message.message_id,
@@ -67,7 +76,8 @@ begin
       message.dead_letter_source_arn,
       null::bigint;
     exit when v_claim.is_ordered is not true;
-    v_tids := v_tids[2:];
+    v_number := v_number + 1;
+    v_tids := v_claim.tids[v_number:v_number];
   end loop;
   if v_claim.dead_letter_queue_id is not null then
     v_last_row.dead_letter_queue_id := v_claim.dead_letter_queue_id;

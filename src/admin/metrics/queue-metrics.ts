@@ -247,7 +247,7 @@ export class QueueMetrics {
             from pg_stat_activity
             where backend_xmin is not null and pid <> pg_backend_pid() and backend_type <> 'autovacuum worker'
           ) as snapshots
-          left join trunkline._queue_counters($1) on true`,
+          left join trunkline._metrics_of_queues($1) on true`,
         [maxQueues],
       );
       const deadLetterQueues = await findDeadLetterQueues(statements, rows, maxQueues);

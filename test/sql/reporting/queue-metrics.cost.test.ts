@@ -28,7 +28,7 @@ async function metricsOf(maxQueues: number): Promise<{ queue_name: string }[]> {
   const { rows } = await pool.query<{ queue_name: string }>(
     `select queue_name, visible::integer, in_flight::integer, delayed::integer,
       sent::integer, deleted::integer, expired::integer, moved_in::integer, moved_out::integer, oldest_visible_age is not null as has_visible
-    from trunkline._queue_counters($1)`,
+    from trunkline._metrics_of_queues($1)`,
     [maxQueues],
   );
   return rows;
@@ -114,7 +114,7 @@ it('tells by what way messages came and went', async () => {
 });
 
 it.each([
-  'select * from trunkline._queue_counters(1)',
+  'select * from trunkline._metrics_of_queues(1)',
   // What the console shows.
   `select * from trunkline._list_queue_figures('000000000000', '', null, 1)`,
 ])('reads as many pages at any backlog, hidden messages included: %s', async (statement) => {

@@ -1,0 +1,87 @@
+-- A delete puts its messages' timings into its count delta, and folding adds them to the histograms of that minute.
+
+-- Returns the seconds that a message waited and was processed, if it is deleted now. Inlined.
+create or replace function trunkline._timings(
+  p_sent_at timestamptz, p_first_received_at timestamptz, p_received_at timestamptz, p_waited real
+)
+returns real[]
+language sql
+volatile
+return array[
+  coalesce(p_waited, date_part('epoch', p_first_received_at - p_sent_at)::real),
+  date_part('epoch', clock_timestamp() - p_received_at)::real
+];
+
+-- Eight buckets per doubling put each time within 4.5 % of its bucket's middle. Inlined.
+create or replace function trunkline._timing_bucket(p_seconds double precision)
+returns smallint
+language sql
+immutable
+return (ln(greatest(p_seconds, 0.000001)) * (8 / ln(2::double precision)))::smallint;
+
+create or replace function trunkline._middle_of_bucket(p_bucket smallint)
+returns interval
+language sql
+immutable
+return make_interval(secs => 2 ^ (p_bucket / 8::double precision));
+
+-- Adds histograms to the stored ones of the same queue and minute or hour. The caller's advisory lock excludes others.
+create or replace function trunkline._add_timings(p_timings trunkline.timing_statistics)
+returns void
+language plpgsql
+set search_path = pg_catalog, pg_temp
+as $$
+declare
+  v_length constant interval := case when p_timings.is_hourly then '1 hour' else '1 minute' end;
+  v_start constant timestamptz := date_bin(v_length, p_timings.started_at, 'epoch');
+begin
+  update trunkline.timing_statistics as stored
+  set (buckets, waiting, processing) = (
+    select array_agg(merged.bucket), array_agg(merged.waiting), array_agg(merged.processing)
+    from (
+      select part.bucket, sum(part.waiting)::integer as waiting, sum(part.processing)::integer as processing
+      from unnest(
+        stored.buckets || p_timings.buckets,
+        stored.waiting || p_timings.waiting,
+        stored.processing || p_timings.processing
+      ) as part (bucket, waiting, processing)
+      group by part.bucket
+    ) as merged
+  )
+  where stored.ctid = (
+    select ctid from trunkline.timing_statistics
+    where queue_name = p_timings.queue_name and account_id = p_timings.account_id and is_hourly = p_timings.is_hourly
+      and started_at >= v_start and started_at < v_start + v_length
+    limit 1
+  );
+  if not found then
+    insert into trunkline.timing_statistics select (p_timings).*;
+  end if;
+end
+$$;
+
+-- Stores the timings of the count deltas after p_after up to p_through, which are about to be folded.
+create or replace function trunkline._fold_timings(p_after bigint, p_through bigint, p_now timestamptz)
+returns void
+language plpgsql
+set search_path = pg_catalog, pg_temp
+as $$
+begin
+  perform trunkline._add_timings(row(queue.account_id, queue.name, p_now, false, buckets, waiting, processing))
+  from (
+    select queue_id, array_agg(bucket) as buckets, array_agg(waiting) as waiting, array_agg(processing) as processing
+    from (
+      select
+        delta.queue_id,
+        trunkline._timing_bucket(timing.seconds) as bucket,
+        sum(timing.number::integer % 2)::integer as waiting,
+        sum(1 - timing.number::integer % 2)::integer as processing
+      from trunkline.count_deltas as delta, unnest(delta.timings) with ordinality as timing (seconds, number)
+      where delta.id > p_after and delta.id <= p_through and delta.timings is not null
+      group by 1, 2
+    ) as counted
+    group by queue_id
+  ) as histogram
+  cross join lateral (select account_id, name from trunkline.queues where id = histogram.queue_id limit 1) as queue;
+end
+$$;

@@ -1,0 +1,110 @@
+-- What a queue's latest samples say about its deliveries.
+
+-- Failures and expired messages stop being a problem after this long.
+create or replace function trunkline._recent_period()
+returns interval
+language sql
+immutable
+return interval '4 minutes';
+
+-- Returns a row if a queue is failing: at least three of its latest deliveries, and most of them, failed or timed out.
+--
+-- It tries each period that ends now and lasts between one minute and _recent_period, so a new incident shows soon and
+-- one good minute does not hide it. Long timeouts and backoffs leave gaps between failures, so a queue that still holds
+-- messages is also judged by the failures since its last delete. It looks back at most an hour.
+create or replace function trunkline._find_failures(
+  p_queue trunkline.queues,
+  p_progress trunkline.queue_progress,
+  p_has_messages boolean,
+  p_now timestamptz
+)
+returns table (since timestamptz, failed bigint, timed_out bigint, deleted bigint)
+language plpgsql
+stable
+set search_path = pg_catalog, pg_temp
+as $$
+declare
+  v_latest constant trunkline.queue_statistics := trunkline._latest_statistics(p_queue);
+  v_unsampled record;
+  v_row record;
+  v_is_failing boolean := false;
+begin
+  select
+    totals.failed - coalesce((v_latest.outcome_totals).failed, 0) as failed,
+    timeouts.unsampled as timed_out,
+    totals.deleted - coalesce((v_latest.outcome_totals).deleted, 0) as deleted,
+    totals.failed + timeouts.total as all_failures
+  into v_unsampled
+  from trunkline._outcome_totals(p_queue.id, p_progress) as totals,
+    trunkline._timeout_totals(p_queue.id, p_progress, v_latest) as timeouts;
+  if v_unsampled.all_failures < 3 then
+    return;
+  end if;
+  failed := v_unsampled.failed;
+  timed_out := v_unsampled.timed_out;
+  deleted := v_unsampled.deleted;
+  since := case when failed + timed_out > deleted then greatest(v_latest.sampled_at, p_now - interval '1 minute') end;
+
+  for v_row in
+    select
+      sample.sampled_at,
+      coalesce((sample.outcomes).failed, 0) as failed,
+      coalesce(sample.timed_out, 0) as timed_out,
+      coalesce((sample.outcomes).deleted, 0) as deleted
+    from trunkline.queue_statistics as sample
+    where sample.account_id = p_queue.account_id and sample.queue_name = p_queue.name and sample.queue_id = p_queue.id
+      and sample.sampled_at > p_now - interval '1 hour'
+    order by sample.sampled_at desc
+  loop
+    v_is_failing := v_is_failing
+      or v_row.sampled_at <= p_now - interval '1 minute' and failed + timed_out > greatest(deleted, 2);
+    if v_is_failing then
+      -- The remaining samples only tell when it began.
+      exit when v_row.deleted > v_row.failed + v_row.timed_out;
+    else
+      exit when v_row.sampled_at <= p_now - trunkline._recent_period()
+        and (deleted + v_row.deleted > 0 or not p_has_messages);
+      failed := failed + v_row.failed;
+      timed_out := timed_out + v_row.timed_out;
+      deleted := deleted + v_row.deleted;
+    end if;
+    if v_row.failed + v_row.timed_out > v_row.deleted then
+      since := v_row.sampled_at - interval '1 minute';
+    end if;
+  end loop;
+  if failed + timed_out > greatest(deleted, 2) then
+    return next;
+  end if;
+end
+$$;
+
+-- Returns how many messages of a queue have expired in the recent period, and the first sample that has any.
+create or replace function trunkline._find_expired(
+  p_queue trunkline.queues,
+  p_progress trunkline.queue_progress,
+  p_now timestamptz
+)
+returns table (since timestamptz, messages bigint)
+language plpgsql
+stable
+set search_path = pg_catalog, pg_temp
+as $$
+declare
+  v_total constant bigint := (select expired from trunkline._outcome_totals(p_queue.id, p_progress));
+begin
+  if v_total > 0 then
+    return query
+    select min(recent.sampled_at), sum(recent.expired)::bigint
+    from (
+      select p_now, v_total - coalesce(((trunkline._latest_statistics(p_queue)).outcome_totals).expired, 0)
+      union all
+      select sample.sampled_at, (sample.outcomes).expired
+      from trunkline.queue_statistics as sample
+      where sample.account_id = p_queue.account_id and sample.queue_name = p_queue.name and sample.queue_id = p_queue.id
+        and sample.sampled_at > p_now - trunkline._recent_period()
+    ) as recent (sampled_at, expired)
+    where recent.expired > 0
+    having count(*) > 0;
+  end if;
+end
+$$;

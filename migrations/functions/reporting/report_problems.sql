@@ -1,0 +1,287 @@
+-- The rows of trunkline.queue_problems. These are the only rules by which Trunkline judges a queue.
+
+-- Returns a number with its noun, such as "1 message" or "2,000 messages".
+create or replace function trunkline._counted_noun(p_count bigint, p_noun text)
+returns text
+language sql
+stable
+return to_char(p_count, 'FM999,999,999,999,990') || ' ' || p_noun || case when p_count = 1 then '' else 's' end;
+
+-- Returns a duration in its largest unit that occurs at least twice, such as "90 minutes" or "3 days".
+create or replace function trunkline._describe_duration(p_duration interval)
+returns text
+language sql
+stable
+begin atomic
+  select trunkline._counted_noun(floor(greatest(date_part('epoch', p_duration), 0) / seconds)::bigint, name)
+  from (values (86400, 'day'), (3600, 'hour'), (60, 'minute'), (1, 'second')) as unit (seconds, name)
+  where seconds = 1 or date_part('epoch', p_duration) >= 2 * seconds
+  order by seconds desc
+  limit 1;
+end;
+
+-- Returns the queues that can have a problem: those with messages, dead letters, or recent failures or expiry.
+create or replace function trunkline._report_suspect_queues(p_now timestamptz)
+returns setof bigint
+language plpgsql
+stable
+rows 100
+security definer
+set search_path = pg_catalog, pg_temp
+set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
+set enable_seqscan = off set enable_bitmapscan = off
+as $$
+begin
+  return query
+  select queue_id from trunkline.queue_progress where added <> removed
+  union
+  select queue_id from trunkline.count_deltas
+  where id > (select horizon_delta_id from trunkline.commit_horizon order by version desc limit 1)
+  union
+  select queue_id from trunkline.queue_progress
+  -- Their latest outcomes may be in no sample yet.
+  where watched_until > p_now - interval '1 minute' and (outcomes).failed + (outcomes).expired + coalesce(timed_out, 0) > 0
+  union
+  select queue_id from trunkline.queue_statistics
+  where sampled_at > '-infinity' and sampled_at > p_now - trunkline._recent_period()
+    and (outcomes).failed + (outcomes).expired + coalesce(timed_out, 0) > 0
+  union
+  select source.id
+  from trunkline.dead_letter_counts as counted
+  cross join lateral (select account_id from trunkline.queues where id = counted.queue_id limit 1) as target
+  cross join lateral (
+    select id from trunkline.queues where account_id = target.account_id and name = counted.source_name limit 1
+  ) as source;
+end
+$$;
+
+-- Returns a phrase for the limit that holds back a queue's oldest messages, or null. Busy consumers leave a limit for a
+-- moment after each message, so one that was reached a short while ago counts too.
+create or replace function trunkline._describe_reached_limit(p_queue trunkline.queues, p_now timestamptz)
+returns text
+language plpgsql
+stable
+set search_path = pg_catalog, pg_temp
+as $$
+declare
+  v_limit constant text := trunkline._report_reached_limit(p_queue.id, p_now);
+  v_from constant timestamptz := trunkline._message_low_water_mark(p_queue);
+begin
+  if v_limit = 'max_per_second' then
+    return format('the queue is at its max_per_second of %s', p_queue.max_per_second);
+  elsif v_limit = 'max_in_flight' or exists (
+    select
+    from trunkline.queue_statistics as sample
+    where sample.account_id = p_queue.account_id and sample.queue_name = p_queue.name
+      and sample.sampled_at > p_now - trunkline._recent_period()
+      and sample.in_flight - sample.retrying >= p_queue.max_in_flight
+  ) then
+    return format('the queue is at its max_in_flight of %s', p_queue.max_in_flight);
+  end if;
+  return (
+    select format('the group "%s" is at its max_in_flight_per_group of %s', group_id, p_queue.max_in_flight_per_group)
+    from (
+      select group_id from trunkline.messages
+      where queue_id = p_queue.id and visible_at > '-infinity' and visible_at between v_from and p_now
+      order by visible_at
+      limit 100
+    ) as oldest
+    where p_queue.max_in_flight_per_group is not null and (
+      trunkline._is_group_full(p_queue, group_id, p_now) or (
+        -- The last slot is taken only when all others are occupied.
+        select taken_at > p_now - interval '5 seconds'
+        from trunkline.group_slots as known
+        where known.queue_id = p_queue.id and known.group_id = oldest.group_id
+          and known.slot = p_queue.max_in_flight_per_group
+        order by taken_at desc
+        limit 1
+      )
+    )
+    limit 1
+  );
+end
+$$;
+
+-- Returns the reason why messages wait, if they have waited long. p_is_held says that failures explain the wait.
+create or replace function trunkline._explain_wait(p_queue trunkline.queues, p_is_held boolean, p_now timestamptz)
+returns table (problem text, since timestamptz, detail text)
+language plpgsql
+stable
+set search_path = pg_catalog, pg_temp
+as $$
+declare
+  v_visible_at constant timestamptz := trunkline._oldest_message(
+    p_queue.id, trunkline._message_low_water_mark(p_queue), p_now - trunkline._max_receive_gap()
+  );
+  v_unattended_for interval;
+  v_wait text;
+  v_limit text;
+begin
+  if v_visible_at is null then
+    return;
+  end if;
+  v_unattended_for := trunkline._unattended_for(p_queue, v_visible_at, p_now);
+  if v_unattended_for is not null then
+    return query select 'unattended', p_now - v_unattended_for, format(
+      'Nobody has received for %s although messages are ready, so the consumers have stopped or are all busy.',
+      trunkline._describe_duration(v_unattended_for)
+    );
+    return;
+  elsif v_visible_at > p_now - interval '5 minutes' then
+    return;
+  end if;
+
+  v_wait := format('Messages have waited for %s', trunkline._describe_duration(p_now - v_visible_at));
+  if p_queue.paused_at is not null then
+    return query select 'paused', p_queue.paused_at, format('%s, because %s paused the queue.', v_wait, p_queue.paused_by);
+    return;
+  end if;
+  v_limit := case when trunkline._has_limits(p_queue) then trunkline._describe_reached_limit(p_queue, p_now) end;
+  if v_limit is not null then
+    return query select 'limited', v_visible_at, format('%s, because %s.', v_wait, v_limit);
+  elsif not p_is_held and not trunkline._needs_no_consumer(p_queue) then
+    return query select 'behind', v_visible_at, format('%s, because the consumers do not keep up.', v_wait);
+  end if;
+end
+$$;
+
+-- Returns a row if a FIFO group is stuck behind its first message.
+create or replace function trunkline._find_stuck_group(p_queue trunkline.queues, p_now timestamptz)
+returns table (since timestamptz, detail text)
+language plpgsql
+stable
+set search_path = pg_catalog, pg_temp
+as $$
+declare
+  v_group_id constant text := trunkline._report_stuck_group(p_queue.id, p_now);
+begin
+  return query
+  select
+    greatest(head.first_received_at, head.dead_lettered_at),
+    format(
+      'The group "%s" is stuck behind a message that was received %s.',
+      v_group_id, trunkline._counted_noun(head.receive_count, 'time')
+    )
+  from trunkline.messages as head
+  where head.queue_id = p_queue.id and head.id = (
+    select head_id from trunkline.message_groups
+    where queue_id = p_queue.id and group_id = v_group_id
+    order by changed_at desc
+    limit 1
+  );
+end
+$$;
+
+-- Returns a row if a queue has dead letters. since is null if 100 from other sources are older.
+create or replace function trunkline._find_dead_letters(p_queue trunkline.queues)
+returns table (since timestamptz, detail text)
+language plpgsql
+stable
+set search_path = pg_catalog, pg_temp
+as $$
+declare
+  v_target trunkline.queues;
+  v_count bigint;
+  v_from timestamptz;
+begin
+  select * into v_target
+  from trunkline.queues
+  where account_id = split_part(p_queue.dead_letter_target_arn, ':', 5)
+    and name = split_part(p_queue.dead_letter_target_arn, ':', 6);
+  v_count := trunkline._dead_letters_from(v_target.id, p_queue.name);
+  if v_count > 0 then
+    v_from := trunkline._message_low_water_mark(v_target);
+    since := (
+      select dead_lettered_at
+      from (
+        select dead_lettered_at, dead_letter_source_arn from trunkline.messages
+        where queue_id = v_target.id and visible_at > '-infinity' and visible_at >= v_from
+        order by visible_at
+        limit 100
+      ) as oldest
+      where split_part(dead_letter_source_arn, ':', 6) = p_queue.name
+      limit 1
+    );
+    detail := format(
+      'The dead-letter queue %s has %s from this queue.', v_target.name, trunkline._counted_noun(v_count, 'message')
+    );
+    return next;
+  end if;
+end
+$$;
+
+-- Returns a row if messages of a queue have just expired, or will within a tenth of its retention period.
+create or replace function trunkline._find_expiry(
+  p_queue trunkline.queues,
+  p_progress trunkline.queue_progress,
+  p_has_messages boolean,
+  p_now timestamptz
+)
+returns table (since timestamptz, detail text)
+language plpgsql
+stable
+set search_path = pg_catalog, pg_temp
+as $$
+declare
+  v_retention constant interval := make_interval(secs => p_queue.message_retention_seconds);
+  v_expires_at timestamptz;
+begin
+  return query
+  select expired.since, format('%s expired in the last few minutes.', trunkline._counted_noun(messages, 'message'))
+  from trunkline._find_expired(p_queue, p_progress, p_now) as expired;
+  if not found and p_has_messages then
+    v_expires_at := (trunkline._find_oldest_message(p_queue, p_now)).sent_at + v_retention;
+    if v_expires_at - v_retention / 10 <= p_now then
+      return query select v_expires_at - v_retention / 10, case
+        when v_expires_at <= p_now then 'The oldest message has expired.'
+        else format('The oldest message expires in %s.', trunkline._describe_duration(v_expires_at - p_now))
+      end;
+    end if;
+  end if;
+end
+$$;
+
+-- Returns all problems of a queue. p_is_overdue and p_last_run_at come from maintenance_status.
+create or replace function trunkline._report_problems(
+  p_queue_id bigint, p_is_overdue boolean, p_last_run_at timestamptz, p_now timestamptz
+)
+returns table (problem text, since timestamptz, detail text)
+language plpgsql
+stable
+rows 1
+security definer
+set search_path = pg_catalog, pg_temp
+set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
+set enable_seqscan = off set enable_bitmapscan = off set enable_sort = off
+as $$
+declare
+  v_queue constant trunkline.queues := trunkline._require_queue(p_queue_id);
+  v_progress constant trunkline.queue_progress := (select progress from trunkline._latest_progress(p_queue_id));
+  v_has_messages constant boolean := (select added > removed from trunkline._progress_totals(p_queue_id, v_progress));
+  v_is_held boolean;
+begin
+  return query
+  select 'failing', failures.since, format(
+    '%s of the last %s deliveries %s.',
+    to_char(failed + timed_out, 'FM999,999,999,990'), to_char(failed + timed_out + deleted, 'FM999,999,999,990'),
+    case when timed_out = 0 then 'failed' when failed = 0 then 'timed out' else 'failed or timed out' end
+  )
+  from trunkline._find_failures(v_queue, v_progress, v_has_messages, p_now) as failures;
+  v_is_held := found;
+  if v_has_messages then
+    if v_queue.is_fifo then
+      return query select 'stuck_group', * from trunkline._find_stuck_group(v_queue, p_now);
+      v_is_held := v_is_held or found;
+    end if;
+    return query select * from trunkline._explain_wait(v_queue, v_is_held, p_now);
+    if p_is_overdue then
+      return query select 'maintenance_overdue', p_last_run_at,
+        'Maintenance is not running, so messages do not expire and other problems can go unnoticed.';
+    end if;
+  end if;
+  if v_queue.dead_letter_target_arn is not null then
+    return query select 'dead_letters', * from trunkline._find_dead_letters(v_queue);
+  end if;
+  return query select 'expiring', * from trunkline._find_expiry(v_queue, v_progress, v_has_messages, p_now);
+end
+$$;

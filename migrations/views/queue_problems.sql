@@ -1,0 +1,28 @@
+-- What needs attention, in one row per queue and problem.
+create or replace view trunkline.queue_problems as
+select
+  queue.account_id,
+  queue.name as queue_name,
+  found.problem,
+  case when found.problem in ('dead_letters', 'limited', 'paused') then 'notice' else 'problem' end as severity,
+  found.since,
+  found.detail
+from trunkline.queues as queue
+cross join lateral trunkline._report_problems(
+  queue.id,
+  (select is_overdue from trunkline.maintenance_status),
+  (select last_run_at from trunkline.maintenance_status),
+  statement_timestamp()
+) as found
+-- `is true` makes this a filter on queues. As a join, it could be applied after the function.
+where (queue.id in (select trunkline._report_suspect_queues(statement_timestamp()))) is true
+  and not starts_with(queue.account_id, '//');
+
+comment on view trunkline.queue_problems is 'One row per queue and problem. A healthy queue has none.';
+comment on column trunkline.queue_problems.account_id is 'Owning account.';
+comment on column trunkline.queue_problems.queue_name is 'Queue name.';
+comment on column trunkline.queue_problems.problem is
+  'failing, unattended, behind, limited, paused, stuck_group, dead_letters, expiring or maintenance_overdue.';
+comment on column trunkline.queue_problems.severity is 'notice for dead letters, limits and pauses, otherwise problem.';
+comment on column trunkline.queue_problems.since is 'About when it began, or null if that is unknown.';
+comment on column trunkline.queue_problems.detail is 'A sentence for people. Its wording can change.';
