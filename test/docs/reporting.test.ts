@@ -80,7 +80,7 @@ it('gives the answers that the guide shows, and needs only the privileges that i
       onTestFinished(async () => void (consumer && (await consumer.stop())));
     }
   }
-  expect(questions).toHaveLength(13);
+  expect(questions).toHaveLength(14);
   expect(lines).toEqual(['dead_lettered Disk full']);
   const finished = `select from public.export_jobs where percent_done = 100 and result = 'export-' || id || '.csv'`;
   await expect.poll(async () => (await pool.query(finished)).rowCount, { timeout: 60_000 }).toBe(9);

@@ -1,0 +1,215 @@
+import { describe, expect, it } from 'vitest';
+import { Consumer, DatabaseSource, Trunkline } from '../../../src/client/index.ts';
+import { exclusively } from '../../../src/testing/exclusively.ts';
+import { advanceTime } from '../../../src/testing/time.ts';
+import { expireMessages } from '../../support/background-work.ts';
+import { jsonClient } from '../../support/clients.ts';
+import { useDatabase } from '../../support/database.ts';
+import { inMainDatabase } from '../../support/other-databases.ts';
+import { useServer } from '../../support/server.ts';
+import { until } from '../../support/server-events.ts';
+import { call, createQueue, deleteMessage, receive, send } from '../../support/sql-api-calls.ts';
+import { pass } from './passing-time.ts';
+
+const { pool } = useDatabase();
+
+async function rowsOf(queue: string, on = pool) {
+  const { rows } = await on.query(
+    `select problem, severity, detail, round(extract(epoch from now() - since) / 60)::integer as minutes
+    from trunkline.queue_problems where queue_name = $1 order by problem`,
+    [queue],
+  );
+  return rows;
+}
+
+const problemsOf = async (queue: string, on = pool) =>
+  (await rowsOf(queue, on)).map((row) => row.problem);
+
+async function fill(queue: string, count: number, group?: string) {
+  await pool.query(
+    'select trunkline.send_message($1, n::text, message_group_id => $3) from generate_series(1, $2) as n',
+    [queue, count, group],
+  );
+}
+
+async function handle(queue: string, count: number, { fails = false, retryIn = 0 } = {}) {
+  const ending = fails
+    ? `fail_message($1, receipt_handle, 'down', retry_in_seconds => ${retryIn})`
+    : 'delete_message($1, receipt_handle)';
+  await pool.query(`select trunkline.${ending} from trunkline.receive_message($1, $2::integer)`, [
+    queue,
+    count,
+  ]);
+}
+
+describe('A queue is failing', () => {
+  it('within three minutes of a crash after much success, until the consumer works again', async () => {
+    const queue = await createQueue(pool);
+    for (let minute = 0; minute < 5; minute += 1) {
+      await fill(queue, 100);
+      await handle(queue, 10, { fails: true });
+      await handle(queue, 100);
+      await pass(pool, 60);
+      expect(await rowsOf(queue)).toEqual([]);
+    }
+    await fill(queue, 2);
+    const seen = [];
+    for (let half = 1; half <= 12; half += 1) {
+      await receive(pool, queue, { max_number_of_messages: 2 });
+      await pass(pool, 30);
+      seen.push((await problemsOf(queue)).join());
+    }
+    expect(seen.slice(4)).toEqual(Array(8).fill('failing'));
+    const [row] = await rowsOf(queue);
+    expect(row).toMatchObject({
+      severity: 'problem',
+      detail: expect.stringMatching(/timed out\.$/),
+    });
+    expect(row.minutes).toBeOneOf([5, 6, 7]);
+
+    await handle(queue, 2);
+    await pass(pool, 60);
+    await pass(pool, 240);
+    expect(await rowsOf(queue)).toEqual([]);
+  });
+
+  it('also between retries that are far apart', async () => {
+    const queue = await createQueue(pool);
+    await fill(queue, 3);
+    await handle(queue, 3, { fails: true, retryIn: 1_200 });
+    await pass(pool, 60);
+    await pass(pool, 900);
+    expect(await rowsOf(queue)).toMatchObject([{ detail: '3 of the last 3 deliveries failed.' }]);
+  });
+
+  it('not because of a deploy that interrupts its deliveries once', async () => {
+    const queue = await createQueue(pool);
+    await fill(queue, 10);
+    await receive(pool, queue, { max_number_of_messages: 10 });
+    await pass(pool, 31);
+    await handle(queue, 10);
+    expect(await rowsOf(queue)).toEqual([]);
+  });
+
+  it('while a Consumer throws, and then has dead letters until they are purged', async () => {
+    const dead = await createQueue(pool);
+    const queue = await createQueue(pool, {
+      RedrivePolicy: { deadLetterTargetArn: dead, maxReceiveCount: 1 },
+    });
+    await fill(queue, 4);
+    const consumer = new Consumer({
+      source: new DatabaseSource(new Trunkline(pool), queue),
+      handler: () => Promise.reject(new Error('down')),
+    });
+    consumer.on('error', () => {});
+    consumer.on('failed', () => {});
+    consumer.start();
+    await until(async () => (await rowsOf(queue)).some((row) => row.detail.includes('has 4')));
+    await consumer.stop();
+    await pass(pool, 60);
+    expect(await problemsOf(queue)).toEqual(['dead_letters', 'failing']);
+    await pass(pool, 540);
+    expect(await rowsOf(queue)).toMatchObject([
+      { problem: 'dead_letters', severity: 'notice', minutes: 10 },
+    ]);
+    expect(await rowsOf(dead)).toEqual([]);
+    await call(pool, 'purge_queue', { queue_name: dead });
+    expect(await rowsOf(queue)).toEqual([]);
+  });
+
+  describe('through a server', () => {
+    const database = useDatabase();
+    const server = useServer(database);
+
+    it('while an SQS client crashes on every message', async () => {
+      const client = jsonClient(server.url);
+      const Attributes = { VisibilityTimeout: '0' };
+      const tags = inMainDatabase;
+      const { QueueUrl } = await client.createQueue({ QueueName: 'crashing', Attributes, tags });
+      await client.sendMessage({ QueueUrl, MessageBody: 'poison' });
+      for (let count = 0; count < 5; count += 1) {
+        await client.receiveMessage({ QueueUrl });
+      }
+      expect(await rowsOf('crashing', database.pool)).toContainEqual(
+        expect.objectContaining({ detail: '4 of the last 4 deliveries timed out.' }),
+      );
+    });
+  });
+});
+
+it('names the one reason why messages have waited long, until they are gone', async () => {
+  const queue = await createQueue(pool, { VisibilityTimeout: 3_600 });
+  await fill(queue, 20, 'acme');
+  await pass(pool, 50);
+  expect(await rowsOf(queue)).toEqual([]);
+  await pass(pool, 550);
+  expect(await rowsOf(queue)).toMatchObject([{ problem: 'unattended', minutes: 10 }]);
+  await handle(queue, 1);
+  expect(await rowsOf(queue)).toMatchObject([
+    { problem: 'behind', severity: 'problem', minutes: 10 },
+  ]);
+
+  const limited = (detail: string) => [
+    { problem: 'limited', severity: 'notice', detail: expect.stringContaining(detail) },
+  ];
+  await call(pool, 'set_queue_limits', { queue_name: queue, max_in_flight_per_group: 1 });
+  const [held] = await receive(pool, queue);
+  expect(await rowsOf(queue)).toMatchObject(limited('"acme"'));
+  // The slot is free for a moment between two messages.
+  await deleteMessage(pool, queue, held?.receipt_handle ?? null);
+  expect(await rowsOf(queue)).toMatchObject(limited('"acme"'));
+  await call(pool, 'set_queue_limits', { queue_name: queue, max_in_flight: 1 });
+  await receive(pool, queue);
+  expect(await rowsOf(queue)).toMatchObject(limited('max_in_flight of 1'));
+
+  await call(pool, 'pause_queue', { queue_name: queue });
+  expect(await rowsOf(queue)).toMatchObject([
+    { problem: 'paused', severity: 'notice', minutes: 0 },
+  ]);
+  await call(pool, 'purge_queue', { queue_name: queue });
+  expect(await rowsOf(queue)).toEqual([]);
+});
+
+it('blames a stuck group, and not the consumers, for the messages behind it', async () => {
+  const queue = await createQueue(pool, { FifoQueue: true, ContentBasedDeduplication: true });
+  await fill(queue, 2, 'acme');
+  await handle(queue, 1, { fails: true, retryIn: 900 });
+  await pass(pool, 600);
+  expect(await rowsOf(queue)).toMatchObject([
+    { problem: 'stuck_group', minutes: 10, detail: expect.stringContaining('"acme"') },
+  ]);
+  await pass(pool, 300);
+  await handle(queue, 2);
+  expect(await rowsOf(queue)).toEqual([]);
+});
+
+it('warns before messages expire, and for a while afterwards', async () => {
+  const queue = await createQueue(pool, { MessageRetentionPeriod: 3_600 });
+  await send(pool, queue, 'a');
+  await pass(pool, 3_200);
+  expect(await problemsOf(queue)).toEqual(['unattended']);
+  await pass(pool, 100);
+  expect(await rowsOf(queue)).toMatchObject([
+    { detail: 'The oldest message expires in 4 minutes.' },
+    {},
+  ]);
+  await pass(pool, 400);
+  await expireMessages(pool);
+  const expired = [{ problem: 'expiring', detail: '1 message expired in the last few minutes.' }];
+  expect(await rowsOf(queue)).toMatchObject(expired);
+  await pass(pool, 60);
+  expect(await rowsOf(queue)).toMatchObject(expired);
+  await pass(pool, 300);
+  expect(await rowsOf(queue)).toEqual([]);
+});
+
+it('says that maintenance is overdue for the queues that hold messages', async () => {
+  const [queue, empty] = [await createQueue(pool), await createQueue(pool)];
+  await send(pool, queue, 'a', { delay_seconds: 900 });
+  await pass(pool, 1);
+  await exclusively(pool, 'trunkline', (client) => advanceTime(client, 600, 0));
+  expect(await rowsOf(queue)).toMatchObject([{ problem: 'maintenance_overdue', minutes: 10 }]);
+  expect(await rowsOf(empty)).toEqual([]);
+  await pool.query('call trunkline.run_maintenance()');
+  expect(await rowsOf(queue)).toEqual([]);
+});
