@@ -15,8 +15,10 @@ export interface MessageError {
   error: string | undefined;
 }
 
-/** What has become of a message. With `gone` and `other_database`, all other fields are undefined. */
+/** What has become of a message. With `gone` and `other_database`, all fields but `phase` are undefined. */
 export interface MessageStatus {
+  /** The state as an application would show it. Only an archive can tell `done` from `unknown`. */
+  phase: 'queued' | 'running' | 'retrying' | 'done' | 'dead_lettered' | 'unknown';
   state:
     | (typeof backlogStates | typeof outcomes)[number]
     | 'dead_lettered'
@@ -70,8 +72,27 @@ export function toMessageError({ attempt, at, error }: DescribedError): MessageE
   return { attempt: attempt ?? undefined, at: toDate(at), error: error ?? undefined };
 }
 
+function phaseOf(row: MessageStatusRow): MessageStatus['phase'] {
+  // A message that was deleted from its dead-letter queue has not succeeded.
+  if (row.dead_letter_queue_name !== null) {
+    return 'dead_lettered';
+  }
+  switch (row.state) {
+    case 'in_flight':
+      return row.retry_at === null ? 'running' : 'retrying';
+    case 'visible':
+    case 'delayed':
+      return row.receive_count ? 'retrying' : 'queued';
+    case 'deleted':
+      return 'done';
+    default:
+      return 'unknown';
+  }
+}
+
 export function toMessageStatus(row: MessageStatusRow): MessageStatus {
   return {
+    phase: phaseOf(row),
     state: row.state,
     receiveCount: row.receive_count ?? undefined,
     sentAt: toDate(row.sent_at),
