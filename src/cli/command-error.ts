@@ -1,6 +1,7 @@
 import { DatabaseError } from 'pg';
 import { PolicyError } from '../access/policy/document.ts';
 import { TrunklineError } from '../client/error.ts';
+import { withoutHint } from '../client/mistakes/hints.ts';
 import { InputError } from '../config/input/input-error.ts';
 import { ConfigError } from '../config/setting-values.ts';
 import { ConnectionError } from '../postgres/connections/connect.ts';
@@ -23,9 +24,8 @@ export function explain(thrown: unknown): string {
     return `${error.logMessage}\nPostgreSQL says: ${error.cause.message}`;
   }
   if (isExplained(error)) {
-    return [error.message, ...hintsOf(thrown).filter((hint) => !error.message.includes(hint))].join(
-      '\n',
-    );
+    const message = withoutHint(error.message);
+    return [message, ...hintsOf(thrown).filter((hint) => !message.includes(hint))].join('\n');
   }
   return `The command failed because of an unexpected error: ${error instanceof Error ? error.stack : error}`;
 }

@@ -1,5 +1,6 @@
-import { toTrunklineError } from './database-error.ts';
+import { sqlStateOf, toTrunklineError } from './database-error.ts';
 import type { Executor } from './executor.ts';
+import { addSetupHint } from './mistakes/hints.ts';
 
 /**
  * Runs a statement whose rows have one column `result` with JSON. Returns the parsed results.
@@ -26,6 +27,7 @@ export async function callForRows<Row>(
   try {
     answer = await executor.query(text, values.map(toParameter));
   } catch (error) {
+    addSetupHint(error, sqlStateOf(error));
     throw toTrunklineError(error);
   }
   if (!Array.isArray(answer?.rows)) {

@@ -1,5 +1,7 @@
 import { errorCodes, topicErrorCodes } from '../sqs/error-codes.ts';
 import { type ErrorCode, ReceiptHandleExpiredError, TrunklineError } from './error.ts';
+import { withHint } from './mistakes/hints.ts';
+import { withLimitNames } from './queue-limits.ts';
 
 const codes: Readonly<Record<string, ErrorCode>> = { ...errorCodes, ...topicErrorCodes };
 
@@ -24,6 +26,7 @@ const sqlStatePattern = /^[0-9A-Z]{5}$/;
 interface Raised {
   sqlState: string;
   message: string;
+  hint: string | undefined;
 }
 
 /** Returns the innermost error whose code is accepted. */
@@ -54,11 +57,12 @@ function findRaised(
   if (sqlState === undefined) {
     return undefined;
   }
-  const text = String(given.originalMessage ?? given.message);
-  // The setting behind a limit can be in the hint, which callers rarely log.
-  const namesSetting = typeof given.hint === 'string' && given.hint.includes('TRUNKLINE_');
-  const message = namesSetting ? `${text.replace(/\.$/, '')}. ${given.hint}` : text;
-  return { sqlState, message };
+  const message = String(given.originalMessage ?? given.message);
+  const hint = typeof given.hint === 'string' ? given.hint : undefined;
+  // The setting behind a limit is part of the reason, so commands and files show it too.
+  return hint?.includes('TRUNKLINE_')
+    ? { sqlState, message: `${message.replace(/\.$/, '')}. ${hint}`, hint: undefined }
+    : { sqlState, message, hint };
 }
 
 /** Returns the SQLSTATE of an error or its causes, however an ORM wraps it. */
@@ -76,7 +80,8 @@ export function toTrunklineError(error: unknown): unknown {
   if (raised === undefined || code === undefined) {
     return error;
   }
-  const { sqlState, message } = raised;
+  const { sqlState } = raised;
+  const message = withHint(withLimitNames(raised.message), raised.hint);
   return code === 'ReceiptHandleExpired'
     ? new ReceiptHandleExpiredError(message, { sqlState, cause: error })
     : new TrunklineError(code, message, { sqlState, cause: error });

@@ -36,7 +36,10 @@ export function toExecutor(given: TransactionLike): Executor {
   if (isKysely(given)) {
     return fromKysely(given);
   }
-  requireExecutor(given);
+  requireExecutor(
+    given,
+    'The second argument is the transaction itself, and options go in the first: sendMessage({ queueName, messageBody, delaySeconds }, client).',
+  );
   return given;
 }
 
@@ -45,7 +48,7 @@ export function toConnection(database: DatabaseLike): Executor | Connection<unkn
   if (isKysely(database)) {
     return 'transaction' in database ? fromKyselyDatabase(database) : fromKysely(database);
   }
-  requireExecutor(database);
+  requireExecutor(database, 'With pg, write new Trunkline(new pg.Pool({ connectionString })).');
   if ('transaction' in database) {
     return database;
   }

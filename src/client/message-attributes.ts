@@ -16,7 +16,7 @@ export type MessageAttributesToSend = Readonly<
 >;
 
 export function toAttributeValues(attributes: MessageAttributesToSend): MessageAttributeValues {
-  if (Object.values(attributes).every((value) => typeof value === 'object')) {
+  if (Object.values(attributes).every((value) => typeof value === 'object' && value !== null)) {
     return attributes as MessageAttributeValues;
   }
   return Object.fromEntries(
@@ -24,7 +24,8 @@ export function toAttributeValues(attributes: MessageAttributesToSend): MessageA
       name,
       typeof value === 'string' || typeof value === 'number'
         ? { dataType: typeof value === 'string' ? 'String' : 'Number', stringValue: String(value) }
-        : value,
+        : // The database refuses an attribute without a value, and names it.
+          (value ?? {}),
     ]),
   );
 }

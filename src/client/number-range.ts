@@ -4,9 +4,12 @@ export function requireBetween(
   value: number,
   minimum: number,
   maximum: number,
+  unit = '',
 ): number {
   if (!(value >= minimum && value <= maximum)) {
-    throw new RangeError(`${name} must be from ${minimum} to ${maximum}, but is ${value}.`);
+    throw new RangeError(
+      `${name} must be from ${minimum} to ${maximum}${unit && ` ${unit}`}, but is ${show(value)}.`,
+    );
   }
   return value;
 }
@@ -19,7 +22,12 @@ export function requireBetween(
  */
 export function requireFinite(name: string, value: number): number {
   if (!Number.isFinite(value)) {
-    throw new RangeError(`${name} must be a finite number, but is ${value}.`);
+    throw new RangeError(`${name} must be a finite number, but is ${show(value)}.`);
   }
   return value;
+}
+
+/** Without quotes, a string of digits would look like the number that is asked for. */
+function show(value: unknown): string {
+  return typeof value === 'string' ? `the string '${value}'` : String(value);
 }

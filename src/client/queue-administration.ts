@@ -2,6 +2,7 @@ import { call, onlyResult } from './call.ts';
 import type { TransactionLike } from './database.ts';
 import type { Executor } from './executor.ts';
 import { toMessageIdsJson } from './message-ids.ts';
+import { checkRequest, readRequest } from './mistakes/check-request.ts';
 import { requireBetween } from './number-range.ts';
 import { type QueueAttributes, toAttributesJson } from './queue-attributes.ts';
 import { type SetQueueLimitsRequest, toLimitParameters } from './queue-limits.ts';
@@ -19,14 +20,20 @@ import type {
   UntagQueueRequest,
 } from './requests.ts';
 import { statements } from './statements.ts';
+import type { Named } from './typed/outgoing.ts';
 
 /** What the library does with queues, apart from their messages. */
 export abstract class QueueAdministration {
   /** Creates a queue, unless it exists with these attributes. Returns whether it created it. */
   async createQueue(
-    { queueName, attributes = {}, tags = {} }: CreateQueueRequest,
+    request: Named<CreateQueueRequest>,
     transaction?: TransactionLike,
   ): Promise<boolean> {
+    const {
+      queueName,
+      attributes = {},
+      tags = {},
+    } = readRequest('createQueue', request, transaction);
     return await this.callForValue(
       statements.createQueue,
       [queueName, toAttributesJson(attributes), JSON.stringify(tags)],
@@ -35,25 +42,29 @@ export abstract class QueueAdministration {
   }
 
   /** Deletes a queue with all its messages. */
-  async deleteQueue({ queueName }: QueueRequest, transaction?: TransactionLike): Promise<void> {
+  async deleteQueue(request: Named<QueueRequest>, transaction?: TransactionLike): Promise<void> {
+    const { queueName } = readRequest('deleteQueue', request, transaction);
     await this.call(statements.deleteQueue, [queueName], transaction);
   }
 
   /** Removes all messages of a queue, at most once in 60 seconds. */
-  async purgeQueue({ queueName }: QueueRequest, transaction?: TransactionLike): Promise<void> {
+  async purgeQueue(request: Named<QueueRequest>, transaction?: TransactionLike): Promise<void> {
+    const { queueName } = readRequest('purgeQueue', request, transaction);
     await this.call(statements.purgeQueue, [queueName], transaction);
   }
 
   /** Makes receives return nothing. Retention keeps running. Returns false if the queue was already paused. */
-  async pauseQueue({ queueName }: QueueRequest, transaction?: TransactionLike): Promise<boolean> {
+  async pauseQueue(request: Named<QueueRequest>, transaction?: TransactionLike): Promise<boolean> {
+    const { queueName } = readRequest('pauseQueue', request, transaction);
     return await this.callForValue(statements.pauseQueue, [queueName], transaction);
   }
 
   /** Limits all consumers of a queue together. Null removes a limit, and an omitted one stays as it is. */
   async setQueueLimits(
-    { queueName, ...limits }: SetQueueLimitsRequest,
+    request: Named<SetQueueLimitsRequest>,
     transaction?: TransactionLike,
   ): Promise<void> {
+    const { queueName, ...limits } = readRequest('setQueueLimits', request, transaction);
     const parameters = [queueName, ...toLimitParameters(limits)];
     if (limits.maxInFlightPerGroup === undefined) {
       // Schemas before 0.9.0 lack the last argument.
@@ -64,31 +75,36 @@ export abstract class QueueAdministration {
   }
 
   /** Ends a pause. Returns false if the queue was not paused. */
-  async resumeQueue({ queueName }: QueueRequest, transaction?: TransactionLike): Promise<boolean> {
+  async resumeQueue(request: Named<QueueRequest>, transaction?: TransactionLike): Promise<boolean> {
+    const { queueName } = readRequest('resumeQueue', request, transaction);
     return await this.callForValue(statements.resumeQueue, [queueName], transaction);
   }
 
   /** Returns the names of queues that begin with a prefix, in order. */
   async listQueues(
-    { queueNamePrefix = '' }: ListQueuesRequest = {},
+    request: ListQueuesRequest = {},
     transaction?: TransactionLike,
   ): Promise<string[]> {
+    checkRequest('listQueues', request, transaction);
+    const { queueNamePrefix = '' } = request;
     return await this.call(statements.listQueues, [queueNamePrefix], transaction);
   }
 
   /** Returns all attributes of a queue, message counts included. */
   async getQueueAttributes(
-    { queueName }: QueueRequest,
+    request: Named<QueueRequest>,
     transaction?: TransactionLike,
   ): Promise<QueueAttributes> {
+    const { queueName } = readRequest('getQueueAttributes', request, transaction);
     return await this.callForValue(statements.getQueueAttributes, [queueName], transaction);
   }
 
   /** Sets the given attributes; others keep their values. */
   async setQueueAttributes(
-    { queueName, attributes }: SetQueueAttributesRequest,
+    request: Named<SetQueueAttributesRequest>,
     transaction?: TransactionLike,
   ): Promise<void> {
+    const { queueName, attributes } = readRequest('setQueueAttributes', request, transaction);
     await this.call(
       statements.setQueueAttributes,
       [queueName, toAttributesJson(attributes)],
@@ -98,9 +114,14 @@ export abstract class QueueAdministration {
 
   /** Sets how long the queue keeps deleted, discarded and expired messages. */
   async setArchiveRetention(
-    { queueName, retentionSeconds }: SetArchiveRetentionRequest,
+    request: Named<SetArchiveRetentionRequest>,
     transaction?: TransactionLike,
   ): Promise<void> {
+    const { queueName, retentionSeconds } = readRequest(
+      'setArchiveRetention',
+      request,
+      transaction,
+    );
     await this.call(
       statements.setArchiveRetention,
       [queueName, requireBetween('retentionSeconds', retentionSeconds, 0, Number.MAX_SAFE_INTEGER)],
@@ -110,9 +131,10 @@ export abstract class QueueAdministration {
 
   /** Sends copies of archived messages, in their original order. Returns a result for each distinct ID. */
   async replayMessages(
-    { queueName, messageIds }: ReplayMessagesRequest,
+    request: Named<ReplayMessagesRequest>,
     transaction?: TransactionLike,
   ): Promise<ReplayResult[]> {
+    const { queueName, messageIds } = readRequest('replayMessages', request, transaction);
     const rows = await this.call<{
       message_id: string;
       outcome: ReplayResult['outcome'];
@@ -127,40 +149,46 @@ export abstract class QueueAdministration {
 
   /** Returns the names of the queues whose redrive policy names the queue, in order. */
   async listDeadLetterSourceQueues(
-    { queueName }: QueueRequest,
+    request: Named<QueueRequest>,
     transaction?: TransactionLike,
   ): Promise<string[]> {
+    const { queueName } = readRequest('listDeadLetterSourceQueues', request, transaction);
     return await this.call(statements.listDeadLetterSourceQueues, [queueName], transaction);
   }
 
   /** Adds tags, in place of those with the same keys. */
-  async tagQueue(
-    { queueName, tags }: TagQueueRequest,
-    transaction?: TransactionLike,
-  ): Promise<void> {
+  async tagQueue(request: Named<TagQueueRequest>, transaction?: TransactionLike): Promise<void> {
+    const { queueName, tags } = readRequest('tagQueue', request, transaction);
     await this.call(statements.tagQueue, [queueName, JSON.stringify(tags)], transaction);
   }
 
   /** Removes the tags with these keys. Keys that the queue does not have are ignored. */
   async untagQueue(
-    { queueName, tagKeys }: UntagQueueRequest,
+    request: Named<UntagQueueRequest>,
     transaction?: TransactionLike,
   ): Promise<void> {
+    const { queueName, tagKeys } = readRequest('untagQueue', request, transaction);
     await this.call(statements.untagQueue, [queueName, tagKeys], transaction);
   }
 
   async listQueueTags(
-    { queueName }: QueueRequest,
+    request: Named<QueueRequest>,
     transaction?: TransactionLike,
   ): Promise<Record<string, string>> {
+    const { queueName } = readRequest('listQueueTags', request, transaction);
     return await this.callForValue(statements.listQueueTags, [queueName], transaction);
   }
 
   /** Adds a statement to the queue's policy: these accounts may use these actions. */
   async addPermission(
-    { queueName, label, awsAccountIds, actions }: AddPermissionRequest,
+    request: Named<AddPermissionRequest>,
     transaction?: TransactionLike,
   ): Promise<void> {
+    const { queueName, label, awsAccountIds, actions } = readRequest(
+      'addPermission',
+      request,
+      transaction,
+    );
     await this.call(
       statements.addPermission,
       [queueName, label, awsAccountIds, actions],
@@ -170,9 +198,10 @@ export abstract class QueueAdministration {
 
   /** Removes the statement with this label from the queue's policy. */
   async removePermission(
-    { queueName, label }: RemovePermissionRequest,
+    request: Named<RemovePermissionRequest>,
     transaction?: TransactionLike,
   ): Promise<void> {
+    const { queueName, label } = readRequest('removePermission', request, transaction);
     await this.call(statements.removePermission, [queueName, label], transaction);
   }
 

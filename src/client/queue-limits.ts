@@ -28,3 +28,10 @@ export function toLimitParameters({
   }
   return [maxInFlight, maxPerSecond, maxInFlightPerGroup];
 }
+
+/** Replaces the SQL names of limits in an error with those of the library and the queues file. */
+export function withLimitNames(message: string): string {
+  return message.replace(/\bmax_(in_flight(_per_group)?|per_second)\b/g, (name) =>
+    name.replace(/_(.)/g, (_match, letter: string) => letter.toUpperCase()),
+  );
+}

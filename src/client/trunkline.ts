@@ -32,6 +32,8 @@ import {
   toMessageStatus,
 } from './message-status.ts';
 import { type SentRow, toSendParameters, toSentMessage } from './message-to-send.ts';
+import { checkRequest, readRequest } from './mistakes/check-request.ts';
+import { checkOptions } from './mistakes/unknown-options.ts';
 import { requireBetween, requireFinite } from './number-range.ts';
 import { markOriginalMethods } from './overrides.ts';
 import { isPgPool } from './pools.ts';
@@ -66,7 +68,7 @@ import { Schedules } from './schedules/schedules.ts';
 import { searchInSteps } from './search-steps.ts';
 import { pollStatement, statements } from './statements.ts';
 import type { Tracing } from './tracing.ts';
-import { type QueueTarget, type ToQueue, withPlainMessages } from './typed/outgoing.ts';
+import { type Named, type QueueTarget, type ToQueue, withPlainMessages } from './typed/outgoing.ts';
 import { waitersOf } from './watcher/waiters.ts';
 
 /** Between two batches of maintenance, to leave time for traffic. */
@@ -102,6 +104,7 @@ export class Trunkline<Database extends DatabaseLike = DatabaseLike> extends Sch
   constructor(database: Database, options: TrunklineOptions = {}) {
     super(options.tracing);
     this.#connection = toConnection(database);
+    checkOptions('Trunkline', options);
     this.#ownStatements = readCommitted(this.#connection, database);
     Object.defineProperty(this, databaseKey, { value: database });
     // The DatabaseSource of 0.4.0 to 0.5.1 calls this, and may be another copy of the library in the same process.
@@ -117,18 +120,22 @@ export class Trunkline<Database extends DatabaseLike = DatabaseLike> extends Sch
   }
 
   async sendMessage<Queue extends QueueTarget = string>(
-    { queueName, ...message }: ToQueue<SendMessageRequest, Queue>,
+    request: ToQueue<SendMessageRequest, Queue>,
     transaction?: TransactionLike,
   ): Promise<SentMessage> {
-    const request = { queueName, entries: [message] } as unknown as SendMessageBatchRequest;
-    return onlyResult(await this.sendMessageBatch(request, transaction));
+    checkRequest('sendMessage', request, transaction);
+    const { queueName, ...message } = request;
+    const batch = { queueName, entries: [message] } as unknown as SendMessageBatchRequest;
+    return onlyResult(await this.sendMessageBatch(batch, transaction));
   }
 
   /** Sends any number of messages in one statement, all or none. Returns a result for each, in the order given. */
   async sendMessageBatch<Queue extends QueueTarget = string>(
-    { queueName, entries }: ToQueue<SendMessageBatchRequest, Queue>,
+    request: ToQueue<SendMessageBatchRequest, Queue>,
     transaction?: TransactionLike,
   ): Promise<SentMessage[]> {
+    checkRequest('sendMessageBatch', request, transaction);
+    const { queueName, entries } = request;
     return await withPlainMessages(
       queueName,
       'messageBody',
@@ -163,9 +170,10 @@ export class Trunkline<Database extends DatabaseLike = DatabaseLike> extends Sch
    * there is one. While it waits, it holds none of the pool's connections.
    */
   async receiveMessages(
-    request: ReceiveMessagesRequest,
+    given: Named<ReceiveMessagesRequest>,
     transaction?: TransactionLike,
   ): Promise<Message[]> {
+    const request = readRequest('receiveMessages', given, transaction);
     const { waitTimeSeconds = 0 } = request;
     requireBetween('waitTimeSeconds', waitTimeSeconds, 0, limits.receiveWaitSeconds.maximum);
     if (waitTimeSeconds > 0 && transaction !== undefined && !isAutocommit(transaction)) {
@@ -215,9 +223,10 @@ export class Trunkline<Database extends DatabaseLike = DatabaseLike> extends Sch
    *   refuses everything but a rollback, so work done for the message cannot commit.
    */
   async deleteMessage(
-    { queueName, receiptHandle }: ReceiptRequest,
+    request: Named<ReceiptRequest>,
     transaction?: TransactionLike,
   ): Promise<void> {
+    const { queueName, receiptHandle } = readRequest('deleteMessage', request, transaction);
     await this.deleteMessageBatch({ queueName, receiptHandles: [receiptHandle] }, transaction);
   }
 
@@ -227,9 +236,10 @@ export class Trunkline<Database extends DatabaseLike = DatabaseLike> extends Sch
    * @throws {ReceiptHandleExpiredError} when one of them is no longer the caller's
    */
   async deleteMessageBatch(
-    { queueName, receiptHandles }: DeleteMessageBatchRequest,
+    request: Named<DeleteMessageBatchRequest>,
     transaction?: TransactionLike,
   ): Promise<void> {
+    const { queueName, receiptHandles } = readRequest('deleteMessageBatch', request, transaction);
     if (receiptHandles.length > 0) {
       await this.call(statements.deleteMessages, [queueName, receiptHandles], transaction);
     }
@@ -237,19 +247,25 @@ export class Trunkline<Database extends DatabaseLike = DatabaseLike> extends Sch
 
   /** Deletes a message if it is still the caller's. Returns whether it was. */
   async deleteMessageOrIgnore(
-    { queueName, receiptHandle }: ReceiptRequest,
+    request: Named<ReceiptRequest>,
     transaction?: TransactionLike,
   ): Promise<boolean> {
-    const request = { queueName, receiptHandles: [receiptHandle] };
-    const [isDeleted] = await this.deleteMessageBatchOrIgnore(request, transaction);
+    const { queueName, receiptHandle } = readRequest('deleteMessageOrIgnore', request, transaction);
+    const batch = { queueName, receiptHandles: [receiptHandle] };
+    const [isDeleted] = await this.deleteMessageBatchOrIgnore(batch, transaction);
     return isDeleted === true;
   }
 
   /** Deletes those messages that are still the caller's. Returns for each, in order, whether it was. */
   async deleteMessageBatchOrIgnore(
-    { queueName, receiptHandles }: DeleteMessageBatchRequest,
+    request: Named<DeleteMessageBatchRequest>,
     transaction?: TransactionLike,
   ): Promise<boolean[]> {
+    const { queueName, receiptHandles } = readRequest(
+      'deleteMessageBatchOrIgnore',
+      request,
+      transaction,
+    );
     if (receiptHandles.length === 0) {
       return [];
     }
@@ -265,9 +281,14 @@ export class Trunkline<Database extends DatabaseLike = DatabaseLike> extends Sch
    * @throws {TrunklineError} with the code `ResourceNotFoundException` when the queue has no dead-letter queue
    */
   async deadLetterMessage(
-    { queueName, receiptHandle, reason }: DeadLetterMessageRequest,
+    request: Named<DeadLetterMessageRequest>,
     transaction?: TransactionLike,
   ): Promise<void> {
+    const { queueName, receiptHandle, reason } = readRequest(
+      'deadLetterMessage',
+      request,
+      transaction,
+    );
     // The SQL function does this too, but PostgreSQL rejects a NUL before the function is called.
     const values = [
       queueName,
@@ -279,27 +300,38 @@ export class Trunkline<Database extends DatabaseLike = DatabaseLike> extends Sch
 
   /** Moves messages to their source queues, or to another queue. Returns an outcome for each distinct ID. */
   async redriveMessages(
-    { queueName, messageIds, destinationQueueName }: RedriveMessagesRequest,
+    request: Named<RedriveMessagesRequest>,
     transaction?: TransactionLike,
   ): Promise<RedriveResult[]> {
+    const { queueName, messageIds, destinationQueueName } = readRequest(
+      'redriveMessages',
+      request,
+      transaction,
+    );
     const values = [queueName, toMessageIdsJson(messageIds), destinationQueueName];
     return await this.call(statements.redriveMessages, values, transaction);
   }
 
   /** Deletes visible, delayed and retrying messages without receiving them. Returns an outcome for each distinct ID. */
   async discardMessages(
-    { queueName, messageIds }: DiscardMessagesRequest,
+    request: Named<DiscardMessagesRequest>,
     transaction?: TransactionLike,
   ): Promise<DiscardResult[]> {
+    const { queueName, messageIds } = readRequest('discardMessages', request, transaction);
     const values = [queueName, toMessageIdsJson(messageIds)];
     return await this.call(statements.discardMessages, values, transaction);
   }
 
   /** Stores why a message failed. Returns false if it is gone or has been received again. */
   async recordMessageError(
-    { queueName, receiptHandle, error }: RecordMessageErrorRequest,
+    request: Named<RecordMessageErrorRequest>,
     transaction?: TransactionLike,
   ): Promise<boolean> {
+    const { queueName, receiptHandle, error } = readRequest(
+      'recordMessageError',
+      request,
+      transaction,
+    );
     return await this.callForValue(
       statements.recordMessageError,
       [queueName, receiptHandle, describeError(error)],
@@ -309,27 +341,39 @@ export class Trunkline<Database extends DatabaseLike = DatabaseLike> extends Sch
 
   /** Records a failed attempt and its backoff, or dead-letters the message if no retry could follow. */
   async failMessage(
-    { queueName, receiptHandle, error, retryInSeconds }: FailMessageRequest,
+    request: Named<FailMessageRequest>,
     transaction?: TransactionLike,
   ): Promise<FailOutcome> {
+    const { queueName, receiptHandle, error, retryInSeconds } = readRequest(
+      'failMessage',
+      request,
+      transaction,
+    );
     const values = [queueName, receiptHandle, describeError(error), retryInSeconds];
     return await this.callForValue(statements.failMessage, values, transaction);
   }
 
   /** Gives a message back without using an attempt. Returns false if it is no longer the caller's. */
   async releaseMessage(
-    { receiptHandle, ...request }: ReleaseMessageRequest,
+    request: ReleaseMessageRequest,
     transaction?: TransactionLike,
   ): Promise<boolean> {
-    const batch = { ...request, receiptHandles: [receiptHandle] };
+    checkRequest('releaseMessage', request, transaction);
+    const { receiptHandle, ...rest } = request;
+    const batch = { ...rest, receiptHandles: [receiptHandle] };
     return (await this.releaseMessageBatch(batch, transaction)) === 1;
   }
 
   /** Releases those messages that are still the caller's. Returns how many they were. */
   async releaseMessageBatch(
-    { queueName, receiptHandles, delaySeconds }: ReleaseMessageBatchRequest,
+    request: Named<ReleaseMessageBatchRequest>,
     transaction?: TransactionLike,
   ): Promise<number> {
+    const { queueName, receiptHandles, delaySeconds } = readRequest(
+      'releaseMessageBatch',
+      request,
+      transaction,
+    );
     if (receiptHandles.length === 0) {
       return 0;
     }
@@ -339,36 +383,40 @@ export class Trunkline<Database extends DatabaseLike = DatabaseLike> extends Sch
 
   /** Makes retrying and delayed messages due now. Returns an outcome for each distinct ID. */
   async expediteMessages(
-    { queueName, messageIds }: ExpediteMessagesRequest,
+    request: Named<ExpediteMessagesRequest>,
     transaction?: TransactionLike,
   ): Promise<ExpediteResult[]> {
+    const { queueName, messageIds } = readRequest('expediteMessages', request, transaction);
     const values = [queueName, toMessageIdsJson(messageIds)];
     return await this.call(statements.expediteMessages, values, transaction);
   }
 
   /** Says what has become of a message. Follows it into its dead-letter queue and the archive. */
   async messageStatus(
-    { queueName, messageId }: MessageStatusRequest,
+    request: Named<MessageStatusRequest>,
     transaction?: TransactionLike,
   ): Promise<MessageStatus> {
+    const { queueName, messageId } = readRequest('messageStatus', request, transaction);
     const values = [queueName, messageId];
     return toMessageStatus(await this.callForValue(statements.messageStatus, values, transaction));
   }
 
   /** Yields the matching messages of a queue without receiving them. Holds no connection between steps. */
   async *searchMessages(
-    request: SearchMessagesRequest,
+    given: Named<SearchMessagesRequest>,
     transaction?: TransactionLike,
   ): AsyncGenerator<StoredMessage> {
+    const request = readRequest('searchMessages', given, transaction);
     for await (const { messages } of searchInSteps(this.executor(transaction), request, 1_000)) {
       yield* messages.map(toStoredMessage);
     }
   }
 
   async changeMessageVisibility(
-    { queueName, ...change }: ChangeMessageVisibilityRequest,
+    request: Named<ChangeMessageVisibilityRequest>,
     transaction?: TransactionLike,
   ): Promise<void> {
+    const { queueName, ...change } = readRequest('changeMessageVisibility', request, transaction);
     await this.changeMessageVisibilityBatch({ queueName, entries: [change] }, transaction);
   }
 
@@ -378,9 +426,14 @@ export class Trunkline<Database extends DatabaseLike = DatabaseLike> extends Sch
    * @throws {ReceiptHandleExpiredError} when one of them is gone or, in a FIFO queue, no longer the caller's
    */
   async changeMessageVisibilityBatch(
-    { queueName, entries }: ChangeMessageVisibilityBatchRequest,
+    request: Named<ChangeMessageVisibilityBatchRequest>,
     transaction?: TransactionLike,
   ): Promise<void> {
+    const { queueName, entries } = readRequest(
+      'changeMessageVisibilityBatch',
+      request,
+      transaction,
+    );
     if (entries.length > 0) {
       const changes = entries.map(({ receiptHandle, visibilityTimeout }) => ({
         handle: receiptHandle,
@@ -397,9 +450,11 @@ export class Trunkline<Database extends DatabaseLike = DatabaseLike> extends Sch
    * @param connection used instead of the pool; it must not be in a transaction
    */
   async runMaintenance(
-    { onlyIfDue = false, timeLimitMs = 30_000, signal }: RunMaintenanceRequest = {},
+    request: RunMaintenanceRequest = {},
     connection?: TransactionLike,
   ): Promise<void> {
+    checkRequest('runMaintenance', request, connection);
+    const { onlyIfDue = false, timeLimitMs = 30_000, signal } = request;
     const deadlineMs = performance.now() + requireBetween('timeLimitMs', timeLimitMs, 0, Infinity);
     const executor =
       connection === undefined || isAutocommit(connection)
@@ -423,6 +478,11 @@ export class Trunkline<Database extends DatabaseLike = DatabaseLike> extends Sch
   async transaction<Result>(
     work: (transaction: TransactionOf<Database>, executor: Executor) => Promise<Result>,
   ): Promise<Result> {
+    if (typeof work !== 'function') {
+      throw new TypeError(
+        'transaction takes a function, as in transaction((client) => trunkline.sendMessage(request, client)). If you have a transaction already, pass it as the second argument of each call.',
+      );
+    }
     return await runUntilFailure(this.#connection, work);
   }
 

@@ -11,12 +11,12 @@ export async function drain<Transaction>(
   library: { Consumer: typeof Consumer },
   options: ConsumerOptions<Transaction> & DrainLimit,
 ): Promise<Outcome[]> {
-  const { maxDeliveries = 1_000 } = options;
+  const { maxDeliveries = 1_000, ...consumerOptions } = options;
   const outcomes = new Map<string, Outcome>();
   const errors: unknown[] = [];
   const stop = (): void => void consumer.stop();
   const consumer: Consumer<Transaction> = new library.Consumer({
-    ...options,
+    ...consumerOptions,
     source: withoutWaiting(options.source, stop),
     maintenance: false,
     stopOnSignals: [],

@@ -135,7 +135,10 @@ describe('A handler that throws a DeadLetterError', () => {
     await saw('deleted bad');
     expect(history).toEqual(['failed bad', 'handled bad', 'deleted bad']);
     expect(errors).toMatchObject([
-      { code: 'ResourceNotFoundException', message: 'The queue has no dead-letter queue.' },
+      {
+        code: 'ResourceNotFoundException',
+        message: expect.stringMatching(/^The queue has no dead-letter queue/),
+      },
     ]);
   });
 

@@ -7,6 +7,7 @@ import {
   Trunkline,
   TrunklineError,
 } from '../../client/index.ts';
+import { withoutHint } from '../../client/mistakes/hints.ts';
 import { InputError } from '../../config/input/input-error.ts';
 import { escapeControls } from '../../config/terminal-text.ts';
 import { typedDatabase } from '../../postgres/statements/typed-database.ts';
@@ -124,7 +125,8 @@ export async function applyQueues(
           notices.set(queueName, plan.notices);
           change.limits = plan.changes.length > 0 ? plan.changes : undefined;
           if (change.limits) {
-            await at(queue, trunkline.setQueueLimits({ queueName, ...plan.limits }, transaction));
+            const entry = { ...queue, attributePlaces: queue.limitPlaces ?? {} };
+            await at(entry, trunkline.setQueueLimits({ queueName, ...plan.limits }, transaction));
           }
           await recordLimits(executor, queue, server.accountId);
         }
@@ -218,11 +220,11 @@ export async function at<Result>(
     if (!(error instanceof TrunklineError)) {
       throw error;
     }
-    const { message } = error;
-    // The database names the attribute that it refuses.
-    const attribute = Object.entries(entry.attributePlaces).find(([name]) =>
-      message.includes(name),
-    );
+    const message = withoutHint(error.message);
+    // The database names what it refuses. The longest name wins, since maxInFlightPerGroup contains maxInFlight.
+    const [attribute] = Object.entries(entry.attributePlaces)
+      .filter(([name]) => message.includes(name))
+      .sort(([one], [other]) => other.length - one.length);
     throw new InputError(`${attribute?.[1] ?? entry.place}: ${entry.name}: ${message}`);
   }
 }

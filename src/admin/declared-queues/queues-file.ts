@@ -14,6 +14,7 @@ export interface DeclaredQueue extends Declaration {
   archiveRetentionSeconds?: number | undefined;
   /** Null removes a limit, and an omitted one stays as it is. */
   limits?: Partial<QueueLimits>;
+  limitPlaces?: Record<string, string>;
 }
 
 interface QueuesFile {
@@ -81,10 +82,14 @@ function sectionsOf(root: YamlNode, path: string): QueuesFile {
       const archive = membersOf(queue, path, ['attributes', 'tags', archiveKey, 'limits']).get(
         archiveKey,
       );
+      const limits = membersOf(queue, path).get('limits');
       return {
         ...readDeclaration(name, queue, path),
         archiveRetentionSeconds: archive && seconds(archive, archiveKey),
-        limits: readLimits(membersOf(queue, path).get('limits'), path),
+        limits: readLimits(limits, path),
+        limitPlaces: Object.fromEntries(
+          [...membersOf(limits, path)].map(([limit, { line }]) => [limit, `${path}:${line}`]),
+        ),
       };
     }),
     topics,

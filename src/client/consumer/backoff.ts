@@ -1,3 +1,5 @@
+import { checkOptions } from '../mistakes/unknown-options.ts';
+
 /** Returns after how many seconds a failed message is visible again. */
 export type Backoff = (receiveCount: number, error: unknown) => number;
 
@@ -5,13 +7,11 @@ export type Backoff = (receiveCount: number, error: unknown) => number;
  * Returns a backoff that doubles with every receive up to a maximum. A random part of it, up to a half, is taken off,
  * so that messages that failed together do not come back together.
  */
-export function exponentialBackoff({
-  baseSeconds = 1,
-  maximumSeconds = 900,
-}: {
-  baseSeconds?: number;
-  maximumSeconds?: number;
-} = {}): Backoff {
+export function exponentialBackoff(
+  options: { baseSeconds?: number; maximumSeconds?: number } = {},
+): Backoff {
+  checkOptions('exponentialBackoff', options);
+  const { baseSeconds = 1, maximumSeconds = 900 } = options;
   return (receiveCount) => {
     const ceiling = Math.min(baseSeconds * 2 ** (receiveCount - 1), maximumSeconds);
     return ceiling * (1 - Math.random() / 2);
@@ -21,9 +21,15 @@ export function exponentialBackoff({
 /**
  * Calls a backoff.
  *
+ * @throws {TypeError} when it is no function
  * @throws {RangeError} when it returns NaN
  */
 export function backoffSeconds(backoff: Backoff, receiveCount: number, error: unknown): number {
+  if (typeof backoff !== 'function') {
+    throw new TypeError(
+      'backoff must be a function, such as exponentialBackoff({ baseSeconds: 1 }).',
+    );
+  }
   const seconds = Math.ceil(backoff(receiveCount, error));
   if (Number.isNaN(seconds)) {
     throw new RangeError('backoff must return a number of seconds, but returned NaN.');

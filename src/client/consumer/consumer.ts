@@ -25,7 +25,7 @@ export class Consumer<Transaction = never> extends EventEmitter<ConsumerEvents> 
 
   /**
    * @throws {RangeError} naming an option that is out of its range
-   * @throws {TypeError} without a handler
+   * @throws {TypeError} without a source or a handler
    */
   constructor(options: ConsumerOptions<Transaction>) {
     super();

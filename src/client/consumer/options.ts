@@ -1,5 +1,6 @@
 import { limits } from '../../sqs/limits.ts';
 import type { Message } from '../message.ts';
+import { checkOptions } from '../mistakes/unknown-options.ts';
 import { requireBetween } from '../number-range.ts';
 import type { Tracing } from '../tracing.ts';
 import { type Backoff, exponentialBackoff } from './backoff.ts';
@@ -149,10 +150,16 @@ const maxBatchWaitMs = 300_000;
 
 /**
  * @throws {RangeError} naming the option that is out of its range
- * @throws {TypeError} without a handler that the source supports
+ * @throws {TypeError} without a source, or a handler that it supports
  */
 export function toSettings<Transaction>(options: ConsumerOptions<Transaction>): ConsumerSettings {
+  requireSource(options);
+  checkOptions('Consumer', options);
   requireHandler(options);
+  const stopOnSignals = options.stopOnSignals ?? [];
+  if (!Array.isArray(stopOnSignals)) {
+    throw new TypeError(`stopOnSignals must be an array, such as ['SIGTERM', 'SIGINT'].`);
+  }
   const handlerTimeoutMs = options.handlerTimeoutMs ?? Number.POSITIVE_INFINITY;
   if (handlerTimeoutMs !== Number.POSITIVE_INFINITY) {
     requireBetween('handlerTimeoutMs', handlerTimeoutMs, 1, dayMs);
@@ -162,6 +169,7 @@ export function toSettings<Transaction>(options: ConsumerOptions<Transaction>): 
     options.visibilityTimeout ?? 30,
     1,
     limits.visibilityTimeoutSeconds,
+    'seconds',
   );
   const canExchange = options.source.canExchange === true;
   const visibilityTimeoutMs = visibilityTimeout * 1000;
@@ -208,8 +216,16 @@ export function toSettings<Transaction>(options: ConsumerOptions<Transaction>): 
     ),
     maintenance: options.maintenance ?? true,
     recordErrors: options.recordErrors ?? true,
-    stopOnSignals: options.stopOnSignals ?? [],
+    stopOnSignals,
   };
+}
+
+function requireSource(options: { source: MinimalSource } | undefined): void {
+  if (typeof options?.source?.receive !== 'function') {
+    throw new TypeError(
+      'A Consumer needs a source: new Consumer({ source: new DatabaseSource(trunkline, queueName), handler }).',
+    );
+  }
 }
 
 function requireHandler<Transaction>(options: ConsumerOptions<Transaction>): void {
@@ -217,7 +233,7 @@ function requireHandler<Transaction>(options: ConsumerOptions<Transaction>): voi
   const name = given.at(-1);
   if (name === undefined || typeof options[name] !== 'function') {
     throw new TypeError(
-      'A Consumer needs a handler or a transactionalHandler function, or a batchHandler or transactionalBatchHandler.',
+      'A Consumer needs a handler or a transactionalHandler function, or a batchHandler or transactionalBatchHandler: new Consumer({ source, handler: async (message) => {} }).',
     );
   }
   if (isBatched(options) && given.length > 1) {

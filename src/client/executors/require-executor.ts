@@ -25,17 +25,28 @@ const adapters = [
  * Rejects anything but an executor before a statement runs. TypeORM has a `query` method too, which would store the
  * message and only then fail on the shape of the result.
  */
-export function requireExecutor(given: unknown): void {
+export function requireExecutor(given: unknown, advice: string): void {
   const object: { query?: unknown } = Object(given);
-  const adapter = adapters.find(({ marks }) =>
-    marks.some((names) => names.every((name) => name in object)),
-  );
+  const adapter = adapterFor(object);
   if (adapter !== undefined) {
     throw new TypeError(`Wrap this ${adapter.library} object in its adapter: ${adapter.call}.`);
   }
   if (typeof object.query !== 'function') {
     throw new TypeError(
-      'Expected a pg pool or client, a Kysely instance or transaction, or an object with a query(text, values) method.',
+      `Expected a pg pool or client, a Kysely instance or transaction, or an object with a query(text, values) method. ${advice}`,
     );
   }
+}
+
+/** Whether a value can run statements, with or without an adapter. `executeSql` is the method of pg-boss's `db`. */
+export function isConnection(given: unknown): boolean {
+  const object = Object(given);
+  return (
+    ['query', 'executeQuery', 'executeSql'].some((name) => typeof object[name] === 'function') ||
+    adapterFor(object) !== undefined
+  );
+}
+
+function adapterFor(object: object): (typeof adapters)[number] | undefined {
+  return adapters.find(({ marks }) => marks.some((names) => names.every((name) => name in object)));
 }

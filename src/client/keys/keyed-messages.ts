@@ -1,9 +1,15 @@
 import { onlyResult } from '../call.ts';
 import type { TransactionLike } from '../database.ts';
+import { checkRequest, readRequest } from '../mistakes/check-request.ts';
 import { QueueAdministration } from '../queue-administration.ts';
 import type { MessageToSend, SentMessage } from '../requests.ts';
 import type { Tracing } from '../tracing.ts';
-import { nameOf, type QueueTarget, type ToQueue, withPlainMessages } from '../typed/outgoing.ts';
+import {
+  type Named,
+  type QueueTarget,
+  type ToQueue,
+  withPlainMessages,
+} from '../typed/outgoing.ts';
 import type { KeyedMessageRequest, SendKeyedMessageRequest, SentKeyedMessage } from './requests.ts';
 import { keyStatements, toKeyedSendParameters, toKeyParameters } from './statements.ts';
 
@@ -24,6 +30,7 @@ export abstract class KeyedMessages extends QueueAdministration {
     request: ToQueue<SendKeyedMessageRequest, Queue>,
     transaction?: TransactionLike,
   ): Promise<SentKeyedMessage> {
+    checkRequest('sendKeyedMessage', request, transaction);
     return await withPlainMessages(
       request.queueName,
       'messageBody',
@@ -50,10 +57,11 @@ export abstract class KeyedMessages extends QueueAdministration {
 
   /** Removes the messages with this key that have not been received yet. Returns whether there were any. */
   async cancelKeyedMessage(
-    { queueName, messageKey }: ToQueue<KeyedMessageRequest, QueueTarget>,
+    request: Named<KeyedMessageRequest>,
     transaction?: TransactionLike,
   ): Promise<boolean> {
-    const values = toKeyParameters({ queueName: nameOf(queueName), messageKey });
+    const { queueName, messageKey } = readRequest('cancelKeyedMessage', request, transaction);
+    const values = toKeyParameters({ queueName, messageKey });
     return await this.callForValue(keyStatements.cancel, values, transaction);
   }
 }

@@ -4,6 +4,7 @@ import type { TransactionLike } from '../database.ts';
 import { TrunklineError } from '../error.ts';
 import { fromStoredAttributes, type StoredAttributes } from '../message-attributes.ts';
 import { toSendParameters } from '../message-to-send.ts';
+import { checkRequest } from '../mistakes/check-request.ts';
 import { requireBetween } from '../number-range.ts';
 import { priorityAttribute } from '../priority.ts';
 import { Topics } from '../topics/topics.ts';
@@ -39,6 +40,7 @@ export abstract class Schedules extends Topics {
     request: ToQueueOrTopic<CreateScheduleRequest, Queue, Topic>,
     transaction?: TransactionLike,
   ): Promise<Date> {
+    checkRequest('createSchedule', request, transaction);
     return await withPlainMessages(
       request.queueName ?? request.topicName ?? '',
       'messageBody',
@@ -68,6 +70,7 @@ export abstract class Schedules extends Topics {
     },
     transaction?: TransactionLike,
   ): Promise<Date> {
+    checkRequest('updateSchedule', request, transaction);
     const { queueName, topicName, messageBody, priority } = request;
     let { messageAttributes } = request;
     if (priority !== undefined && messageAttributes === undefined) {
@@ -101,15 +104,18 @@ export abstract class Schedules extends Topics {
 
   /** Returns false if there is no such schedule, for example because it has been sent. */
   async deleteSchedule(request: ScheduleRequest, transaction?: TransactionLike): Promise<boolean> {
+    checkRequest('deleteSchedule', request, transaction);
     return await this.callForValue(statements.deleteSchedule, [nameOf(request)], transaction);
   }
 
   async pauseSchedule(request: ScheduleRequest, transaction?: TransactionLike): Promise<void> {
+    checkRequest('pauseSchedule', request, transaction);
     await this.call(statements.pauseSchedule, [nameOf(request)], transaction);
   }
 
   /** Resumes a paused schedule, or retries a failing one at once. Returns the time of its next run. */
   async resumeSchedule(request: ScheduleRequest, transaction?: TransactionLike): Promise<Date> {
+    checkRequest('resumeSchedule', request, transaction);
     return new Date(
       await this.callForValue<number>(statements.resumeSchedule, [nameOf(request)], transaction),
     );
@@ -117,14 +123,17 @@ export abstract class Schedules extends Topics {
 
   /** Sends an extra run of a recurring schedule, or the only run of another. Returns the message's ID. */
   async sendScheduleNow(request: ScheduleRequest, transaction?: TransactionLike): Promise<string> {
+    checkRequest('sendScheduleNow', request, transaction);
     return await this.callForValue(statements.sendScheduleNow, [nameOf(request)], transaction);
   }
 
   /** Returns a page of the schedules that the caller may change, ordered by name. */
   async listSchedules(
-    { scheduleNamePrefix, maxResults = 1_000, afterScheduleName }: ListSchedulesRequest = {},
+    request: ListSchedulesRequest = {},
     transaction?: TransactionLike,
   ): Promise<Schedule[]> {
+    checkRequest('listSchedules', request, transaction);
+    const { scheduleNamePrefix, maxResults = 1_000, afterScheduleName } = request;
     storable({ scheduleNamePrefix, afterScheduleName });
     requireBetween('maxResults', maxResults, 1, 1_000);
     const values = [scheduleNamePrefix, Math.floor(maxResults), afterScheduleName];
@@ -141,6 +150,7 @@ export abstract class Schedules extends Topics {
     request: ScheduleRequest,
     transaction?: TransactionLike,
   ): Promise<Schedule | undefined> {
+    checkRequest('getSchedule', request, transaction);
     const name = nameOf(request);
     const [first] = await this.listSchedules(
       { scheduleNamePrefix: name, maxResults: 1 },
@@ -150,10 +160,9 @@ export abstract class Schedules extends Topics {
   }
 
   /** Returns the next times at which a schedule with this expression would be due. */
-  async cronTimes(
-    { cron, timeZone, after, count = 10 }: CronTimesRequest,
-    transaction?: TransactionLike,
-  ): Promise<Date[]> {
+  async cronTimes(request: CronTimesRequest, transaction?: TransactionLike): Promise<Date[]> {
+    checkRequest('cronTimes', request, transaction);
+    const { cron, timeZone, after, count = 10 } = request;
     storable({ cron, timeZone });
     requireBetween('count', count, 1, 10_000);
     const values = [cron, timeZone, epochMs('after', after), Math.floor(count)];
@@ -212,7 +221,7 @@ function epochMs(name: string, time: Date | undefined): number | undefined {
   if (time !== undefined && !(time instanceof Date && time.getTime() >= 0)) {
     throw new TrunklineError(
       'InvalidParameterValue',
-      `${name} must be a valid Date, in 1970 or later.`,
+      `${name} must be a valid Date, in 1970 or later, such as new Date('2030-01-31T09:00Z').`,
     );
   }
   return time?.getTime();

@@ -3,9 +3,11 @@ import type { TransactionLike } from '../database.ts';
 import { TrunklineError } from '../error.ts';
 import { KeyedMessages } from '../keys/keyed-messages.ts';
 import { toStoredAttributes } from '../message-attributes.ts';
+import { checkRequest, readRequest } from '../mistakes/check-request.ts';
 import type { MessageToSend } from '../requests.ts';
 import type { Tracing } from '../tracing.ts';
 import {
+  type Named,
   type Outgoing,
   type TopicTarget,
   type ToTopic,
@@ -45,18 +47,22 @@ export abstract class Topics extends KeyedMessages {
    *   can take the message
    */
   async publish<Topic extends TopicTarget = string>(
-    { topicName, ...entry }: ToTopic<PublishRequest, Topic>,
+    request: ToTopic<PublishRequest, Topic>,
     transaction?: TransactionLike,
   ): Promise<PublishedMessage> {
-    const request = { topicName, entries: [entry] } as unknown as PublishBatchRequest;
-    return onlyResult(await this.publishBatch(request, transaction));
+    checkRequest('publish', request, transaction);
+    const { topicName, ...entry } = request;
+    const batch = { topicName, entries: [entry] } as unknown as PublishBatchRequest;
+    return onlyResult(await this.publishBatch(batch, transaction));
   }
 
   /** Publishes any number of messages in one statement, all or none. Returns their results in order. */
   async publishBatch<Topic extends TopicTarget = string>(
-    { topicName, entries }: ToTopic<PublishBatchRequest, Topic>,
+    request: ToTopic<PublishBatchRequest, Topic>,
     transaction?: TransactionLike,
   ): Promise<PublishedMessage[]> {
+    checkRequest('publishBatch', request, transaction);
+    const { topicName, entries } = request;
     return await withPlainMessages(
       topicName,
       'message',
@@ -99,9 +105,10 @@ export abstract class Topics extends KeyedMessages {
 
   /** Creates a topic, unless it exists with these attributes and tags. Returns whether it created one. */
   async createTopic(
-    { topicName, attributes, tags }: CreateTopicRequest,
+    request: Named<CreateTopicRequest>,
     transaction?: TransactionLike,
   ): Promise<boolean> {
+    const { topicName, attributes, tags } = readRequest('createTopic', request, transaction);
     return await this.callForValue(
       statements.createTopic,
       storable(topicName, attributes, tags),
@@ -110,7 +117,8 @@ export abstract class Topics extends KeyedMessages {
   }
 
   /** Deletes a topic and its subscriptions. Returns whether it existed. */
-  async deleteTopic({ topicName }: TopicRequest, transaction?: TransactionLike): Promise<boolean> {
+  async deleteTopic(request: Named<TopicRequest>, transaction?: TransactionLike): Promise<boolean> {
+    const { topicName } = readRequest('deleteTopic', request, transaction);
     return await this.callForValue(statements.deleteTopic, storable(topicName), transaction);
   }
 
@@ -123,46 +131,49 @@ export abstract class Topics extends KeyedMessages {
   }
 
   async getTopicAttributes(
-    { topicName }: TopicRequest,
+    request: Named<TopicRequest>,
     transaction?: TransactionLike,
   ): Promise<Record<string, string>> {
+    const { topicName } = readRequest('getTopicAttributes', request, transaction);
     return await this.callForValue(statements.getTopicAttributes, storable(topicName), transaction);
   }
 
   /** Sets the given attributes and keeps the others. */
   async setTopicAttributes(
-    { topicName, attributes }: SetTopicAttributesRequest,
+    request: Named<SetTopicAttributesRequest>,
     transaction?: TransactionLike,
   ): Promise<void> {
+    const { topicName, attributes } = readRequest('setTopicAttributes', request, transaction);
     await this.call(statements.setTopicAttributes, storable(topicName, attributes), transaction);
   }
 
-  async tagTopic(
-    { topicName, tags }: TagTopicRequest,
-    transaction?: TransactionLike,
-  ): Promise<void> {
+  async tagTopic(request: Named<TagTopicRequest>, transaction?: TransactionLike): Promise<void> {
+    const { topicName, tags } = readRequest('tagTopic', request, transaction);
     await this.call(statements.tagTopic, storable(topicName, tags), transaction);
   }
 
   async untagTopic(
-    { topicName, tagKeys }: UntagTopicRequest,
+    request: Named<UntagTopicRequest>,
     transaction?: TransactionLike,
   ): Promise<void> {
+    const { topicName, tagKeys } = readRequest('untagTopic', request, transaction);
     await this.call(statements.untagTopic, storable(topicName, tagKeys), transaction);
   }
 
   async listTopicTags(
-    { topicName }: TopicRequest,
+    request: Named<TopicRequest>,
     transaction?: TransactionLike,
   ): Promise<Record<string, string>> {
+    const { topicName } = readRequest('listTopicTags', request, transaction);
     return await this.callForValue(statements.listTopicTags, storable(topicName), transaction);
   }
 
   /** Subscribes a queue, unless it is subscribed with these attributes. Returns the subscription's ARN. */
   async subscribe(
-    { topicName, queueName, attributes }: SubscribeRequest,
+    request: Named<SubscribeRequest>,
     transaction?: TransactionLike,
   ): Promise<string> {
+    const { topicName, queueName, attributes } = readRequest('subscribe', request, transaction);
     return await this.callForValue(
       statements.subscribe,
       storable(topicName, queueName, attributes),
@@ -172,9 +183,10 @@ export abstract class Topics extends KeyedMessages {
 
   /** Returns whether the queue was subscribed. */
   async unsubscribe(
-    { topicName, queueName }: SubscriptionRequest,
+    request: Named<SubscriptionRequest>,
     transaction?: TransactionLike,
   ): Promise<boolean> {
+    const { topicName, queueName } = readRequest('unsubscribe', request, transaction);
     return await this.callForValue(
       statements.unsubscribe,
       storable(topicName, queueName),
@@ -184,9 +196,14 @@ export abstract class Topics extends KeyedMessages {
 
   /** Sets the given attributes and keeps the others. */
   async setSubscriptionAttributes(
-    { topicName, queueName, attributes }: SetSubscriptionAttributesRequest,
+    request: Named<SetSubscriptionAttributesRequest>,
     transaction?: TransactionLike,
   ): Promise<void> {
+    const { topicName, queueName, attributes } = readRequest(
+      'setSubscriptionAttributes',
+      request,
+      transaction,
+    );
     await this.call(
       statements.setSubscriptionAttributes,
       storable(topicName, queueName, attributes),
@@ -195,22 +212,20 @@ export abstract class Topics extends KeyedMessages {
   }
 
   async listSubscriptions(
-    { topicName }: TopicRequest,
+    request: Named<TopicRequest>,
     transaction?: TransactionLike,
   ): Promise<Subscription[]> {
+    const { topicName } = readRequest('listSubscriptions', request, transaction);
     return await this.call(statements.listSubscriptions, storable(topicName), transaction);
   }
 
   /** Returns whether a subscription with this filter policy would get the message. */
   async matchesFilterPolicy(
-    {
-      filterPolicy,
-      message,
-      messageAttributes,
-      filterPolicyScope,
-    }: Outgoing<MatchesFilterPolicyRequest, string>,
+    request: Outgoing<MatchesFilterPolicyRequest, string>,
     transaction?: TransactionLike,
   ): Promise<boolean> {
+    checkRequest('matchesFilterPolicy', request, transaction);
+    const { filterPolicy, message, messageAttributes, filterPolicyScope } = request;
     return await this.callForValue(
       statements.matchesFilterPolicy,
       storable(filterPolicy, message, toStoredAttributes(messageAttributes), filterPolicyScope),

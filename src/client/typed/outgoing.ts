@@ -1,3 +1,4 @@
+import { TrunklineError } from '../error.ts';
 import { type MessageAttributesToSend, toAttributeValues } from '../message-attributes.ts';
 import { withPriority } from '../priority.ts';
 import type { Definition, QueueDefinition, TopicDefinition } from './definitions.ts';
@@ -27,6 +28,33 @@ export type ToQueueOrTopic<Request, Queue, Topic> = Request extends { queueName:
   ? ToQueue<Request, Queue>
   : ToTopic<Request, Topic>;
 
+/** Any other request, in which a definition may take the place of each name. */
+export type Named<Request> = {
+  [Name in keyof Request]: Name extends 'queueName' | 'destinationQueueName'
+    ? Request[Name] | QueueDefinition
+    : Name extends 'topicName'
+      ? TopicTarget
+      : Request[Name];
+};
+
+export type Unnamed<Request> = {
+  [Name in keyof Request]: Name extends (typeof nameMembers)[number]
+    ? Exclude<Request[Name], object>
+    : Request[Name];
+};
+
+const nameMembers = ['queueName', 'destinationQueueName', 'topicName'] as const;
+
+/** Returns the request with the name of each definition in its place. */
+export function withNames<Request extends object>(request: Request): Unnamed<Request> {
+  let named = request;
+  for (const member of nameMembers) {
+    const target = Reflect.get(request, member) as Target;
+    named = isDefinition(target) ? { ...named, [member]: target.name } : named;
+  }
+  return named as Unnamed<Request>;
+}
+
 export function nameOf(target: Target): string {
   return isDefinition(target) ? target.name : target;
 }
@@ -46,6 +74,12 @@ export function withPlainMessages<Fields, Result>(
   send: (name: string, messages: Fields[]) => Promise<Result>,
 ): Promise<Result> {
   const messages = (entries as readonly Record<string, unknown>[]).map((entry) => {
+    if (entry[field] instanceof Promise) {
+      throw new TrunklineError(
+        'InvalidMessageContents',
+        `${field} is a Promise, which would be sent as {}. Write ${field}: await value.`,
+      );
+    }
     const attributes = entry['messageAttributes'] as MessageAttributesToSend | undefined;
     const values = withPriority(attributes && toAttributeValues(attributes), entry['priority']);
     return values ? { ...entry, messageAttributes: values } : entry;

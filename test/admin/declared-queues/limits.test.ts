@@ -24,10 +24,13 @@ it('sets declared limits, keeps omitted ones and removes null ones', async () =>
 it.each([
   [{ maxInFlight: 1.5 }, 'maxInFlight must be a whole number'],
   [{ maxPerSecond: '0,5' }, 'maxPerSecond must be a number'],
-  [{ maxPerSecond: 0 }, 'Value 0 for max_per_second is invalid'],
+  [{ maxPerSecond: 0 }, 'Value 0 for maxPerSecond is invalid'],
   [{ perSecond: 5 }, 'Only maxInFlight, maxPerSecond and maxInFlightPerGroup can be used here'],
   [{ maxInFlightPerGroup: 1.5 }, 'maxInFlightPerGroup must be a whole number'],
-  [{ maxInFlightPerGroup: 101 }, 'Value 101 for max_in_flight_per_group is invalid'],
+  [
+    { maxInFlight: 5, maxInFlightPerGroup: 101 },
+    'queues.mail.limits.maxInFlightPerGroup: mail: Value 101 for maxInFlightPerGroup is invalid',
+  ],
 ])('rejects %o', async (limits, message) => {
   await expect(apply(limits)).rejects.toThrow(message);
 });

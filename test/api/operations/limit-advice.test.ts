@@ -46,7 +46,10 @@ it.each([
   const response = await call(server.url, action, { QueueUrl, ...input });
   const { message } = response.output;
   expect(message).toContain(`TRUNKLINE_${setting}`);
-  await expect(inLibrary()).rejects.toMatchObject({ message, cause: { message } });
+  await expect(inLibrary()).rejects.toMatchObject({
+    message: expect.stringContaining(message),
+    cause: { message },
+  });
 });
 
 it("keeps AWS's exact message just past its limit, and names the setting in the hint", async () => {
@@ -63,8 +66,9 @@ it("keeps AWS's exact message just past its limit, and names the setting in the 
     message,
     hint: expect.stringContaining('TRUNKLINE_DELAY_LIMIT_SECONDS'),
   });
-  expect(error.message).toBe(`${message} ${error.cause.hint}`);
-  expect(explain(error)).toBe(error.message);
+  const reason = `${message} ${error.cause.hint}`;
+  expect(error.message.split('\n')).toEqual([reason, expect.stringContaining('createSchedule')]);
+  expect(explain(error)).toBe(reason);
 });
 
 it('names the size limit in the library when a message is too large', async () => {

@@ -5,6 +5,7 @@ import { findDelay } from '../../delays.ts';
 import { ReceiptHandleExpiredError, TrunklineError } from '../../error.ts';
 import { autocommit, type Executor } from '../../executor.ts';
 import type { Message } from '../../message.ts';
+import { checkOptions } from '../../mistakes/unknown-options.ts';
 import { requireBetween } from '../../number-range.ts';
 import { isOverridden, markOriginalMethods } from '../../overrides.ts';
 import { isPgPool, perPool, pooledBy, poolOf } from '../../pools.ts';
@@ -79,13 +80,17 @@ export class DatabaseSource<Database extends DatabaseLike>
   constructor(
     trunkline: Trunkline<Database>,
     queueName: QueueTarget,
-    { poolSize }: DatabaseSourceOptions = {},
+    options: DatabaseSourceOptions = {},
   ) {
     const { kind, name } =
       typeof queueName === 'string' ? { kind: 'queue', name: queueName } : Object(queueName);
-    if (kind !== 'queue') {
-      throw new TypeError('A DatabaseSource needs the name or the definition of a queue.');
+    if (kind !== 'queue' || databaseOf(Object(trunkline)) === undefined) {
+      throw new TypeError(
+        "A DatabaseSource needs a Trunkline, and the name or the definition of a queue: new DatabaseSource(new Trunkline(pool), 'emails').",
+      );
     }
+    checkOptions('DatabaseSource', options);
+    const { poolSize } = options;
     this.#trunkline = trunkline;
     this.queueName = name;
     this.#connections = connectionsOf(databaseOf(trunkline));

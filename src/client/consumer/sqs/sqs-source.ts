@@ -85,6 +85,11 @@ export class SqsSource implements MessageSource {
 
   /** @param client an `SQS` of the package `@aws-sdk/client-sqs`. The caller destroys it. */
   constructor(client: SqsClient, queueUrl: string) {
+    if (typeof queueUrl !== 'string') {
+      throw new TypeError(
+        'SqsSource needs a client and a URL: new SqsSource(new SQS(), queueUrl).',
+      );
+    }
     if ('send' in client && typeof client.receiveMessage !== 'function') {
       throw new TypeError(
         'SqsSource needs new SQS(...) from @aws-sdk/client-sqs, not an SQSClient.',

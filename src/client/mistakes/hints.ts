@@ -1,0 +1,65 @@
+/** The database's errors use the words of SQS and SQL. These add the library's call that helps. */
+const calls: readonly (readonly [error: RegExp, advice: string])[] = [
+  [/There is no queue named/, 'To create a queue, call createQueue({ queueName }).'],
+  [/^Topic does not exist/, 'To create a topic, call createTopic({ topicName }).'],
+  [
+    /for parameter DelaySeconds .*TRUNKLINE_DELAY_LIMIT_SECONDS/,
+    'To send a message later than that, call createSchedule({ scheduleName, queueName, messageBody, sendAt }).',
+  ],
+  [
+    /MessageDeduplicationId .* not valid for this queue type/,
+    'On a standard queue, deduplicate with sendKeyedMessage({ queueName, messageKey, messageBody }).',
+  ],
+  [
+    /must contain a non-empty message attribute (value|type)/,
+    'Pass a string, a number or { dataType, stringValue }.',
+  ],
+  [
+    /^Unknown Attribute/,
+    'An example is attributes: { VisibilityTimeout: 60, RedrivePolicy: { deadLetterTargetArn, maxReceiveCount: 5 } }.',
+  ],
+  [/^A queue already exists/, 'To change it, call setQueueAttributes({ queueName, attributes }).'],
+  [
+    /Dead letter target does not exist/,
+    'Create the dead-letter queue first, with createQueue({ queueName }).',
+  ],
+];
+
+const migration =
+  'call migrate(databaseUrl) from trunkline-library/migrate or trunkline/migrate, or run `trunkline migrate`';
+
+/** What PostgreSQL's own errors mean when they are about Trunkline's schema, by SQLSTATE. */
+const setupHints: Readonly<Record<string, string>> = {
+  '3F000': `Trunkline is not installed in this database. To install it, ${migration}.`,
+  '42883': `The schema may be older than the library. To upgrade it, ${migration}.`,
+};
+
+const prefix = '\nHint: ';
+
+/** Returns the message of a refusal, followed by the database's hint and the library's. */
+export function withHint(message: string, hint = ''): string {
+  const [, advice] = calls.find(([error]) => error.test(`${message} ${hint}`)) ?? [];
+  const text = [hint, advice].filter(Boolean).join(' ');
+  return text === '' ? message : message + prefix + text;
+}
+
+/** For commands and files, whose users do not call the library. */
+export function withoutHint(message: string): string {
+  return message.split(prefix)[0] as string;
+}
+
+/** Adds to the driver's error instead of replacing it, because programs test its class and code. */
+export function addSetupHint(error: unknown, sqlState = ''): void {
+  const hint = setupHints[sqlState];
+  if (hint !== undefined && error instanceof Error && !error.message.includes(hint)) {
+    const { message, stack } = error;
+    const hinted = message + prefix + hint;
+    // Node.js prints the stack, which has its own copy of the message.
+    Reflect.set(
+      error,
+      'stack',
+      stack?.replace(message, () => hinted),
+    );
+    Reflect.set(error, 'message', hinted);
+  }
+}

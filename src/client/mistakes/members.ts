@@ -1,0 +1,94 @@
+const common = 'messageAttributes?, priority?, messageGroupId?';
+const message =
+  `messageBody, delaySeconds?, ${common}, messageDeduplicationId?, traceHeader?` as const;
+const publication =
+  `message, subject?, ${common}, messageDeduplicationId?, traceHeader?, messageStructure?` as const;
+const schedule =
+  `queueName?, topicName?, cron?, timeZone?, missedRuns?, sendAt?, ${common}, subject?, owner?` as const;
+const receipt = 'queueName, receiptHandle';
+
+/** The members of each method's request, as errors show them. A question mark means that one may be left out. */
+export const requestMembers = {
+  sendMessage: `queueName, ${message}`,
+  sendMessageBatch: 'queueName, entries',
+  sendKeyedMessage: `queueName, messageKey, messageBody, onConflict?, delaySeconds?, maxDelaySeconds?, ${common}, traceHeader?`,
+  cancelKeyedMessage: 'queueName, messageKey',
+  receiveMessages:
+    'queueName, maxNumberOfMessages?, visibilityTimeout?, waitTimeSeconds?, signal?, receiveRequestAttemptId?',
+  deleteMessage: receipt,
+  deleteMessageBatch: 'queueName, receiptHandles',
+  deleteMessageOrIgnore: receipt,
+  deleteMessageBatchOrIgnore: 'queueName, receiptHandles',
+  deadLetterMessage: `${receipt}, reason?`,
+  recordMessageError: `${receipt}, error?`,
+  failMessage: `${receipt}, error?, retryInSeconds?`,
+  releaseMessage: `${receipt}, delaySeconds?`,
+  releaseMessageBatch: 'queueName, receiptHandles, delaySeconds?',
+  changeMessageVisibility: `${receipt}, visibilityTimeout`,
+  changeMessageVisibilityBatch: 'queueName, entries',
+  redriveMessages: 'queueName, messageIds, destinationQueueName?',
+  discardMessages: 'queueName, messageIds',
+  expediteMessages: 'queueName, messageIds',
+  replayMessages: 'queueName, messageIds',
+  messageStatus: 'queueName, messageId',
+  searchMessages: 'queueName, filter?, newestFirst?, signal?',
+  runMaintenance: 'onlyIfDue?, timeLimitMs?, signal?',
+
+  createQueue: 'queueName, attributes?, tags?',
+  deleteQueue: 'queueName',
+  purgeQueue: 'queueName',
+  pauseQueue: 'queueName',
+  resumeQueue: 'queueName',
+  listQueues: 'queueNamePrefix?',
+  listDeadLetterSourceQueues: 'queueName',
+  getQueueAttributes: 'queueName',
+  setQueueAttributes: 'queueName, attributes',
+  setQueueLimits: 'queueName, maxInFlight?, maxPerSecond?, maxInFlightPerGroup?',
+  setArchiveRetention: 'queueName, retentionSeconds',
+  tagQueue: 'queueName, tags',
+  untagQueue: 'queueName, tagKeys',
+  listQueueTags: 'queueName',
+  addPermission: 'queueName, label, awsAccountIds, actions',
+  removePermission: 'queueName, label',
+
+  publish: `topicName, ${publication}`,
+  publishBatch: 'topicName, entries',
+  createTopic: 'topicName, attributes?, tags?',
+  deleteTopic: 'topicName',
+  getTopicAttributes: 'topicName',
+  setTopicAttributes: 'topicName, attributes',
+  tagTopic: 'topicName, tags',
+  untagTopic: 'topicName, tagKeys',
+  listTopicTags: 'topicName',
+  subscribe: 'topicName, queueName, attributes?',
+  unsubscribe: 'topicName, queueName',
+  setSubscriptionAttributes: 'topicName, queueName, attributes',
+  listSubscriptions: 'topicName',
+  matchesFilterPolicy: 'filterPolicy, message?, messageAttributes?, filterPolicyScope?',
+
+  createSchedule: `scheduleName, messageBody, ${schedule}`,
+  updateSchedule: `scheduleName, messageBody?, ${schedule}`,
+  deleteSchedule: 'scheduleName',
+  pauseSchedule: 'scheduleName',
+  resumeSchedule: 'scheduleName',
+  sendScheduleNow: 'scheduleName',
+  getSchedule: 'scheduleName',
+  listSchedules: 'scheduleNamePrefix?, maxResults?, afterScheduleName?',
+  cronTimes: 'cron, timeZone?, after?, count?',
+} as const;
+
+/** The members of each of a batch's `entries`. */
+export const entryMembers = {
+  sendMessageBatch: message,
+  publishBatch: publication,
+  changeMessageVisibilityBatch: 'receiptHandle, visibilityTimeout',
+} as const;
+
+/** The options of constructors and functions. */
+export const optionMembers = {
+  Trunkline: 'maximumPauseMs, watchCommits, watcherPool, tracing',
+  DatabaseSource: 'poolSize',
+  Consumer:
+    'source, handler, transactionalHandler, batchHandler, transactionalBatchHandler, concurrency, batchSize, batchWaitMs, visibilityTimeout, heartbeatIntervalMs, waitTimeSeconds, backoff, handlerTimeoutMs, requestTimeoutMs, stopTimeoutMs, stopOnSignals, maintenance, recordErrors, tracing',
+  exponentialBackoff: 'baseSeconds, maximumSeconds',
+} as const;

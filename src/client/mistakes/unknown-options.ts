@@ -1,0 +1,69 @@
+import { optionMembers } from './members.ts';
+
+/** What other queues call their options, and options that belong to another call. */
+const advice: readonly (readonly [names: RegExp, advice: string])[] = [
+  [
+    /^(attempts|maxAttempts|retries|retryLimit|maxReceiveCount|deadLetter(Queue)?)$/,
+    'The queue limits attempts: createQueue({ queueName, attributes: { RedrivePolicy: { deadLetterTargetArn, maxReceiveCount } } }).',
+  ],
+  [
+    /^(backoff|retryDelay|retryBackoff)$/,
+    'The consumer delays retries: new Consumer({ source, handler, backoff: exponentialBackoff({ baseSeconds }) }).',
+  ],
+  [
+    /^(limits|limiter|maxInFlight|maxPerSecond|maxInFlightPerGroup)$/,
+    'Set limits with setQueueLimits({ queueName, maxInFlight, maxPerSecond, maxInFlightPerGroup }).',
+  ],
+  [
+    /^(concurrency|localConcurrency)$/,
+    'Set it on the consumer: new Consumer({ source, handler, concurrency }).',
+  ],
+  [
+    /^archiveRetentionSeconds$/,
+    'Turn the archive on with setArchiveRetention({ queueName, retentionSeconds }).',
+  ],
+  [
+    /^(jobId|jobKey|singletonKey|messageKey)$/,
+    'To deduplicate by key, call sendKeyedMessage({ queueName, messageKey, messageBody }).',
+  ],
+  [
+    /^(startAfter|runAt|sendAt|repeat|cron)$/,
+    'To send later or repeatedly, call createSchedule({ scheduleName, queueName, messageBody }) with sendAt or cron.',
+  ],
+  [/^tz$/, 'Did you mean timeZone?'],
+];
+
+/** A program that spreads data into its requests could otherwise fill the memory and the log with names. */
+const maxWarnings = 100;
+const warnedNames = new Set<string>();
+
+/** Warns once per process for each name. It does not throw, because working programs pass extra members. */
+export function warnOfUnknown(caller: string, name: string, known: readonly string[]): void {
+  if (warnedNames.size < maxWarnings && !warnedNames.has(name)) {
+    warnedNames.add(name);
+    process.emitWarning(
+      `${caller} ignores the option ${name}. ${adviceOn(name, known)}`,
+      'TrunklineWarning',
+    );
+  }
+}
+
+function adviceOn(name: string, known: readonly string[]): string {
+  const [, text] = advice.find(([names]) => names.test(name)) ?? [];
+  if (text !== undefined) {
+    return text;
+  }
+  const similar = known.filter((each) => each.toLowerCase().includes(name.toLowerCase()));
+  return similar.length > 0
+    ? `Did you mean ${similar.join(' or ')}?`
+    : `It takes ${known.join(', ')}.`;
+}
+
+export function checkOptions(caller: keyof typeof optionMembers, options: object): void {
+  const known = optionMembers[caller].split(', ');
+  for (const [name, value] of Object.entries(options)) {
+    if (value !== undefined && !known.includes(name)) {
+      warnOfUnknown(caller, name, known);
+    }
+  }
+}
