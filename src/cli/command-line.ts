@@ -6,6 +6,7 @@ import { applyCommand } from './apply.ts';
 import { archiveCommands } from './archive.ts';
 import { CommandError, explain } from './command-error.ts';
 import { copyCommand } from './copy.ts';
+import { createAndDeleteCommands } from './create-and-delete.ts';
 import { doctorCommand } from './doctor.ts';
 import { eventsCommand } from './events.ts';
 import { exportCommand } from './export.ts';
@@ -88,6 +89,7 @@ function createParser(words: readonly string[]): Argv<{ json: boolean }> {
     );
 
   queuesCommand(parser);
+  createAndDeleteCommands(parser);
   pauseCommands(parser);
   limitsCommand(parser);
   messageCommands(parser);

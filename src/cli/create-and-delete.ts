@@ -1,0 +1,48 @@
+import type { Argv } from 'yargs';
+import { withDatabases } from './command-database.ts';
+import { confirm } from './confirm.ts';
+import { queueName } from './options.ts';
+import { report } from './output.ts';
+
+/** These are not subcommands of `queues`, which takes any other word for a prefix. */
+export function createAndDeleteCommands(parser: Argv<{ json: boolean }>): Argv<{ json: boolean }> {
+  return parser
+    .command(
+      'create <queue>',
+      'Create a queue; a name ending in .fifo makes it FIFO',
+      (options) => options.positional('queue', queueName),
+      ({ queue, json }) =>
+        withDatabases('main', async ({ databases, accountId, config, actor }) => {
+          const address = { accountId, name: queue };
+          const isNew = (await databases.findQueue(address)) === undefined;
+          const request = {
+            attributes: queue.endsWith('.fifo') ? { FifoQueue: 'true' } : {},
+            tags: {},
+            cooldownSeconds: config.deletedNameCooldownSeconds,
+          };
+          await databases.createQueue(address, request, actor);
+          report(
+            json,
+            { queueName: queue, isNew },
+            isNew ? `Created the queue ${queue}.` : `The queue ${queue} already exists.`,
+          );
+        }),
+    )
+    .command(
+      'delete <queue>',
+      'Delete a queue and its messages',
+      (options) =>
+        options
+          .positional('queue', queueName)
+          .option('yes', { type: 'boolean', default: false, describe: 'Do not ask' }),
+      ({ queue, yes, json }) =>
+        withDatabases({ queue }, async ({ databases, findQueue, actor }) => {
+          const located = await findQueue(queue);
+          if (!yes) {
+            await confirm(`Delete the queue ${queue} and all its messages?`);
+          }
+          await databases.deleteQueue(located, actor);
+          report(json, { queueName: queue }, `Deleted the queue ${queue}.`);
+        }),
+    );
+}
