@@ -21,7 +21,7 @@ import { MigrationError, migrate } from './postgres/migrate/migrate.ts';
 import { explainMissingPrivilege } from './postgres/migrate/migration-error.ts';
 import { storeConfigEverywhere } from './postgres/stores/resolve-config.ts';
 import { AdminServer, type MonitoredServer } from './server/admin-server.ts';
-import { isOpenToAll, startupBanner } from './server/banner.ts';
+import { describeDatabase, isOpenToAll, startupBanner } from './server/banner.ts';
 import {
   EmbeddedPostgresError,
   requireEmbeddedPostgres,
@@ -68,7 +68,7 @@ interface Opened {
 async function openDatabase(
   config: GivenConfig,
   signal: AbortSignal,
-): Promise<Opened & { databaseUrl: string }> {
+): Promise<Opened & { databaseUrl: string; dataDirectory?: string }> {
   if (config.databaseUrl !== undefined) {
     return { databaseUrl: config.databaseUrl, close: async () => {} };
   }
@@ -86,7 +86,11 @@ async function openDatabase(
       throw error;
     }
   });
-  return { databaseUrl: embedded.connectionString, close: () => embedded.stop() };
+  return {
+    databaseUrl: embedded.connectionString,
+    dataDirectory: config.isEphemeral ? embedded.path : config.dataDirectory,
+    close: () => embedded.stop(),
+  };
 }
 
 function databaseWait(
@@ -247,6 +251,9 @@ async function openAll(
       signal.throwIfAborted();
       const opened = await openServer(config, databaseUrl, logins, signal);
       say(startupBanner(resolved, opened.url, isOpen));
+      if (process.stdout.isTTY) {
+        say(describeDatabase(databaseUrl, database.dataDirectory));
+      }
       return opened;
     });
     return {

@@ -1,7 +1,8 @@
 import { randomUUID } from 'node:crypto';
-import fastify, { type FastifyInstance, LogController } from 'fastify';
+import fastify, { type FastifyInstance } from 'fastify';
 import { contentType, type Metric, writeMetrics } from '../admin/metrics/metric.ts';
 import { requireAddresses } from '../api/http/connection-limit.ts';
+import { QuietLogController } from '../api/http/log-controller.ts';
 import { describeError } from '../api/http/request-errors.ts';
 import type { AdminAddress } from '../config/config.ts';
 import { throwListenError } from './listen-address.ts';
@@ -26,7 +27,7 @@ export function createAdminApp({ logLevel, trustedProxies }: AdminServerOptions)
   const app = fastify({
     forceCloseConnections: true,
     logger: { level: logLevel, serializers: { err: describeError } },
-    logController: new LogController({ disableRequestLogging: true }),
+    logController: new QuietLogController(),
     genReqId: () => randomUUID(),
     trustProxy: trustedProxies.length > 0 && [...trustedProxies],
   });

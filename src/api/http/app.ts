@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import fastify, { type FastifyInstance, LogController } from 'fastify';
+import fastify, { type FastifyInstance } from 'fastify';
 import type { AccessControl } from '../../access/access-control.ts';
 import type { RequestLimits } from '../../config/config.ts';
 import type { Engine } from '../../engine/engine.ts';
@@ -8,6 +8,7 @@ import type { Service } from '../operations/service.ts';
 import { unknownOperation } from '../protocol/aws-query.ts';
 import type { Certificate } from './certificate.ts';
 import { limitConnections, limitPipelining, requireAddresses } from './connection-limit.ts';
+import { QuietLogController } from './log-controller.ts';
 import { addQueueApi, writeReply } from './queue-api.ts';
 import { describeError } from './request-errors.ts';
 import { RequestLimiter } from './request-limits.ts';
@@ -70,7 +71,7 @@ export function buildApp(options: AppOptions): FastifyInstance {
       ? { https: { ...nodeOptions, ...options.certificate } }
       : { http: nodeOptions }),
     logger: { level: options.logLevel, serializers: { err: describeError } },
-    logController: new LogController({ disableRequestLogging: true }),
+    logController: new QuietLogController(),
     keepAliveTimeout: keepAliveTimeoutMs,
     requestTimeout: requestTimeoutMs,
     connectionTimeout: options.statementTimeoutMs + unreadAnswerTimeoutMs,
