@@ -13,6 +13,7 @@ import { Switch } from '../parts/switch.tsx';
 import { useTitle } from '../parts/title.ts';
 import { useCan, useEmptyTitle } from '../session.ts';
 import { CreateQueue } from './create-queue.tsx';
+import { FirstQueue } from './first-queue.tsx';
 import { QueueTable, useOrder } from './queue-table.tsx';
 
 const limit = 1000;
@@ -78,7 +79,7 @@ export function QueuesPage() {
       {error && <Failure error={error} />}
       {isEmpty ? (
         <Empty title={emptyTitle}>
-          {canCreate && <p>Create one here, or let your program do it with CreateQueue.</p>}
+          <FirstQueue endpoint={data.endpoint} />
         </Empty>
       ) : (
         <>

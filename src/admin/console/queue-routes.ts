@@ -87,6 +87,7 @@ export function addQueueRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): voi
       const outcomes = allOutcomes ?? (await opened.readLastHourOutcomes(page));
       const lastHours = await opened.readLastHours(page);
       return {
+        endpoint: url,
         queues: page.map((queue) =>
           summarize(
             queue,

@@ -88,6 +88,8 @@ export const queueSummary = Type.Object({
 });
 
 export const queueList = Type.Object({
+  /** The address of the SQS API. */
+  endpoint: Type.String(),
   queues: Type.Array(queueSummary),
   /** Whether there is another page. */
   hasMore: Type.Boolean(),

@@ -7,6 +7,14 @@ import { consoleUrl } from './pages.ts';
 const database = useDatabase();
 const browser = useBrowser();
 
+it.runIf(hasBrowser)('shows the endpoint and a first command while there is no queue', async () => {
+  const page = await browser.open(await consoleUrl(database));
+  const endpoint = await page.getByText(/^http:\S+$/).textContent();
+  expect(await page.getByRole('main').textContent()).toContain(
+    `aws --endpoint-url ${endpoint} --region us-east-1 sqs create-queue`,
+  );
+});
+
 it.runIf(hasBrowser)('does not tell a key that may view nothing that nothing exists', async () => {
   await database.pool.query(
     `select trunkline.create_queue('hidden'), trunkline.create_topic('hidden');
