@@ -18,7 +18,7 @@ export const program = 'pgbouncer';
 /** Fewer than any test has clients, so that transactions of different clients do share connections. */
 const serverConnections = 3;
 
-async function freePort(): Promise<number> {
+export async function freePort(): Promise<number> {
   const probe = createServer().listen(0, '127.0.0.1');
   await once(probe, 'listening');
   const address = probe.address();

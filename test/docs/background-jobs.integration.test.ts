@@ -1,0 +1,94 @@
+import { execFile } from 'node:child_process';
+import { mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
+import { join, resolve } from 'node:path';
+import { promisify } from 'node:util';
+import { afterAll, beforeAll, expect, inject, it, onTestFinished } from 'vitest';
+import { commandsFor } from '../support/command.ts';
+import { useDatabase } from '../support/database.ts';
+import { freePort } from '../support/pgbouncer-process.ts';
+
+/** Saves the files that the pages show, and runs them as a reader would. */
+
+const repository = resolve(import.meta.dirname, '../..');
+const database = useDatabase();
+const healthPort = await freePort();
+const files = new Map<string, string>();
+let directory: string;
+
+beforeAll(async () => {
+  // Below node_modules, the files find pg and zod.
+  await mkdir(join(repository, 'node_modules/.cache'), { recursive: true });
+  directory = await mkdtemp(join(repository, 'node_modules/.cache/trunkline-guide-'));
+  await mkdir(join(directory, 'node_modules'));
+  // The full package has the same exports as the library's.
+  for (const name of ['trunkline', 'trunkline-library']) {
+    await symlink(repository, join(directory, 'node_modules', name));
+  }
+  for (const page of ['guides/background-jobs.md', 'getting-started.md']) {
+    const text = await readFile(join(repository, 'docs', page), 'utf8');
+    for (const [, name = '', code = ''] of text.matchAll(
+      /^```\w+\n(?:\/\/|--) (\S+)\n(.*?)^```$/gms,
+    )) {
+      files.set(name, code);
+      const onLoopback = code.replace('listen(8080)', `listen(${healthPort}, '127.0.0.1')`);
+      await writeFile(join(directory, name), onLoopback);
+    }
+  }
+});
+
+afterAll(() => rm(directory, { recursive: true, force: true }));
+
+function run(file: string) {
+  const running = promisify(execFile)(process.execPath, ['--import', 'tsx', file], {
+    cwd: directory,
+    env: { DATABASE_URL: database.url, TEST_POSTGRES_URL: inject('administrationUrl') },
+  });
+  onTestFinished(() => void running.child.kill('SIGKILL'));
+  return running;
+}
+
+async function countMessages(view: string, queueName: string): Promise<number | null> {
+  const query = `select from trunkline.${view} where queue_name = $1`;
+  return (await database.pool.query(query, [queueName])).rowCount;
+}
+
+it('has an application of at most 70 lines', () => {
+  const names = [
+    'jobs.mts',
+    'schema.sql',
+    'migrate.mts',
+    'database.mts',
+    'request.mts',
+    'worker.mts',
+  ];
+  const lines = names.flatMap((name) => files.get(name)?.trimEnd().split('\n'));
+  expect(lines).not.toContain(undefined);
+  expect(lines.length).toBeLessThanOrEqual(70);
+});
+
+it('migrates, sends a job, handles it, reports its health and stops', async () => {
+  await database.pool.query(`set search_path = public; ${files.get('schema.sql')}`);
+  await run('migrate.mts');
+  expect(await run('request.mts')).toEqual({ stdout: 'queued\n', stderr: '' });
+  const worker = run('worker.mts');
+  await expect
+    .poll(() => countMessages('archived_messages', 'exports'), { timeout: 60_000 })
+    .toBe(1);
+  await expect.poll(async () => (await fetch(`http://127.0.0.1:${healthPort}`)).status).toBe(200);
+  worker.child.kill('SIGTERM');
+  expect(await worker).toEqual({ stdout: 'Exporting the orders of acme\n', stderr: '' });
+});
+
+it('has a test that passes', async () => {
+  expect((await run('jobs.test.mts')).stdout).toMatch(/ pass 1\n/);
+});
+
+it('ends Getting started with a running worker', async () => {
+  const { runText } = commandsFor(database);
+  await runText(['create', 'emails']);
+  await runText(['send', 'emails', 'ada@example.com']);
+  const worker = run('welcome.mts');
+  await expect.poll(() => countMessages('queue_messages', 'emails'), { timeout: 60_000 }).toBe(0);
+  worker.child.kill('SIGINT');
+  expect(await worker).toEqual({ stdout: 'Welcome, ada@example.com\n', stderr: '' });
+});
