@@ -18,7 +18,9 @@ export function FirstQueue({ endpoint }: { endpoint: string }) {
         <>
           <p>Create a queue here, or with the AWS CLI:</p>
           <p>
-            <code>{command}</code>
+            <code>
+              {command.split(' ').flatMap((word) => [<span key={word}>{word}</span>, ' '])}
+            </code>
           </p>
           <CopyButton text={command} label="Copy the command" />
         </>

@@ -87,7 +87,6 @@ export function addQueueRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): voi
       const outcomes = allOutcomes ?? (await opened.readLastHourOutcomes(page));
       const lastHours = await opened.readLastHours(page);
       return {
-        endpoint: url,
         queues: page.map((queue) =>
           summarize(
             queue,
@@ -100,6 +99,7 @@ export function addQueueRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): voi
         ),
         hasMore: matching.length > offset + limit,
         totals: sumQueues(matching),
+        endpoint: url,
       };
     },
   );
