@@ -2,6 +2,7 @@ import { execFile } from 'node:child_process';
 import { mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
+import { transform } from 'esbuild';
 import { afterAll, beforeAll, expect, inject, it, onTestFinished } from 'vitest';
 import { commandsFor } from '../support/command.ts';
 import { useDatabase } from '../support/database.ts';
@@ -14,6 +15,8 @@ const database = useDatabase();
 const healthPort = await freePort();
 const files = new Map<string, string>();
 let directory: string;
+
+const asJavaScript = (text: string): string => text.replaceAll('.mts', '.mjs');
 
 beforeAll(async () => {
   // Below node_modules, the files find pg and zod.
@@ -31,7 +34,11 @@ beforeAll(async () => {
     )) {
       files.set(name, code);
       const onLoopback = code.replace('listen(8080)', `listen(${healthPort}, '127.0.0.1')`);
-      await writeFile(join(directory, name), onLoopback);
+      // Loading tsx would cost each process a second.
+      const saved = name.endsWith('.mts')
+        ? (await transform(onLoopback, { loader: 'ts' })).code
+        : code;
+      await writeFile(join(directory, asJavaScript(name)), asJavaScript(saved));
     }
   }
 });
@@ -39,7 +46,7 @@ beforeAll(async () => {
 afterAll(() => rm(directory, { recursive: true, force: true }));
 
 function run(file: string) {
-  const running = promisify(execFile)(process.execPath, ['--import', 'tsx', file], {
+  const running = promisify(execFile)(process.execPath, [asJavaScript(file)], {
     cwd: directory,
     env: { DATABASE_URL: database.url, TEST_POSTGRES_URL: inject('administrationUrl') },
   });
