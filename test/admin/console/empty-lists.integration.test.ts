@@ -9,7 +9,8 @@ const browser = useBrowser();
 
 it.runIf(hasBrowser)('shows the endpoint and a first command while there is no queue', async () => {
   const page = await browser.open(await consoleUrl(database));
-  const endpoint = await page.getByText(/^http:\S+$/).textContent();
+  const endpoint = 'http://127.0.0.1:9324';
+  await page.getByText(`The SQS endpoint is ${endpoint}.`).waitFor();
   expect(await page.getByRole('main').textContent()).toContain(
     `aws --endpoint-url ${endpoint} --region us-east-1 sqs create-queue`,
   );

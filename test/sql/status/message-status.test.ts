@@ -293,6 +293,7 @@ it('reports delayed, retrying and expired messages', async () => {
   const { receipt_handle } = await receiveOne(pool, queue);
   await pool.query(`select trunkline.fail_message($1, $2, 'no', 600)`, [queue, receipt_handle]);
   expect(await new Trunkline(pool).messageStatus({ queueName: queue, messageId: id })).toEqual({
+    phase: 'retrying',
     state: 'in_flight',
     receiveCount: 1,
     sentAt: expect.any(Date),
