@@ -72,12 +72,15 @@ begin
     select queue_id, array_agg(bucket) as buckets, array_agg(waiting) as waiting, array_agg(processing) as processing
     from (
       select
-        delta.queue_id,
-        trunkline._timing_bucket(timing.seconds) as bucket,
-        sum(timing.number::integer % 2)::integer as waiting,
-        sum(1 - timing.number::integer % 2)::integer as processing
-      from trunkline.count_deltas as delta, unnest(delta.timings) with ordinality as timing (seconds, number)
-      where delta.id > p_after and delta.id <= p_through and delta.timings is not null
+        queue_id,
+        trunkline._timing_bucket(seconds) as bucket,
+        sum(number % 2)::integer as waiting,
+        sum(1 - number % 2)::integer as processing
+      from (
+        select queue_id, unnest(timings) as seconds, generate_series(1, cardinality(timings)) as number
+        from trunkline.count_deltas
+        where id > p_after and id <= p_through and timings is not null
+      ) as timing
       group by 1, 2
     ) as counted
     group by queue_id

@@ -16,18 +16,18 @@ const kinds = [
   { kind: 'FIFO', attributes: { FifoQueue: true, ContentBasedDeduplication: true } },
 ];
 
-async function valueOf(query: string, ...values: unknown[]) {
+async function scalar(query: string, ...values: unknown[]) {
   return Object.values((await pool.query(query, values)).rows[0])[0];
 }
 
 const timeoutsOf = (queue: string) =>
-  valueOf(
+  scalar(
     'select sum(timed_out)::integer from trunkline.queue_history where queue_name = $1',
     queue,
   );
 
 const minutesOf = (queue: string) =>
-  valueOf(
+  scalar(
     'select round(extract(epoch from oldest_message_age) / 60)::integer from trunkline.queue_backlog where queue_name = $1',
     queue,
   );
@@ -196,7 +196,7 @@ it('keeps timeouts and timings by the hour, beyond the queue, for as long as the
   const reapAfter = async (days: number) => {
     await pass(pool, days * 86_400);
     await pool.query('select trunkline._reap_statistics(5000), trunkline._reap_timings(5000)');
-    return await valueOf(
+    return await scalar(
       'select count(*)::integer from trunkline.timing_statistics where queue_name = $1',
       queue,
     );
