@@ -60,7 +60,9 @@ it('manages a recurring schedule', async () => {
   } as const;
   const nextRunAt = await trunkline.createSchedule(request);
   expect(nextRunAt.toISOString()).toMatch(/-02-29T03:00:00.000Z$/);
-  expect(await trunkline.cronTimes({ ...request, count: 1 })).toEqual([nextRunAt]);
+  expect(
+    await trunkline.cronTimes({ cron: request.cron, timeZone: request.timeZone, count: 1 }),
+  ).toEqual([nextRunAt]);
   expect(await trunkline.getSchedule({ scheduleName: 'leap' })).toBeUndefined();
   await trunkline.pauseSchedule(request);
   expect(await trunkline.sendScheduleNow(request)).toHaveLength(36);

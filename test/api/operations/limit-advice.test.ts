@@ -47,7 +47,7 @@ it.each([
   const { message } = response.output;
   expect(message).toContain(`TRUNKLINE_${setting}`);
   await expect(inLibrary()).rejects.toMatchObject({
-    message: expect.stringContaining(message),
+    message: expect.stringContaining(String(message)),
     cause: { message },
   });
 });
