@@ -10,6 +10,15 @@ groups:
         annotations:
           summary: Prometheus gets no metrics from any Trunkline server.
 
+      # The job can have any name and other targets, so a server is recognized by the metrics that it had.
+      - alert: TrunklineServerIsDown
+        expr: up == 0 and on (job, instance) last_over_time(trunkline_build_info[1d])
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Prometheus gets no metrics from the Trunkline server {{ $labels.instance }}."
+
       - alert: TrunklineHasNoDatabase
         expr: trunkline_database_up == 0
         for: 1m
@@ -18,10 +27,22 @@ groups:
         annotations:
           summary: "The database does not answer {{ $labels.instance }}."
 
-      - alert: TrunklineRequestsFail
+      - record: trunkline:request_failures:ratio_rate5m
         expr: |
           sum(rate(trunkline_request_duration_seconds_count{code=~"InternalError|InternalFailure|RequestThrottled|ServiceUnavailable|Throttled"}[5m]))
-            / sum(rate(trunkline_request_duration_seconds_count[5m])) > 0.01
+            / sum(rate(trunkline_request_duration_seconds_count[5m]))
+
+      - record: trunkline:request_failures:ratio_rate2m
+        expr: |
+          sum(rate(trunkline_request_duration_seconds_count{code=~"InternalError|InternalFailure|RequestThrottled|ServiceUnavailable|Throttled"}[2m]))
+            / sum(rate(trunkline_request_duration_seconds_count[2m]))
+
+      # A short outage stays in the five-minute rate after it has ended, so the failures must also go on or recur.
+      - alert: TrunklineRequestsFail
+        expr: |
+          trunkline:request_failures:ratio_rate5m > 0.01 and (
+            trunkline:request_failures:ratio_rate2m > 0.01 or trunkline:request_failures:ratio_rate5m offset 5m > 0.01
+          )
         for: 5m
         labels:
           severity: critical
@@ -41,7 +62,8 @@ groups:
           summary: "One request in a hundred takes {{ $value | humanizeDuration }} or longer."
 
       - alert: TrunklinePoolIsTooSmall
-        expr: min_over_time(trunkline_pool_waiting_statements[5m]) > 0
+        expr: trunkline_pool_waiting_statements > 0
+        for: 5m
         labels:
           severity: warning
         annotations:

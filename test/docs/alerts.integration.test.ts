@@ -2,6 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { parse } from 'yaml';
 import { temporaryDirectory } from '../server/embedded/temporary-directory.ts';
 import { prerequisite } from '../support/prerequisites.ts';
 
@@ -17,6 +18,88 @@ async function expectToPass(command: string[], contents: object): Promise<void> 
   });
   expect(status, stdout + stderr).toBe(0);
 }
+
+/** Evaluates a query at a time, over series with one value per minute. */
+async function expectValue(
+  series: Record<string, string>,
+  expr: string,
+  minute: number,
+  value: number,
+): Promise<void> {
+  const input_series = Object.entries(series).map(([name, values]) => ({ series: name, values }));
+  const check = { expr, eval_time: `${minute}m`, exp_samples: [{ labels: '{}', value }] };
+  await expectToPass(['test', 'rules'], {
+    rule_files: [join(deploy, 'prometheus/alerts.yml')],
+    tests: [{ interval: '1m', input_series, promql_expr_test: [check] }],
+  });
+}
+
+/** Checks how many alerts of a name have fired within 25 minutes. */
+function expectAlerts(name: string, series: Record<string, string>, count: number): Promise<void> {
+  const fired = `last_over_time(ALERTS{alertname="${name}",alertstate="firing"}[30m])`;
+  return expectValue(series, `count(${fired}) or vector(0)`, 25, count);
+}
+
+describe.runIf(hasPromtool)('The alerts about servers', () => {
+  it.each([
+    { situation: 'a short outage', alerts: 0, failures: '0x5 50 100x20' },
+    { situation: 'a lasting outage', alerts: 1, failures: '0x5 0+100x20' },
+    { situation: 'recurring outages', alerts: 1, failures: '0x3 50x3 100x3 150x3 200x3 250x3' },
+  ])('TrunklineRequestsFail fires $alerts times for $situation', async ({ alerts, failures }) => {
+    const series = {
+      'trunkline_request_duration_seconds_count{code="OK"}': '0+100x30',
+      'trunkline_request_duration_seconds_count{code="ServiceUnavailable"}': failures,
+    };
+    await expectAlerts('TrunklineRequestsFail', series, alerts);
+  });
+
+  it('reports one of two servers that is down, but no other target', async () => {
+    const series = {
+      'up{job="pods",instance="a"}': '1x30',
+      'up{job="pods",instance="b"}': '1x5 0x25',
+      'up{job="pods",instance="other"}': '0x30',
+      'trunkline_build_info{job="pods",instance="a"}': '1x30',
+      'trunkline_build_info{job="pods",instance="b"}': '1x5 stale',
+    };
+    await expectAlerts('TrunklineServerIsDown', series, 1);
+  });
+
+  it('reports a pool that stays too small, but not the first sample of a server', async () => {
+    const series = {
+      'trunkline_pool_waiting_statements{instance="new"}': '3 0x30',
+      'trunkline_pool_waiting_statements{instance="busy"}': '3x30',
+    };
+    await expectAlerts('TrunklinePoolIsTooSmall', series, 1);
+  });
+});
+
+it.runIf(hasPromtool).each([
+  { situation: 'flows freely', value: 1_020, held: {} },
+  {
+    situation: 'is paused',
+    value: 20,
+    held: { 'trunkline_queue_paused_timestamp_seconds{queue="orders"}': '60x10' },
+  },
+  {
+    situation: 'has just been at a limit',
+    value: 21,
+    held: { 'trunkline_queue_limited{queue="orders",limit="max_per_second"}': '1x8 0 0' },
+  },
+  {
+    situation: 'is below its limit',
+    value: 1_020,
+    held: { 'trunkline_queue_limited{queue="orders",limit="max_per_second"}': '0x10' },
+  },
+])('KEDA scales for $value messages when a queue $situation', async ({ value, held }) => {
+  const { spec } = parse(await readFile(join(deploy, 'keda/consumers-prometheus.yaml'), 'utf8'));
+  const series = {
+    'trunkline_queue_messages{queue="orders",state="visible"}': '1000x10',
+    'trunkline_queue_messages{queue="orders",state="in_flight"}': '50x10',
+    'trunkline_queue_retrying_messages{queue="orders"}': '30x10',
+    ...held,
+  };
+  await expectValue(series, spec.triggers[0].metadata.query, 10, value);
+});
 
 describe.runIf(hasPromtool)('TrunklineMessagesKeepFailing', () => {
   it.each([
@@ -56,39 +139,38 @@ describe.runIf(hasPromtool)('TrunklineMessagesKeepFailing', () => {
     },
     { situation: 'the queue is idle', fires: false, sent: 0, deleted: 0, failed: 0, stored: 0 },
   ])('fires: $fires, when $situation', async ({ situation: _, fires, stored, ...perMinute }) => {
-    const input_series = ['a', 'b'].flatMap((instance) => {
+    const series: Record<string, string> = {};
+    for (const instance of ['a', 'b']) {
       const labels = `account="1",queue="orders",instance="${instance}"`;
-      return [
-        {
-          series: `trunkline_queue_messages{${labels},state="in_flight"}`,
-          values: `${stored}+0x30`,
-        },
-        ...Object.entries(perMinute).map(([outcome, count]) => ({
-          series: `trunkline_queue_messages_${outcome}_total{${labels}}`,
-          values: `0+${count}x30`,
-        })),
-      ];
-    });
-    const check = {
-      expr: 'count(ALERTS{alertname="TrunklineMessagesKeepFailing",alertstate="firing"})',
-      eval_time: '25m',
-      exp_samples: fires ? [{ labels: '{}', value: 1 }] : [],
-    };
-    await expectToPass(['test', 'rules'], {
-      rule_files: [join(deploy, 'prometheus/alerts.yml')],
-      tests: [{ interval: '1m', input_series, promql_expr_test: [check] }],
-    });
+      series[`trunkline_queue_messages{${labels},state="in_flight"}`] = `${stored}x30`;
+      for (const [outcome, count] of Object.entries(perMinute)) {
+        series[`trunkline_queue_messages_${outcome}_total{${labels}}`] = `0+${count}x30`;
+      }
+    }
+    await expectAlerts('TrunklineMessagesKeepFailing', series, Number(fires));
   });
 });
 
-it.runIf(hasPromtool)('has only valid queries in the Grafana dashboard', async () => {
+describe.runIf(hasPromtool)('The Grafana dashboard', async () => {
   const dashboard = await readFile(join(deploy, 'grafana/dashboard.json'), 'utf8');
   const panels: { targets?: { expr: string }[] }[] = JSON.parse(dashboard).panels;
-  const rules = panels
+  const queries = panels
     .flatMap(({ targets = [] }) => targets)
-    .map(({ expr }, index) => ({
-      record: `query_${index}`,
-      expr: expr.replaceAll('$__rate_interval', '5m'),
-    }));
-  await expectToPass(['check', 'rules'], { groups: [{ name: 'dashboard', rules }] });
+    .map(({ expr }) => expr.replaceAll('$__rate_interval', '5m'));
+
+  it('has only valid queries', async () => {
+    const rules = queries.map((expr, index) => ({ record: `query_${index}`, expr }));
+    await expectToPass(['check', 'rules'], { groups: [{ name: 'dashboard', rules }] });
+  });
+
+  // Prometheus 3 stores the bounds of buckets as floats.
+  it.each(['0', '0.0'])('finds the empty receives in the bucket %s', async (bound) => {
+    const series = {
+      [`trunkline_request_messages_bucket{action="ReceiveMessage",le="${bound}"}`]: '0+15x10',
+      'trunkline_request_messages_bucket{action="ReceiveMessage",le="10.0"}': '0+60x10',
+      'trunkline_request_messages_count{action="ReceiveMessage"}': '0+60x10',
+    };
+    const query = queries.find((one) => one.includes('trunkline_request_messages_bucket'));
+    await expectValue(series, query ?? '', 10, 0.25);
+  });
 });

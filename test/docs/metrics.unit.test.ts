@@ -63,9 +63,12 @@ it.each([
 });
 
 it("counts the server's failures in both services for the alert TrunklineRequestsFail", () => {
-  const [, codes = ''] = /code=~"(.*?)"/.exec(read('deploy/prometheus/alerts.yml')) ?? [];
+  const lists = [...read('deploy/prometheus/alerts.yml').matchAll(/code=~"(.*?)"/g)];
+  expect(lists).toHaveLength(2);
   for (const name of ['InternalFailure', 'RequestThrottled', 'ServiceUnavailable'] as const) {
     const inSns = translateError(new SqsError(name, 'Failed.')).queryCode;
-    expect(codes.split('|')).toEqual(expect.arrayContaining([name, inSns]));
+    for (const [, codes = ''] of lists) {
+      expect(codes.split('|')).toEqual(expect.arrayContaining([name, inSns]));
+    }
   }
 });
