@@ -5,11 +5,9 @@ import { readOutcomesOf } from './recent-outcomes.ts';
 import type { History } from './shapes.ts';
 
 type Point = History['points'][number];
+type Rates = Pick<Point, keyof Point & `${string}PerMinute`>;
 
 const maxPoints = 500;
-
-/** The last point averages over about as long as the queue's other rates. */
-const presentMinutes = 5;
 
 /** What `queue_history` has in one step. The counts by state are those of its last row. */
 interface Step
@@ -18,6 +16,7 @@ interface Step
     number | null
   > {
   step: number;
+  sampledAt: Date;
   visible: number;
   inFlight: number;
   delayed: number;
@@ -60,10 +59,8 @@ export async function readHistory(
       return [];
     }
     const at = (first + index + 1) * stepMs;
-    const isQuiet = latest.step !== first + index;
-    const rate = (sum: number | null): number | null => (isQuiet ? 0 : sum && sum / stepMinutes);
-    // A quiet step after a sample from before 0.8.0 may still have had failures.
-    const outcome = (sum: number | null): number | null => (sum === null ? null : rate(sum));
+    // The figures are from a moment within the step. Without a new sample, they have aged by whole steps since.
+    const seenAt = at - stepMs + (latest.sampledAt.getTime() % stepMs);
     const { visible, inFlight, delayed, visibleFrom } = latest;
     return [
       {
@@ -74,33 +71,41 @@ export async function readHistory(
         oldestVisibleSeconds:
           visible === 0 || visibleFrom === null
             ? null
-            : Math.max(0, (at - visibleFrom.getTime()) / 1_000),
-        inPerMinute: rate(latest.added),
-        outPerMinute: rate(latest.removed),
-        deletedPerMinute: outcome(latest.deleted),
-        failedPerMinute: outcome(latest.failed),
-        deadLetteredPerMinute: outcome(latest.deadLettered),
-        expiredPerMinute: outcome(latest.expired),
+            : Math.max(0, (seenAt - visibleFrom.getTime()) / 1_000),
+        ...ratesOf(latest, latest.step !== first + index, stepMinutes),
       },
     ];
   });
 
-  const { visible, inFlight, delayed, oldestVisibleSeconds, inPerMinute, outPerMinute } = queue;
-  const recent = await readOutcomesOf(statements, queue, presentMinutes);
+  // The last point has the rates of the latest minute, because a longer average would hide a new incident.
+  const lastMinute = Math.floor(now.getTime() / 60_000) - 1;
+  const minutes = await readSteps(statements, queue, lastMinute, 60);
+  const latest = fillSteps(minutes, { first: lastMinute, count: 2 }).at(-1);
+  const { visible, inFlight, delayed, oldestVisibleSeconds } = queue;
   points.push({
     at: now.toISOString(),
     visible,
     inFlight,
     delayed,
     oldestVisibleSeconds,
-    inPerMinute,
-    outPerMinute,
-    deletedPerMinute: recent.deleted / presentMinutes,
-    failedPerMinute: recent.failed / presentMinutes,
-    deadLetteredPerMinute: recent.deadLettered / presentMinutes,
-    expiredPerMinute: recent.expired / presentMinutes,
+    ...ratesOf(latest, latest !== undefined && latest.step < lastMinute, 1),
   });
   return { points, outcomes: await readOutcomesOf(statements, queue, hours * 60) };
+}
+
+/** @param isQuiet whether nothing was sampled in the period, so that the step is an earlier one */
+function ratesOf(step: Step | undefined, isQuiet: boolean, minutes: number): Rates {
+  const rate = (sum: number | null = null): number | null => (isQuiet ? 0 : sum && sum / minutes);
+  // A quiet period after a sample from before an outcome was counted may still have had that outcome.
+  const outcome = (sum: number | null = null): number | null => (sum === null ? null : rate(sum));
+  return {
+    inPerMinute: rate(step?.added),
+    outPerMinute: rate(step?.removed),
+    deletedPerMinute: outcome(step?.deleted),
+    failedPerMinute: outcome(step?.failed),
+    deadLetteredPerMinute: outcome(step?.deadLettered),
+    expiredPerMinute: outcome(step?.expired),
+  };
 }
 
 /** Returns the steps that have rows. The step before the first stands for the last row of all earlier ones. */
@@ -115,6 +120,7 @@ async function readSteps(
     from (
       select
         greatest(floor(date_part('epoch', sampled_at) / $4::integer), $3::bigint - 1) as step,
+        max(sampled_at) as "sampledAt",
         (array_agg(visible order by sampled_at desc))[1]::double precision as visible,
         (array_agg(in_flight order by sampled_at desc))[1]::double precision as "inFlight",
         (array_agg(delayed order by sampled_at desc))[1]::double precision as delayed,

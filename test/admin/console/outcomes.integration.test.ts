@@ -1,4 +1,6 @@
 import { expect, it } from 'vitest';
+import type { History } from '../../../src/admin/console/shapes.ts';
+import { foldAllCountDeltas } from '../../support/background-work.ts';
 import { hasBrowser, useBrowser } from '../../support/browser.ts';
 import { useDatabase } from '../../support/database.ts';
 import { openConsole } from './console-port.ts';
@@ -29,8 +31,26 @@ it.runIf(hasBrowser)('marks a queue that dead-letters every message', async () =
   ]);
   await page.getByRole('link', { name: 'broken' }).click();
   await page.getByText('3 dead-lettered and 0 deleted in the last hour').waitFor();
-  await page.getByRole('img', { name: /^Outcomes.*Dead-lettered: 0.6 now, at most 3\./ }).waitFor();
+  await page.getByRole('img', { name: /^Outcomes.*Dead-lettered: 0 now, at most 3\./ }).waitFor();
   await expectNoBarriers(page);
+});
+
+it('plots an age as it was sampled, and ends with the rates of the latest minute', async () => {
+  await createQueue(pool, 'recent');
+  await pool.query(`
+    select trunkline.send_message('recent', 'a');
+    update trunkline.messages set visible_at = date_trunc('minute', now()) - interval '5 minutes' where body = 'a'`);
+  await foldAllCountDeltas(pool);
+  await pool.query(`
+    select trunkline._sample_statistics(p_now => visible_at + interval '1.5 seconds')
+    from trunkline.queue_messages where queue_name = 'recent';
+    select trunkline.send_message('recent', 'b') from generate_series(1, 9);
+    select trunkline.fail_message('recent', receipt_handle, 'Down', 600) from trunkline.receive_message('recent', 10);
+    select trunkline._sample_statistics()`);
+  const call = await openConsole(database);
+  const { points }: History = (await call('queues/recent/history?hours=1')).body;
+  expect(points.slice(0, 2).map((point) => point.oldestVisibleSeconds)).toEqual([1.5, 61.5]);
+  expect(points.at(-1)).toMatchObject({ inPerMinute: 9, failedPerMinute: 10 });
 });
 
 it('spreads hourly rows over their hour, and sums the outcomes of the period', async () => {
