@@ -24,7 +24,15 @@ interface Peek {
   newestFirst: boolean;
 }
 
+interface ReasonCount {
+  /** The queue that dead-lettered the messages. */
+  source: string | null;
+  reason: string | null;
+  count: number;
+}
+
 const cellLength = 80;
+const maxMatchesPerStep = 1_000;
 
 export function peekCommand(parser: Argv<{ json: boolean }>) {
   return parser.command(
@@ -36,13 +44,25 @@ export function peekCommand(parser: Argv<{ json: boolean }>) {
         .options({
           count: wholeNumber('How many, up to 1000; 10 by default'),
           newest: { type: 'boolean', default: false, describe: 'The newest first' },
+          'by-reason': { type: 'boolean', describe: 'Count all failed messages by their reason' },
           ...filterOptions,
         })
-        .example('$0 peek orders --search 100123', ''),
+        .conflicts('by-reason', 'count')
+        .example('$0 peek orders --search 100123', '')
+        .example('$0 peek failed-orders --by-reason', ''),
     async (options) => {
-      const { queue, count = 10, newest, json } = options;
+      const { queue, count = 10, newest, byReason, json } = options;
       const peek = { queueName: queue, filter: filterOf(options), count, newestFirst: newest };
       await withDatabases({ queue, onlyReads: true }, async ({ pool, databases, findQueue }) => {
+        if (byReason) {
+          const reasons = await untilStopped((signal) => countByReason(pool, peek, signal));
+          report(
+            json,
+            reasons,
+            reasons.length > 0 ? toReasonTable(reasons) : 'No failed messages found.',
+          );
+          return;
+        }
         const messages = await (isSearch(peek.filter)
           ? untilStopped((signal) => search(pool, peek, signal))
           : list(pool, peek));
@@ -69,16 +89,23 @@ async function list(pool: Pool, peek: Peek): Promise<DescribedMessage[]> {
   return rows.map(({ message }) => message);
 }
 
-async function search(pool: Pool, peek: Peek, signal: AbortSignal): Promise<DescribedMessage[]> {
-  const found: DescribedMessage[] = [];
+/** Yields the matches of each step, until the end of the queue or Ctrl-C. */
+async function* findMatches(
+  pool: Pool,
+  peek: Peek,
+  signal: AbortSignal,
+): AsyncGenerator<DescribedMessage[]> {
   let examined = 0;
+  let found = 0;
   try {
     for await (const step of searchInSteps(toConnection(pool), peek, peek.count)) {
       examined += step.examined;
-      if (found.push(...step.messages) >= peek.count || signal.aborted) {
+      found += step.messages.length;
+      yield step.messages;
+      if (signal.aborted) {
         break;
       }
-      showProgress(`Searched ${examined} messages, found ${found.length}. Press Ctrl-C to stop.`);
+      showProgress(`Searched ${examined} messages, found ${found}. Press Ctrl-C to stop.`);
     }
   } finally {
     clearProgress();
@@ -86,10 +113,43 @@ async function search(pool: Pool, peek: Peek, signal: AbortSignal): Promise<Desc
   if (signal.aborted) {
     remark(`The search was canceled after ${examined} messages.`);
     host().exitCode = 1;
-  } else if (found.length >= peek.count) {
+  }
+}
+
+async function search(pool: Pool, peek: Peek, signal: AbortSignal): Promise<DescribedMessage[]> {
+  const found: DescribedMessage[] = [];
+  for await (const messages of findMatches(pool, peek, signal)) {
+    if (found.push(...messages) >= peek.count) {
+      break;
+    }
+  }
+  if (found.length >= peek.count) {
     remark(`Stopped at --count ${peek.count}. There may be more matches.`);
   }
   return found.slice(0, peek.count);
+}
+
+/** Counts the dead letters and the messages with an error, the most common reason first. */
+async function countByReason(pool: Pool, peek: Peek, signal: AbortSignal): Promise<ReasonCount[]> {
+  const counts = new Map<string, ReasonCount>();
+  for await (const messages of findMatches(pool, { ...peek, count: maxMatchesPerStep }, signal)) {
+    for (const { deadLetterQueueSourceArn, reason } of messages) {
+      const source = deadLetterQueueSourceArn?.split(':').at(-1) ?? null;
+      if (source !== null || reason !== null) {
+        const key = JSON.stringify([source, reason]);
+        counts.set(key, { source, reason, count: (counts.get(key)?.count ?? 0) + 1 });
+      }
+    }
+  }
+  return [...counts.values()].sort((a, b) => b.count - a.count);
+}
+
+/** Reasons are not shortened, so that they can be passed to --reason. */
+function toReasonTable(reasons: readonly ReasonCount[]): string {
+  return table(
+    ['messages', 'source', 'reason'],
+    reasons.map(({ count, source, reason }) => [String(count), source ?? '-', reason ?? '(none)']),
+  );
 }
 
 function toTable(messages: readonly DescribedMessage[]): string {
