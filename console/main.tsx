@@ -13,7 +13,9 @@ import './styles/forms.css';
 import './styles/search.css';
 import { render } from 'preact';
 import { App } from './app.tsx';
+import { revealDirectionControls } from './direction-controls.ts';
 
+revealDirectionControls();
 const place = document.getElementById('console');
 if (place !== null) {
   render(<App />, place);

@@ -2,6 +2,7 @@ import { useMemo } from 'preact/hooks';
 import type { DeadLetterReasons } from '../../../src/admin/console/shapes.ts';
 import { queueAddress } from '../../addresses.ts';
 import { formatCount, formatTime, plural } from '../../format.ts';
+import { useIsNarrow } from '../../parts/media.ts';
 import { SearchProgress } from '../../parts/search.tsx';
 import { Failure } from '../../parts/states.tsx';
 import { useSteps } from '../../search.ts';
@@ -38,6 +39,7 @@ interface ReasonsProps {
 
 /** The contents of a dead-letter queue by source and reason. */
 export function Reasons({ name, total, onlyFrom }: ReasonsProps) {
+  const isNarrow = useIsNarrow();
   const search = useSteps<DeadLetterReasons>(
     `queues/${encodeURIComponent(name)}/dead-letter-reasons`,
     (steps) => steps.length >= stepsPerRun,
@@ -60,16 +62,20 @@ export function Reasons({ name, total, onlyFrom }: ReasonsProps) {
           <thead>
             <tr>
               <th scope="col">Reason</th>
-              <th scope="col">Source</th>
+              {!isNarrow && <th scope="col">Source</th>}
               <th scope="col" class="number">
                 Messages
               </th>
-              <th scope="col" class="number">
-                First
-              </th>
-              <th scope="col" class="number">
-                Last
-              </th>
+              {!isNarrow && (
+                <>
+                  <th scope="col" class="number">
+                    First
+                  </th>
+                  <th scope="col" class="number">
+                    Last
+                  </th>
+                </>
+              )}
             </tr>
           </thead>
           <tbody>
@@ -79,11 +85,20 @@ export function Reasons({ name, total, onlyFrom }: ReasonsProps) {
                   <a href={queueAddress(name, 'messages', { source, reason: reason ?? '(none)' })}>
                     {reason ?? 'No error recorded'}
                   </a>
+                  {isNarrow && (
+                    <small>
+                      From {source}, last on {formatTime(lastAt)}
+                    </small>
+                  )}
                 </th>
-                <td>{source}</td>
+                {!isNarrow && <td>{source}</td>}
                 <td class="number">{formatCount(count)}</td>
-                <td class="number">{formatTime(firstAt)}</td>
-                <td class="number">{formatTime(lastAt)}</td>
+                {!isNarrow && (
+                  <>
+                    <td class="number">{formatTime(firstAt)}</td>
+                    <td class="number">{formatTime(lastAt)}</td>
+                  </>
+                )}
               </tr>
             ))}
           </tbody>

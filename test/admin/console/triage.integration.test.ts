@@ -38,6 +38,12 @@ describe.skipIf(!hasBrowser)('The console in a browser', () => {
     await page.goto(`${url}billing/dead-letters`);
     await page.getByText('Card declined').waitFor();
     expect(await page.getByText('No address').count()).toBe(0);
+    await page.setViewportSize({ width: 375, height: 800 });
+    await expect
+      .poll(() =>
+        page.locator('.reasons .scroll').evaluate((box) => box.scrollWidth - box.clientWidth),
+      )
+      .toBe(0);
     await expectNoBarriers(page);
     await page.getByRole('button', { name: 'Redrive 2 messages' }).click();
     await page.getByRole('dialog').getByRole('button', { name: 'Redrive 2 messages' }).click();
