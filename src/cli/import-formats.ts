@@ -30,6 +30,8 @@ const exported = Type.Object(
     MessageGroupId: Type.Optional(Type.String()),
     MessageDeduplicationId: Type.Optional(Type.String()),
     DelaySeconds: Type.Optional(Type.Integer({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER })),
+    // The console's downloads have these. They are not imported.
+    Errors: Type.Optional(Type.Unknown()),
   },
   { additionalProperties: false },
 );

@@ -79,8 +79,12 @@ export function MessagesTab({ queue, archive }: TabProps & { archive?: ArchiveSt
                 Receive
               </button>
             )}
-            <a class="button" download href={`${apiPath}${messagesPath}.ndjson`}>
-              Download all
+            <a
+              class="button"
+              download
+              href={withQuery(`${apiPath}${messagesPath}.ndjson`, { ...filter, errors: true })}
+            >
+              {isFiltered ? 'Download all matches' : 'Download all'}
             </a>
             {isFiltered && <MatchingActions queue={queue} filter={filter} />}
           </>

@@ -1,8 +1,12 @@
 import { Readable } from 'node:stream';
+import Type from 'typebox';
+import { HangUpSignals } from '../../api/http/disconnects.ts';
+import { backlogStates } from '../../client/message-states.ts';
 import { contention } from '../../postgres/contention/contention.ts';
 import { retryWhileBusy } from '../../postgres/contention/retries.ts';
 import { actingFor } from '../../postgres/stores/actor.ts';
 import { exportMessages } from '../../postgres/stores/export-messages.ts';
+import { searchMessageIds } from '../../postgres/stores/search-messages.ts';
 import { requireFitting } from '../repair/repair-step.ts';
 import {
   type ConsoleApp,
@@ -14,6 +18,7 @@ import {
 } from './console-app.ts';
 import { queuePath } from './queue-routes.ts';
 import {
+  messageFilter,
   moveMessages,
   type SelectionOutcome,
   selectedMessages,
@@ -25,21 +30,44 @@ const selectionLock = { ...contention.message, limitMs: 5_000 };
 
 /** Adds the calls about stored messages. */
 export function addMessageRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): void {
+  const hangUps = new HangUpSignals();
+
   app.get(
     '/queues/:name/messages.ndjson',
     {
       schema: {
-        summary: 'All messages of a queue as a file, in the form of `trunkline export`',
+        summary: 'All matching messages of a queue as a file, in the form of `trunkline export`',
         params: queuePath,
+        querystring: Type.Object(
+          {
+            ...messageFilter.properties,
+            state: Type.Optional(Type.Enum([...backlogStates, 'retrying'])),
+            errors: Type.Boolean({ description: 'Include the recorded errors.', default: false }),
+          },
+          { additionalProperties: false },
+        ),
         produces: ['application/x-ndjson'],
       },
     },
     async (request, reply) => {
       const { name } = request.params;
+      const { errors: hasErrors, ...filter } = request.query;
       const use = { name, actions: ['ReceiveMessage'] };
-      const pages = await withQueue(calls, request, use, async (queue) =>
-        exportMessages(queue.home.pools.requests, queue.id),
-      );
+      const pages = await withQueue(calls, request, use, async (queue) => {
+        const { pools, statements } = queue.home;
+        if (Object.keys(filter).length === 0) {
+          return exportMessages(pools.requests, queue.id, { hasErrors });
+        }
+        // An invalid filter must fail before the response becomes a file.
+        await searchMessageIds(statements, queue.id, filter, { limit: 1 }).next();
+        logChange(request, calls, queue, { filters: Object.keys(filter) }, 'A queue was searched.');
+        const signal = hangUps.of(request.socket);
+        return (async function* () {
+          for await (const { ids } of searchMessageIds(statements, queue.id, filter, { signal })) {
+            yield* exportMessages(pools.requests, queue.id, { ids, hasErrors });
+          }
+        })();
+      });
       return reply
         .type('application/x-ndjson')
         .header('content-disposition', `attachment; filename="${name}.ndjson"`)

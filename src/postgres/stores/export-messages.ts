@@ -1,4 +1,4 @@
-import { sql } from 'kysely';
+import { type RawBuilder, sql } from 'kysely';
 import type { Pool } from 'pg';
 import { escapeC1Controls } from '../../sqs/text.ts';
 import { typedDatabase } from '../statements/typed-database.ts';
@@ -7,7 +7,11 @@ import type { QueueId } from './queue-store.ts';
 /** Messages may have several MiB. */
 const readAtOnce = 100;
 
-const sendParameters = sql<string>`json_strip_nulls(json_build_object(
+const errors = sql`nullif(trunkline._error_history(
+  message.earlier_errors, message.last_error, message.last_error_at, message.last_error_attempt
+)::text, '[]')::json`;
+
+const toLine = (hasErrors: boolean): RawBuilder<string> => sql`json_strip_nulls(json_build_object(
   'MessageBody', message.body,
   'MessageAttributes', message.attributes,
   'MessageGroupId', message.group_id,
@@ -22,10 +26,18 @@ const sendParameters = sql<string>`json_strip_nulls(json_build_object(
     json_build_object(
       'AWSTraceHeader', json_build_object('DataType', 'String', 'StringValue', message.trace_header)
     )
-  end
+  end,
+  'Errors', ${hasErrors ? errors : sql`null`}
 ))::text`;
 
 const retainedSince = sql<Date>`statement_timestamp() - make_interval(secs => queue.message_retention_seconds)`;
+
+interface ExportOptions {
+  /** Only the messages with these values of `messages.id`. */
+  ids?: readonly string[];
+  /** Adds `Errors` to each message that has some. */
+  hasErrors?: boolean;
+}
 
 /**
  * Yields the messages of a queue as lines of text, in the order in which they were sent. Each has the parameters of
@@ -36,13 +48,15 @@ const retainedSince = sql<Date>`statement_timestamp() - make_interval(secs => qu
 export async function* exportMessages(
   pool: Pool,
   queueId: QueueId | undefined,
+  { ids, hasErrors = false }: ExportOptions = {},
 ): AsyncGenerator<string[]> {
   const messages = typedDatabase(pool)
     .selectFrom('trunkline.messages as message')
     .innerJoin('trunkline.queues as queue', 'queue.id', 'message.queue_id')
-    .select(['message.id', sendParameters.as('line')])
+    .select(['message.id', toLine(hasErrors).as('line')])
     .where('message.queue_id', '=', queueId ?? null)
     .where('message.sent_at', '>', retainedSince)
+    .$if(ids !== undefined, (query) => query.where(sql<boolean>`message.id = any (${ids})`))
     .orderBy('message.id')
     .limit(readAtOnce);
   let lastId = '0';

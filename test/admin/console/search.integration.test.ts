@@ -1,6 +1,7 @@
 import { beforeAll, expect, it } from 'vitest';
+import { messagesIn } from '../../../src/cli/import-formats.ts';
 import { hasBrowser, useBrowser } from '../../support/browser.ts';
-import { runCli } from '../../support/command.ts';
+import { commandsFor, runCli } from '../../support/command.ts';
 import { useDatabase } from '../../support/database.ts';
 import { openConsole } from './console-port.ts';
 import { consoleUrl, createQueue, expectNoBarriers } from './pages.ts';
@@ -21,7 +22,7 @@ beforeAll(async () => {
     select trunkline.send_message('orders', '{"order": 100123}');
     select trunkline.dead_letter_message('orders', receipt_handle, '<b>No order</b> ' || (body::json ->> 'order'))
     from trunkline.receive_message('orders', 2);
-    select trunkline.send_message('payments.fifo', 'charge', message_group_id => 'ada');
+    select trunkline.send_message('payments.fifo', E'charge \\u202egpj.exe', message_group_id => 'ada');
     select trunkline.record_message_error('payments.fifo', receipt_handle, 'Card declined')
     from trunkline.receive_message('payments.fifo', 1, 3600)`);
 });
@@ -60,6 +61,37 @@ it('finds the same message with trunkline peek', async () => {
   });
 });
 
+it('counts failures by reason with trunkline peek', async () => {
+  const { runText, runJson } = commandsFor(database);
+  expect(await runText(['peek', 'failed', '--by-reason'])).toMatch(
+    /^messages +source +reason\n +2 +orders +<b>No order<\/b> #\n$/,
+  );
+  expect(await runJson(['peek', 'payments.fifo', '--by-reason'])).toEqual([
+    { source: null, reason: 'Card declined', count: 1 },
+  ]);
+  expect(await runJson(['peek', 'failed', '--by-reason', '--error', 'declined'])).toEqual([]);
+});
+
+it('downloads the matches of a search with their errors, in a form that can be imported', async () => {
+  const call = await openConsole(database);
+  const path = 'queues/failed/messages.ndjson';
+  const { body } = await call(`${path}?source=orders&errors=true`);
+  const lines = body
+    .trim()
+    .split('\n')
+    .map((line: string) => JSON.parse(line));
+  expect(lines).toMatchObject([
+    { MessageBody: '{"order": 17}', Errors: [{ error: '<b>No order</b> 17' }] },
+    { MessageBody: '{"order": 100123}', Errors: [{ error: '<b>No order</b> 100123' }] },
+  ]);
+  expect(messagesIn({ value: lines, firstLine: 1 }, false)).toHaveLength(2);
+  expect((await call(`${path}?text=100123`)).body).not.toContain('Errors');
+  expect((await call(`${path}?state=in_flight`)).body).toBe('');
+  for (const query of ['since=never', 'state=archived']) {
+    expect((await call(`${path}?${query}`)).status, query).toBe(400);
+  }
+});
+
 it.runIf(hasBrowser)(
   'shows stuck groups and reasons, and cancels and continues a search',
   async () => {
@@ -70,11 +102,15 @@ it.runIf(hasBrowser)(
     await page.getByRole('link', { name: 'Overview' }).click();
     await page.getByRole('link', { name: 'Show the message' }).click();
     await page.getByRole('article').getByText('Card declined').waitFor();
+    expect(await page.getByText('charge \\u202egpj.exe').count()).toBe(2);
 
     await page.goto(`${url}queues/orders/dead-letters`);
     const reason = page.getByRole('row', { name: '<b>No order</b> # orders 2 ' });
     await reason.getByRole('link').click();
     await page.getByText('Searched 20,002 messages, found 2.').waitFor();
+    expect(await page.getByRole('link', { name: 'Download all' }).getAttribute('href')).toMatch(
+      /ndjson\?source=orders&reason=.*&errors=true$/,
+    );
 
     // Holds back the second step.
     await page.route(/cursor=%5B/, () => {}, { times: 1 });
