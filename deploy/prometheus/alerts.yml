@@ -93,7 +93,11 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "A message in {{ $labels.queue }} has been visible for {{ $value | humanizeDuration }}, and nobody has received it."
+          # The cause is looked up here, because as a label it would restart the alert whenever it changes.
+          summary: >-
+            A message in {{ $labels.queue }} has been visible for {{ $value | humanizeDuration }}, and nobody has received it.
+            {{- range printf "max by (problem) (trunkline_queue_problem{account=%q, queue=%q, problem=~'behind|failing|limited|paused|stuck_group|unattended'})" $labels.account $labels.queue | query }}
+            Cause: {{ .Labels.problem }}.{{ end }}
 
       - alert: TrunklineQueueIsPaused
         expr: time() - max by (account, queue, paused_by) (trunkline_queue_paused_timestamp_seconds) > 3600
@@ -102,15 +106,23 @@ groups:
         annotations:
           summary: "{{ $labels.paused_by }} paused {{ $labels.queue }} {{ $value | humanizeDuration }} ago. Retention keeps running, so its messages can expire."
 
-      # The share of attempts that fail. A few failures say little, and neither does one message that is retried quickly.
+      # Servers before 0.12.0 do not count timeouts.
+      - record: trunkline:queue_failures:rate5m
+        expr: |
+          max by (account, queue) (
+            rate(trunkline_queue_messages_failed_total[5m]) + rate(trunkline_queue_messages_timed_out_total[5m])
+              or rate(trunkline_queue_messages_failed_total[5m])
+          )
+
+      # The share of attempts that fail or time out. A few failures say little, and neither does one message that is
+      # retried quickly.
       - alert: TrunklineMessagesKeepFailing
         expr: |
           (
-            max by (account, queue) (
-              rate(trunkline_queue_messages_failed_total[5m])
-                / (rate(trunkline_queue_messages_failed_total[5m]) + rate(trunkline_queue_messages_deleted_total[5m]))
-            ) > 0.1
-              and max by (account, queue) (increase(trunkline_queue_messages_failed_total[5m])) > 20
+            trunkline:queue_failures:rate5m
+              / (trunkline:queue_failures:rate5m + max by (account, queue) (rate(trunkline_queue_messages_deleted_total[5m])))
+              > 0.1
+              and trunkline:queue_failures:rate5m * 300 > 20
           ) unless (
             sum by (account, queue) (max by (account, queue, state) (trunkline_queue_messages)) <= 1
               and max by (account, queue) (increase(trunkline_queue_messages_sent_total[5m])) == 0
@@ -119,7 +131,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $value | humanizePercentage }} of the attempts in {{ $labels.queue }} fail. The console groups its retries by reason."
+          summary: "{{ $value | humanizePercentage }} of the attempts in {{ $labels.queue }} fail or time out. The console groups its retries by reason."
 
       # One alert per source queue. The second part covers dead-letter queues that have no counts by source.
       - alert: TrunklineHasDeadLetters

@@ -112,6 +112,15 @@ describe.runIf(hasPromtool)('TrunklineMessagesKeepFailing', () => {
       failed: 10,
       stored: 0,
     },
+    {
+      situation: 'most attempts time out',
+      fires: true,
+      sent: 20,
+      deleted: 5,
+      failed: 0,
+      timed_out: 60,
+      stored: 90,
+    },
     { situation: 'a backlog fails', fires: true, sent: 0, deleted: 0, failed: 100, stored: 500 },
     {
       situation: 'a busy queue has some failures',
@@ -148,6 +157,29 @@ describe.runIf(hasPromtool)('TrunklineMessagesKeepFailing', () => {
       }
     }
     await expectAlerts('TrunklineMessagesKeepFailing', series, Number(fires));
+  });
+});
+
+it.runIf(hasPromtool)('names the cause in TrunklineMessagesWait, if it is known', async () => {
+  const input_series = [
+    'trunkline_queue_oldest_visible_age_seconds{account="1",queue="held"}',
+    'trunkline_queue_oldest_visible_age_seconds{account="1",queue="other"}',
+    'trunkline_queue_problem{account="1",queue="held",problem="paused",instance="a"}',
+    'trunkline_queue_problem{account="1",queue="held",problem="paused",instance="b"}',
+    'trunkline_queue_problem{account="1",queue="held",problem="dead_letters"}',
+  ].map((series) => ({ series, values: series.includes('problem') ? '1x10' : '1200x10' }));
+  const exp_alerts = Object.entries({ held: ' Cause: paused.', other: '' }).map(
+    ([queue, cause]) => ({
+      exp_labels: { account: '1', queue, severity: 'warning' },
+      exp_annotations: {
+        summary: `A message in ${queue} has been visible for 20m 0s, and nobody has received it.${cause}`,
+      },
+    }),
+  );
+  const check = { alertname: 'TrunklineMessagesWait', eval_time: '10m', exp_alerts };
+  await expectToPass(['test', 'rules'], {
+    rule_files: [join(deploy, 'prometheus/alerts.yml')],
+    tests: [{ interval: '1m', input_series, alert_rule_test: [check] }],
   });
 });
 
