@@ -49,11 +49,11 @@ async function takeScreenshots(url: string): Promise<void> {
 
     await page.goto(url);
     await page.getByRole('row', { name: 'webhooks' }).waitFor();
-    await save(page, 'console-queues', 590);
+    await save(page, 'console-queues', 830);
 
     await page.goto(`${url}queues/emails?hours=1`);
     await page.getByRole('img', { name: 'Outcomes' }).waitFor();
-    await save(page, 'console-outcomes', 770);
+    await save(page, 'console-outcomes', 900);
 
     await page.goto(`${url}queues/payments.fifo/groups`);
     await page.getByRole('link', { name: 'customer-71' }).waitFor();
