@@ -212,6 +212,7 @@ export async function exerciseConsole(call: Call): Promise<void> {
       '/messages?id=1',
       `/messages?id=${id}`,
       '/messages.ndjson',
+      '/messages.ndjson?state=visible&errors=true',
       '/dead-letter-reasons',
       '/retry-reasons',
       '/events',
