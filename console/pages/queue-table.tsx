@@ -1,7 +1,6 @@
 import { useMemo, useRef } from 'preact/hooks';
 import { type SortKey, sortQueues } from '../../src/admin/console/queue-selection.ts';
 import type { QueueSummary } from '../../src/admin/console/shapes.ts';
-import { describeOutcomes, isMostlyFailing } from '../../src/admin/outcomes.ts';
 import { queueAddress, useFilters } from '../addresses.ts';
 import {
   formatCount,
@@ -14,6 +13,7 @@ import {
 import { useIsNarrow } from '../parts/media.ts';
 import { Sparkline } from '../parts/sparkline.tsx';
 import { useVirtualRows } from '../parts/virtual-rows.ts';
+import { causeOf, failureClass, hasProblem, problemLabels } from '../problems.ts';
 
 interface Column {
   key: SortKey;
@@ -28,7 +28,7 @@ const columns: readonly Column[] = [
   { key: 'visible', label: 'Visible', isShort: true },
   { key: 'in-flight', label: 'In flight' },
   { key: 'delayed', label: 'Delayed' },
-  { key: 'oldest', label: 'Oldest' },
+  { key: 'age', label: 'Oldest' },
   { key: 'in', label: 'In / min' },
   { key: 'out', label: 'Out / min' },
   { key: 'failures', label: 'Failure rate' },
@@ -146,34 +146,26 @@ function Row({ queue, isNarrow, rowIndex }: RowProps) {
           {queue.name}
         </a>
         {queue.database !== null && <span class="tag">{queue.database}</span>}
-        {queue.pausedAt !== null && <span class="tag">paused</span>}
-        {(queue.maxInFlight ?? queue.maxPerSecond ?? queue.maxInFlightPerGroup) !== null && (
-          <span class="tag">{queue.limitedBy === null ? 'has a limit' : 'at its limit'}</span>
-        )}
-        {queue.unattendedSeconds !== null && (
-          <span class="stuck tag" title="Messages are ready, but nobody receives them">
-            unattended
-          </span>
-        )}
-        {queue.stuckGroupId !== null && (
+        {queue.problems.map(({ problem, severity, detail }) => (
           <a
-            class="stuck tag"
-            title={`The group ${queue.stuckGroupId} is stuck on a failing message`}
-            href={queueAddress(queue.name, 'messages', { group: queue.stuckGroupId })}
+            key={problem}
+            class="tag"
+            data-severity={severity}
+            title={detail}
+            href={causeOf(queue, problem).href}
           >
-            stuck
+            {problemLabels[problem]}
           </a>
-        )}
+        ))}
+        {queue.pausedAt !== null && !hasProblem(queue, 'paused') && <span class="tag">paused</span>}
+        {(queue.maxInFlight ?? queue.maxPerSecond ?? queue.maxInFlightPerGroup) !== null &&
+          !hasProblem(queue, 'limited') && (
+            <span class="tag">{queue.limitedBy === null ? 'has a limit' : 'at its limit'}</span>
+          )}
         {queue.retrying > 0 && (
-          <a class="stuck tag" href={queueAddress(queue.name, 'messages', { state: 'retrying' })}>
+          <a class="tag" href={queueAddress(queue.name, 'messages', { state: 'retrying' })}>
             {formatShort(queue.retrying)} retrying
           </a>
-        )}
-        {/* A retrying queue already has a red tag, and the cell has little room. */}
-        {queue.retrying === 0 && isMostlyFailing(queue.lastHourOutcomes) && (
-          <span class="stuck tag" title={describeOutcomes(queue.lastHourOutcomes)}>
-            failing
-          </span>
         )}
         {queue.noisyGroups > 0 && <span class="tag">noisy</span>}
         {queue.leftToMove !== null && <span class="tag">moving</span>}
@@ -185,12 +177,12 @@ function Row({ queue, isNarrow, rowIndex }: RowProps) {
       {!isNarrow && figure(queue.delayed, 'delayed')}
       {!isNarrow && (
         <>
-          <td class={queue.oldestVisibleSeconds === null ? 'zero' : ''}>
-            {formatDuration(queue.oldestVisibleSeconds)}
+          <td class={queue.oldestMessageSeconds === null ? 'zero' : ''}>
+            {formatDuration(queue.oldestMessageSeconds)}
           </td>
           <td class={queue.inPerMinute ? '' : 'zero'}>{formatRate(queue.inPerMinute)}</td>
           <td class={queue.outPerMinute ? '' : 'zero'}>{formatRate(queue.outPerMinute)}</td>
-          <td class={failureClass(queue.failureRate)}>{formatShare(queue.failureRate)}</td>
+          <td class={failureClass(queue)}>{formatShare(queue.failureRate)}</td>
           <td class={queue.deadLettersWaiting ? 'dead' : 'zero'}>
             {formatCount(queue.deadLettersWaiting)}
           </td>
@@ -203,17 +195,9 @@ function Row({ queue, isNarrow, rowIndex }: RowProps) {
   );
 }
 
-/** Red begins where the alert TrunklineMessagesKeepFailing does. */
-export function failureClass(rate: number | null): string {
-  if (!rate) {
-    return 'zero';
-  }
-  return rate > 0.1 ? 'dead' : '';
-}
-
 /** What narrow screens have no columns for. */
 function describeBriefly(queue: QueueSummary): string {
-  const { oldestVisibleSeconds: age, deadLettersWaiting, inPerMinute, outPerMinute } = queue;
+  const { oldestMessageSeconds: age, deadLettersWaiting, inPerMinute, outPerMinute } = queue;
   return [
     queue.failureRate && `${formatShare(queue.failureRate)} failures`,
     age !== null && formatDuration(age),

@@ -7,6 +7,7 @@ import { useLive } from '../live.ts';
 import { useKeys, useShortcut } from '../parts/shortcuts.tsx';
 import { Empty, Failure, Loading, NoPeeking } from '../parts/states.tsx';
 import { useTitle } from '../parts/title.ts';
+import { failureClass } from '../problems.ts';
 import { mayPeek, useCan } from '../session.ts';
 import { ArchiveTab } from './queue/archive.tsx';
 import { DeadLettersTab } from './queue/dead-letters.tsx';
@@ -19,7 +20,6 @@ import { PauseButton, PauseNotice } from './queue/pause.tsx';
 import { SendMessage } from './queue/send-message.tsx';
 import { SettingsTab } from './queue/settings.tsx';
 import type { TabProps } from './queue/tab.ts';
-import { failureClass } from './queue-table.tsx';
 
 const pauseMs = 2000;
 
@@ -142,11 +142,11 @@ function Figures({ queue }: { queue: QueueDetails }) {
       <Figure label="Delayed" state="delayed" href={linkTo('delayed')}>
         {formatCount(queue.delayed)}
       </Figure>
-      <Figure label="Oldest visible">{formatDuration(queue.oldestVisibleSeconds)}</Figure>
+      <Figure label="Oldest message">{formatDuration(queue.oldestMessageSeconds)}</Figure>
       <Figure label="In per minute">{formatRate(queue.inPerMinute)}</Figure>
       <Figure label="Out per minute">{formatRate(queue.outPerMinute)}</Figure>
       {queue.failureRate !== null && (
-        <Figure label="Failure rate, 1 h" state={failureClass(queue.failureRate)}>
+        <Figure label="Failure rate, 1 h" state={failureClass(queue)}>
           {formatShare(queue.failureRate)}
         </Figure>
       )}

@@ -12,6 +12,7 @@ import { Empty, Failure, Loading } from '../parts/states.tsx';
 import { Switch } from '../parts/switch.tsx';
 import { useTitle } from '../parts/title.ts';
 import { useCan, useEmptyTitle } from '../session.ts';
+import { Attention } from './attention.tsx';
 import { CreateQueue } from './create-queue.tsx';
 import { FirstQueue } from './first-queue.tsx';
 import { QueueTable, useOrder } from './queue-table.tsx';
@@ -21,6 +22,7 @@ const pauseMs = 2000;
 
 const labels = {
   all: 'All',
+  problems: 'With problems',
   messages: 'With messages',
   retrying: 'Retrying',
   failures: 'With failures',
@@ -106,6 +108,7 @@ export function QueuesPage() {
             <Loading data={data} error={error} />
           </div>
           {lookup && <MessageLookup lookup={lookup} />}
+          {list && search === '' && show === 'all' && <Attention list={list} />}
           {hasNoMatch ? (
             !lookup && (
               <Empty title="No queue matches">

@@ -1,32 +1,16 @@
-/** How a queue's outcomes are judged. The console's pages share this file, so it imports nothing. */
-
+/** As in `queue_history`. `failed` and `timedOut` count deliveries, and the others count messages. */
 export interface Outcomes {
   sent: number;
   deleted: number;
   failed: number;
+  timedOut: number;
   deadLettered: number;
   expired: number;
   discarded: number;
 }
 
-/**
- * Returns the share of failures among failures and deletes, or null without either. The failure of a last attempt also
- * dead-letters its message, so the two are not added.
- */
-export function failureRate({ deleted, failed, deadLettered, expired }: Outcomes): number | null {
-  const failures = Math.max(failed, deadLettered + expired);
+/** Returns the share of deliveries that failed or timed out, or null if none has ended. */
+export function failureRate({ deleted, failed, timedOut }: Outcomes): number | null {
+  const failures = failed + timedOut;
   return failures + deleted === 0 ? null : failures / (failures + deleted);
-}
-
-export function isMostlyFailing(outcomes: Outcomes): boolean {
-  return (failureRate(outcomes) ?? 0) > 0.5;
-}
-
-export function describeOutcomes({ deleted, failed, deadLettered, expired }: Outcomes): string {
-  const failures = [
-    failed > 0 && `${failed} failed ${failed === 1 ? 'attempt' : 'attempts'}`,
-    deadLettered > 0 && `${deadLettered} dead-lettered`,
-    expired > 0 && `${expired} expired`,
-  ].filter(Boolean);
-  return `${failures.join(', ')} and ${deleted} deleted in the last hour`;
 }

@@ -4,14 +4,14 @@ import { type Expression, type NotNull, sql } from 'kysely';
 import type { Pool } from 'pg';
 import type { Argv } from 'yargs';
 import { duration } from '../admin/duration.ts';
-import { describeOutcomes, isMostlyFailing, type Outcomes } from '../admin/outcomes.ts';
-import { describeUnattended, lastHourOutcomes } from '../admin/queue-health.ts';
+import type { Outcomes } from '../admin/outcomes.ts';
+import { type QueueProblem, readProblems } from '../admin/queue-problems.ts';
 import { typedDatabase } from '../postgres/statements/typed-database.ts';
 import { requireSchema, withEachDatabase } from './command-database.ts';
 import { explain } from './command-error.ts';
 import { host } from './host.ts';
 import { moveCommands } from './move-queues.ts';
-import { remark, report, table } from './output.ts';
+import { remark, report, styled, table } from './output.ts';
 import { describePause } from './pause.ts';
 
 const watchPauseMs = 2_000;
@@ -40,7 +40,19 @@ interface QueueBacklog {
   lastReceivedAt: Date | null;
   unattendedSeconds: number | null;
   lastHour: Outcomes;
+  oldestMessageSeconds: number | null;
+  problems: Omit<QueueProblem, 'accountId' | 'name'>[];
 }
+
+const lastHourOutcomes = sql<Outcomes>`(
+  select json_build_object(
+    'sent', sent, 'deleted', deleted, 'failed', failed,
+    'timedOut', trunkline._recent_timeouts(queue, now() - interval '1 hour'),
+    'deadLettered', dead_lettered, 'expired', expired, 'discarded', discarded
+  )
+  from trunkline.queues as queue, trunkline._recent_outcomes(queue, now() - interval '1 hour')
+  where queue.account_id = queue_backlog.account_id and queue.name = queue_backlog.queue_name
+)`;
 
 async function readBacklogs(prefix: string): Promise<QueueBacklog[]> {
   const backlogs = await withEachDatabase(
@@ -64,7 +76,14 @@ async function readBacklogs(prefix: string): Promise<QueueBacklog[]> {
 async function readBacklogsOf(pool: Pool, prefix: string): Promise<QueueBacklog[]> {
   const seconds = (interval: Expression<unknown>) =>
     sql<number | null>`extract(epoch from ${interval})::float8`;
-  return await typedDatabase(pool)
+  const problems = new Map<string, QueueBacklog['problems']>();
+  for (const { accountId, name, ...problem } of await readProblems(typedDatabase(pool), {
+    prefix,
+  })) {
+    const key = `${accountId}/${name}`;
+    problems.set(key, [...(problems.get(key) ?? []), problem]);
+  }
+  const backlogs = await typedDatabase(pool)
     .selectFrom('trunkline.queue_backlog')
     .select(({ cast, ref }) => [
       'account_id as accountId',
@@ -88,6 +107,7 @@ async function readBacklogsOf(pool: Pool, prefix: string): Promise<QueueBacklog[
       'last_received_at as lastReceivedAt',
       seconds(ref('unattended_for')).as('unattendedSeconds'),
       lastHourOutcomes.as('lastHour'),
+      seconds(ref('oldest_message_age')).as('oldestMessageSeconds'),
     ])
     .where(({ fn, val }) => fn('starts_with', ['queue_name', val(prefix)]))
     .where((eb) => eb('forwards_to', 'is', null).or(sql`visible + in_flight + delayed`, '>', 0))
@@ -95,50 +115,43 @@ async function readBacklogsOf(pool: Pool, prefix: string): Promise<QueueBacklog[
     .orderBy('queue_name')
     .$narrowType<{ accountId: NotNull; queueName: NotNull }>()
     .execute();
+  return backlogs.map((queue) => ({
+    ...queue,
+    problems: problems.get(`${queue.accountId}/${queue.queueName}`) ?? [],
+  }));
+}
+
+/** Returns what the table has no column for, unless a problem already says it. */
+function describeState(queue: QueueBacklog): string[] {
+  const { queueName, pausedAt, pausedBy, limitedBy, retrying, problems } = queue;
+  const lacks = (name: QueueProblem['problem']): boolean =>
+    problems.every(({ problem }) => problem !== name);
+  const held =
+    limitedBy === 'max_in_flight_per_group' ? 'the messages of some groups' : 'its messages';
+  return [
+    pausedAt && lacks('paused') && describePause(queueName, pausedAt, pausedBy),
+    limitedBy && lacks('limited') && `${queueName}: the limit ${limitedBy} holds back ${held}.`,
+    retrying > 0 &&
+      `${queueName}: ${retrying} of the messages in flight ${retrying === 1 ? 'is' : 'are'} retrying.`,
+  ].flatMap((note) => note || []);
 }
 
 function tableOfBacklogs(backlogs: readonly QueueBacklog[]): string {
   const hasDatabases = backlogs.some(({ database }) => database !== undefined);
   const hasAccounts = new Set(backlogs.map(({ accountId }) => accountId)).size > 1;
   const rate = (perMinute: number | null) => (perMinute === null ? '-' : perMinute.toFixed(0));
-  const stuck = backlogs.flatMap(({ queueName, stuckGroupId }) =>
-    stuckGroupId === null
-      ? []
-      : [`${queueName}: the group ${stuckGroupId} is stuck on a failing message.`],
-  );
-  const retries = backlogs.flatMap(({ queueName, retrying }) =>
-    retrying > 0
-      ? [
-          `${queueName}: ${retrying} of the messages in flight ${retrying === 1 ? 'is' : 'are'} retrying.`,
-        ]
-      : [],
-  );
-  const pauses = backlogs.flatMap(({ queueName, pausedAt, pausedBy }) =>
-    pausedAt ? [describePause(queueName, pausedAt, pausedBy)] : [],
-  );
-  const limited = backlogs.flatMap(({ queueName, limitedBy }) =>
-    limitedBy
-      ? [
-          `${queueName}: the limit ${limitedBy} holds back ${limitedBy === 'max_in_flight_per_group' ? 'the messages of some groups' : 'its messages'}.`,
-        ]
-      : [],
-  );
-  const unattended = backlogs.flatMap(({ queueName, unattendedSeconds, inFlight, retrying }) =>
-    unattendedSeconds === null
-      ? []
-      : [`${queueName}: ${describeUnattended(unattendedSeconds, inFlight - retrying)}.`],
-  );
-  const failing = backlogs.flatMap(({ queueName, lastHour }) =>
-    isMostlyFailing(lastHour) || lastHour.expired > 0
-      ? [`${queueName}: ${describeOutcomes(lastHour)}.`]
-      : [],
-  );
+  const problemsOf = (wanted: QueueProblem['severity'], color: 'red' | 'yellow'): string[] =>
+    backlogs.flatMap(({ queueName, problems }) =>
+      problems
+        .filter(({ severity }) => severity === wanted)
+        .map(({ problem, detail }) => `${queueName}: ${styled(color, problem)}. ${detail}`),
+    );
   const figures = table(
     [
       ...(hasDatabases ? ['database'] : []),
       ...(hasAccounts ? ['account'] : []),
       ...['queue', 'visible', 'in flight', 'delayed', 'oldest', 'in/min', 'out/min', 'empty in'],
-      ...['deleted/h', 'failed/h', 'dead letters'],
+      ...['deleted/h', 'failed/h', 'dead letters', 'timed out/h', 'oldest message'],
     ],
     backlogs.map((queue) => [
       ...(hasDatabases ? [queue.database ?? ''] : []),
@@ -154,11 +167,16 @@ function tableOfBacklogs(backlogs: readonly QueueBacklog[]): string {
       String(queue.lastHour.deleted),
       String(queue.lastHour.failed),
       String(queue.deadLetters ?? '-'),
+      String(queue.lastHour.timedOut),
+      duration(queue.oldestMessageSeconds),
     ]),
   );
-  return [figures, ...unattended, ...failing, ...pauses, ...limited, ...retries, ...stuck].join(
-    '\n',
-  );
+  return [
+    figures,
+    ...problemsOf('problem', 'red'),
+    ...problemsOf('notice', 'yellow'),
+    ...backlogs.flatMap(describeState),
+  ].join('\n');
 }
 
 function firstLines(text: string, count: number): string {

@@ -1,5 +1,6 @@
 import type { Pool, PoolClient } from 'pg';
 import { DatabaseMetrics } from '../admin/metrics/database-metrics.ts';
+import { healthMetrics } from '../admin/metrics/health-metrics.ts';
 import { type Metric, withLabel } from '../admin/metrics/metric.ts';
 import { QueueMetrics } from '../admin/metrics/queue-metrics.ts';
 import { scheduleMetrics } from '../admin/schedules/schedule-health.ts';
@@ -42,6 +43,7 @@ export class MonitoredDatabase {
   readonly #metrics: DatabaseMetrics | undefined;
   readonly #scheduleMetrics: (() => Promise<Metric[]>) | undefined;
   readonly #topicMetrics: (() => Promise<Metric[]>) | undefined;
+  readonly #healthMetrics: (() => Promise<Metric[]>) | undefined;
   readonly #queueMetrics: QueueMetrics | undefined;
   readonly #closing = new AbortController();
   #opening: Promise<void> | undefined;
@@ -106,6 +108,10 @@ export class MonitoredDatabase {
     this.#topicMetrics =
       options.admin &&
       topicMetrics(new StatementRunner(pools.polling), options.admin.metricsQueueLimit);
+    // These take longer with many queues, and must not delay long polls or the health check.
+    this.#healthMetrics =
+      options.admin &&
+      healthMetrics(new StatementRunner(pools.maintenance), options.admin.metricsQueueLimit);
   }
 
   /** Opens a migrated database. */
@@ -147,6 +153,7 @@ export class MonitoredDatabase {
   async collectQueueMetrics(): Promise<Metric[]> {
     const metrics = await Promise.all([
       this.#queueMetrics?.collect(),
+      this.#healthMetrics?.(),
       this.#topicMetrics?.(),
       this.#scheduleMetrics?.(),
     ]);

@@ -1,13 +1,23 @@
-import { beforeAll, expect, it } from 'vitest';
-import { encryptionKey, policyOf, rootKey, TestKeys } from '../access/access-keys.ts';
+import { beforeAll, expect, it, vi } from 'vitest';
+import { healthMetrics } from '../../src/admin/metrics/health-metrics.ts';
+import { QueueMetrics } from '../../src/admin/metrics/queue-metrics.ts';
+import { StatementRunner } from '../../src/postgres/statements/statement.ts';
+import {
+  encryptionKey,
+  type PolicyStatement,
+  policyOf,
+  rootKey,
+  TestKeys,
+} from '../access/access-keys.ts';
 import { age } from '../sql/reporting/age.ts';
 import { sample } from '../sql/reporting/reports.ts';
+import { foldAllCountDeltas } from '../support/background-work.ts';
 import { hasBrowser, useBrowser } from '../support/browser.ts';
 import { commandsFor } from '../support/command.ts';
 import { useDatabase } from '../support/database.ts';
-import { call, deleteMessage, receiveOne, send } from '../support/sql-api-calls.ts';
+import { call, deleteMessage, receive, receiveOne, send } from '../support/sql-api-calls.ts';
 import { openConsole } from './console/console-port.ts';
-import { consoleUrl, createQueue } from './console/pages.ts';
+import { consoleUrl, createQueue, expectNoBarriers } from './console/pages.ts';
 
 const database = useDatabase();
 const { pool } = database;
@@ -25,12 +35,17 @@ async function failOne(queue: string): Promise<void> {
   });
 }
 
+async function recordMaintenance(): Promise<void> {
+  await pool.query(`select trunkline._record_server_maintenance('0')`);
+}
+
 beforeAll(async () => {
   await createQueue(pool, 'dead');
   const RedrivePolicy = { deadLetterTargetArn: 'dead', maxReceiveCount: 1 };
   await createQueue(pool, 'broken', { RedrivePolicy });
   await createQueue(pool, 'healthy', { RedrivePolicy });
   await createQueue(pool, 'abandoned');
+  await createQueue(pool, 'crashing.fifo', { FifoQueue: true, ContentBasedDeduplication: true });
   // One failure is too old, one is in the history, and one has not been sampled.
   for (const minutes of [90, 30]) {
     await failOne('broken');
@@ -45,45 +60,139 @@ beforeAll(async () => {
   await send(pool, 'abandoned', 'body');
   await age(pool, 'abandoned', '10 minutes');
   await age(pool, 'dead', '10 minutes');
+  // Like an SQS consumer that crashes, this one reports nothing and lets each delivery time out.
+  await send(pool, 'crashing.fifo', 'body', { message_group_id: 'tenant-7' });
+  await pool.query(`
+    update trunkline.messages set sent_at = now() - interval '19 minutes' where group_id = 'tenant-7'`);
+  for (let delivery = 0; delivery < 5; delivery += 1) {
+    await receive(pool, 'crashing.fifo', { visibility_timeout: 0 });
+  }
 });
 
-it('shows outcomes and unattended queues on the command line', async () => {
+it('makes overdue maintenance a problem for doctor, because queues hold messages', async () => {
+  expect((await run(['doctor'])).output).toMatch(/^problem +maintenance: It has never run/m);
+  await recordMaintenance();
+  expect((await run(['doctor'])).output).toMatch(/^ok +maintenance:/m);
+});
+
+it('shows outcomes and problems on the command line', async () => {
+  await recordMaintenance();
   const text = await runText(['queues']);
-  expect(text).toMatch(/^broken .* 0 +2 +3$/m);
-  expect(text).toMatch(/^healthy .* 1 +0 +0$/m);
+  expect(text).toMatch(/^broken .* 0 +2 +3 +0 +-$/m);
+  expect(text).toMatch(/^healthy .* 1 +0 +0 +0 +-$/m);
+  expect(text).toMatch(/^crashing.fifo .* 0 +0 +- +4 +\d\dm.*$/m);
   expect(text.split('\n').filter((line) => line.includes(':'))).toEqual([
-    expect.stringMatching(/^abandoned: no receive for 1\dm.* although messages are ready\.$/),
-    'broken: 2 failed attempts, 2 dead-lettered and 0 deleted in the last hour.',
+    expect.stringMatching(/^abandoned: unattended\. Nobody has received/),
+    'crashing.fifo: failing. 4 of the last 4 deliveries timed out.',
+    expect.stringMatching(/^crashing.fifo: stuck_group\. .*tenant-7/),
+    expect.stringMatching(/^broken: dead_letters\. .*3 messages/),
     'abandoned: 1 of the messages in flight is retrying.',
   ]);
   expect(await runJson(['queues', 'broken'])).toMatchObject([
-    { deadLetters: 3, lastReceivedAt: expect.any(String), lastHour: { sent: 2, deadLettered: 2 } },
+    {
+      deadLetters: 3,
+      lastReceivedAt: expect.any(String),
+      lastHour: { sent: 2, deadLettered: 2 },
+      problems: [{ problem: 'dead_letters', severity: 'notice' }],
+    },
   ]);
 });
 
 it('names them in the findings of doctor', async () => {
-  const { output } = await run(['doctor']);
-  const text = output.replaceAll(/\s+/g, ' ');
-  expect(text).toMatch(/Nobody receives from these queues: abandoned \([^)]+\)\./);
-  expect(text).toMatch(/than they succeed: broken \([^)]+\)\./);
+  const { output, exitCode } = await run(['doctor']);
+  expect(output).toMatch(
+    /^problem +consumers: Nobody receives from these queues: abandoned \([^)]+\)\./m,
+  );
+  expect(output).toMatch(/^problem +consumers: .*than they succeed: crashing.fifo \([^)]+\)\./m);
+  expect(output).toMatch(/^notice +messages: These queues have dead letters: broken \([^)]+\)\./m);
+  expect(exitCode).toBe(1);
 });
 
-it.skipIf(!hasBrowser)('says in the console that nobody receives', async () => {
-  const page = await browser.open(await consoleUrl(database));
-  await page.getByRole('rowheader', { name: /abandoned.*unattended/ }).waitFor();
-  expect(await page.getByText('unattended').count()).toBe(1);
-  await page.getByRole('link', { name: 'abandoned', exact: true }).click();
-  await page.getByText('Nobody receives from this queue.').waitFor();
+it('reports them as metrics, and reads problems and timings once for several scrapes', async () => {
+  await foldAllCountDeltas(pool);
+  const statements = new StatementRunner(pool);
+  const collectHealth = healthMetrics(statements, 10);
+  const metrics = [
+    ...(await collectHealth()),
+    ...(await new QueueMetrics(statements, 10).collect()),
+  ];
+  const valuesOf = (name: string, queue: string) =>
+    metrics
+      .find((metric) => metric.name === `trunkline_queue_${name}`)
+      ?.values.filter(({ labels }) => labels.queue === queue);
+  expect(valuesOf('problem', 'crashing.fifo')).toMatchObject([
+    { labels: { problem: 'failing', severity: 'problem' }, value: 1 },
+    { labels: { problem: 'stuck_group' }, value: 1 },
+  ]);
+  expect(valuesOf('problem', 'healthy')).toEqual([]);
+  expect(valuesOf('messages_timed_out_total', 'crashing.fifo')).toMatchObject([{ value: 4 }]);
+  expect(valuesOf('oldest_message_age_seconds', 'crashing.fifo')?.[0]?.value).toBeGreaterThan(
+    19 * 60,
+  );
+  expect(valuesOf('processing_seconds', 'healthy')?.map(({ labels }) => labels.percentile)).toEqual(
+    ['50', '95', '99'],
+  );
+  expect(valuesOf('waiting_seconds', 'crashing.fifo')).toEqual([]);
+
+  const statementsRun = vi.spyOn(statements, 'run');
+  await collectHealth();
+  expect(statementsRun).not.toHaveBeenCalled();
 });
 
-it('only counts the queues that an access key may not view', async () => {
-  const policy = policyOf({ Action: 'sqs:ListQueues' });
-  const { accessKeyId, secretAccessKey } = await new TestKeys(database).issue(policy);
+it.skipIf(!hasBrowser)(
+  'puts them first in the console, each with a link to its cause',
+  async () => {
+    const url = await consoleUrl(database);
+    const page = await browser.open(url);
+    const attention = page.getByRole('region', { name: 'Needs attention' });
+    await page.getByRole('rowheader', { name: /abandoned.*unattended/ }).waitFor();
+    expect(await attention.locator('b').allTextContents()).toEqual([
+      'crashing.fifo:',
+      'abandoned:',
+      'broken:',
+    ]);
+    expect(await page.getByRole('row', { name: 'crashing' }).textContent()).toMatch(
+      /failingstuck.*\d\d min.*100%/,
+    );
+    await expectNoBarriers(page);
+    await attention.getByRole('link', { name: 'Show the reasons' }).click();
+    await page.getByRole('heading', { name: 'Failure reasons in dead' }).waitFor();
+
+    await page.goto(`${url}queues/abandoned`);
+    await page.getByText('Nobody has received for').waitFor();
+    await page.getByText('Processing p95').waitFor();
+  },
+);
+
+async function callAs(
+  ...statements: PolicyStatement[]
+): Promise<(path: string) => Promise<string>> {
+  const { accessKeyId, secretAccessKey } = await new TestKeys(database).issue(
+    policyOf(...statements),
+  );
   const get = await openConsole(database, {
     access: { rootKey, encryptionKeys: [encryptionKey], isOpenWithoutKeys: false },
   });
   const headers = { authorization: `Basic ${btoa(`${accessKeyId}:${secretAccessKey}`)}` };
-  const text = JSON.stringify((await get('health', { headers })).body);
+  return async (path) => JSON.stringify((await get(path, { headers })).body);
+}
+
+it('only counts the queues that an access key may not view', async () => {
+  const get = await callAs({ Action: 'sqs:ListQueues' });
+  const text = (await get('health')) + (await get('queues'));
   expect(text).toContain('Nobody receives from these queues: 1 that this access key may not view');
-  expect(text).not.toMatch(/abandoned|broken \(/);
+  expect(text).not.toMatch(/abandoned|broken \(|crashing/);
+});
+
+it('names no group or dead-letter queue to a key that may only view the queue', async () => {
+  const get = await callAs(
+    { Action: 'sqs:ListQueues' },
+    { Action: 'sqs:GetQueueAttributes', Resource: 'arn:aws:sqs:*:*:crashing.fifo' },
+    { Action: 'sqs:GetQueueAttributes', Resource: 'arn:aws:sqs:*:*:broken' },
+  );
+  for (const path of ['health', 'queues']) {
+    const text = await get(path);
+    expect(text).toContain('A message group is stuck');
+    expect(text).not.toMatch(/tenant-7|queue dead has/);
+  }
 });

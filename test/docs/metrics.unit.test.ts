@@ -3,6 +3,7 @@ import { join, resolve } from 'node:path';
 import { Pool } from 'pg';
 import { expect, it } from 'vitest';
 import { DatabaseMetrics } from '../../src/admin/metrics/database-metrics.ts';
+import { healthMetrics } from '../../src/admin/metrics/health-metrics.ts';
 import type { Metric } from '../../src/admin/metrics/metric.ts';
 import { QueueMetrics } from '../../src/admin/metrics/queue-metrics.ts';
 import { ServerMetrics } from '../../src/admin/metrics/server-metrics.ts';
@@ -27,7 +28,10 @@ async function collectMetrics(): Promise<Metric[]> {
   const queues = new QueueMetrics(new StatementRunner(pool), 1);
   const topics = { collect: topicMetrics(new StatementRunner(pool), 1) };
   const schedules = { collect: scheduleMetrics(new StatementRunner(pool)) };
-  const all = [server, database, queues, topics, schedules].map((metrics) => metrics.collect());
+  const health = { collect: healthMetrics(new StatementRunner(pool), 1) };
+  const all = [server, database, queues, health, topics, schedules].map((metrics) =>
+    metrics.collect(),
+  );
   return (await Promise.all(all)).flat();
 }
 

@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks';
 import type { ArchiveStatus } from '../../../src/admin/console/shapes.ts';
 import { change } from '../../api.ts';
-import { formatBytes, formatDuration, formatLatency, none, plural } from '../../format.ts';
+import { formatBytes, formatDuration, plural } from '../../format.ts';
 import { useLive } from '../../live.ts';
 import { FormDialog } from '../../parts/dialog.tsx';
 import { Choice } from '../../parts/field.tsx';
@@ -10,6 +10,7 @@ import { Empty, Failure, Loading, NoPeeking } from '../../parts/states.tsx';
 import { mayPeek, useCan } from '../../session.ts';
 import { MessagesTab } from './messages.tsx';
 import type { TabProps } from './tab.ts';
+import { Timings } from './timings.tsx';
 
 const day = 86_400;
 const retentions = [0, 3_600, 6 * 3_600, ...[1, 3, 7, 14, 30, 90, 365].map((days) => days * day)];
@@ -47,7 +48,7 @@ export function ArchiveTab({ queue }: TabProps) {
             </p>
             {edit}
           </div>
-          {archive.sampleSize > 0 && <Timings archive={archive} />}
+          {archive.sampleSize > 0 && <Timings {...archive} />}
           {archive.elsewhere.map(({ database, messageCount }) => (
             <p key={database} class="notice">
               Not shown: {plural(messageCount, 'message')} archived before the queue moved. Query{' '}
@@ -65,24 +66,6 @@ export function ArchiveTab({ queue }: TabProps) {
         />
       )}
     </>
-  );
-}
-
-function Timings({ archive }: { archive: ArchiveStatus }) {
-  const timings = { Waiting: archive.waitingSeconds, Processing: archive.processingSeconds };
-  return (
-    <dl class="figures timings">
-      {Object.entries(timings).flatMap(([label, times]) =>
-        (['p50', 'p95', 'p99'] as const).map((percentile) => (
-          <div key={label + percentile}>
-            <dt>
-              {label} {percentile}
-            </dt>
-            <dd>{times ? formatLatency(times[percentile]) : none}</dd>
-          </div>
-        )),
-      )}
-    </dl>
   );
 }
 

@@ -1,55 +1,25 @@
 import type { Messages, QueueDetails } from '../../../src/admin/console/shapes.ts';
-import { describeOutcomes, isMostlyFailing } from '../../../src/admin/outcomes.ts';
+import type { ProblemName } from '../../../src/admin/problem-names.ts';
 import { ownDeadLetters, queueAddress } from '../../addresses.ts';
 import { withQuery } from '../../api.ts';
-import { formatDuration, plural, times } from '../../format.ts';
+import { formatTime, plural } from '../../format.ts';
 import { useLive } from '../../live.ts';
+import { causeOf } from '../../problems.ts';
 import { deadLetterPermissions, mayPeek, useCan } from '../../session.ts';
 
 /** What somebody who looks after the queue has to know, and where to look next. */
 export function Findings({ queue }: { queue: QueueDetails }) {
-  const { name, stuckGroupId } = queue;
-  const { data } = useLive<Messages>(
-    stuckGroupId === null
-      ? undefined
-      : withQuery(`queues/${encodeURIComponent(name)}/messages`, { group: stuckGroupId, limit: 1 }),
-  );
-  const stuck = data?.messages[0];
-  const isUnread = queue.unattendedSeconds !== null;
-  const canRedrive = useCan(deadLetterPermissions(queue))('ReceiveMessage', 'DeleteMessage');
-  const held = queue.inFlight - queue.retrying;
+  const { name } = queue;
   return (
     <ul class="findings">
-      {isMostlyFailing(queue.lastHourOutcomes) && (
-        <li>
+      {queue.problems.map(({ problem, severity, since, detail }) => (
+        <li key={problem} data-severity={severity}>
           <p>
-            This queue fails more often than it succeeds: {describeOutcomes(queue.lastHourOutcomes)}
-            .
+            {detail} {since !== null && <span class="muted">Since {formatTime(since)}.</span>}
           </p>
+          <NextSteps queue={queue} problem={problem} />
         </li>
-      )}
-      {isUnread && (
-        <li>
-          <p>
-            Nobody receives from this queue. Messages have been ready for{' '}
-            {formatDuration(queue.unattendedSeconds)} without a receive.
-            {held > 0 &&
-              ` Its consumers are busy with ${plural(held, 'message')}, or have stopped.`}
-          </p>
-        </li>
-      )}
-      {stuck && (
-        <li>
-          <p>
-            The group <b>{stuck.messageGroupId}</b> is stuck behind a message that was received{' '}
-            {times(stuck.receiveCount)}.
-          </p>
-          <a href={queueAddress(name, 'messages', { id: stuck.sequenceNumber ?? stuck.messageId })}>
-            Show the message
-          </a>
-          <a href={queueAddress(name, 'groups')}>Show message groups</a>
-        </li>
-      )}
+      ))}
       {queue.retrying > 0 && (
         <li>
           <p>
@@ -63,22 +33,6 @@ export function Findings({ queue }: { queue: QueueDetails }) {
           )}
         </li>
       )}
-      {queue.deadLetterQueue !== null &&
-        queue.deadLettersWaiting !== null &&
-        queue.deadLettersWaiting > 0 && (
-          <li>
-            <p>
-              {plural(queue.deadLettersWaiting, 'message')} could not be handled and{' '}
-              {queue.deadLettersWaiting === 1 ? 'waits' : 'wait'} in <b>{queue.deadLetterQueue}</b>.
-            </p>
-            {mayPeek(deadLetterPermissions(queue)) && (
-              <a href={queueAddress(queue.deadLetterQueue, 'messages', ownDeadLetters(queue))}>
-                Show them
-              </a>
-            )}
-            {canRedrive && <a href={queueAddress(name, 'dead-letters')}>Redrive</a>}
-          </li>
-        )}
       {queue.noisyGroups > 0 && (
         <li>
           <p>
@@ -89,5 +43,50 @@ export function Findings({ queue }: { queue: QueueDetails }) {
         </li>
       )}
     </ul>
+  );
+}
+
+function NextSteps({ queue, problem }: { queue: QueueDetails; problem: ProblemName }) {
+  if (problem === 'stuck_group') {
+    return mayPeek(queue) ? <StuckGroupLinks queue={queue} /> : null;
+  }
+  if (problem === 'dead_letters') {
+    return <DeadLetterLinks queue={queue} />;
+  }
+  const { href, label, isPeeking } = causeOf(queue, problem);
+  return isPeeking && !mayPeek(queue) ? null : <a href={href}>{label}</a>;
+}
+
+function StuckGroupLinks({ queue: { name, stuckGroupId } }: { queue: QueueDetails }) {
+  const { data } = useLive<Messages>(
+    stuckGroupId === null
+      ? undefined
+      : withQuery(`queues/${encodeURIComponent(name)}/messages`, { group: stuckGroupId, limit: 1 }),
+  );
+  const stuck = data?.messages[0];
+  return (
+    <>
+      {stuck && (
+        <a href={queueAddress(name, 'messages', { id: stuck.sequenceNumber ?? stuck.messageId })}>
+          Show the message
+        </a>
+      )}
+      <a href={queueAddress(name, 'groups')}>Show message groups</a>
+    </>
+  );
+}
+
+function DeadLetterLinks({ queue }: { queue: QueueDetails }) {
+  const permissions = deadLetterPermissions(queue);
+  const canRedrive = useCan(permissions)('ReceiveMessage', 'DeleteMessage');
+  return (
+    <>
+      {queue.deadLetterQueue !== null && mayPeek(permissions) && (
+        <a href={queueAddress(queue.deadLetterQueue, 'messages', ownDeadLetters(queue))}>
+          Show them
+        </a>
+      )}
+      {canRedrive && <a href={queueAddress(queue.name, 'dead-letters')}>Redrive</a>}
+    </>
   );
 }

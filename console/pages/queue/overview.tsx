@@ -11,6 +11,7 @@ import { Findings } from './findings.tsx';
 import { RetentionWarning } from './retention-warning.tsx';
 import { Retries } from './retry-reasons.tsx';
 import type { TabProps } from './tab.ts';
+import { Timings } from './timings.tsx';
 
 /** The history has a new point once a minute. */
 const pauseMs = 15_000;
@@ -51,6 +52,7 @@ export function OverviewTab({ queue }: TabProps) {
       {error && <Failure error={error} />}
       <Loading data={data} error={error} />
       {data && <Totals outcomes={data.outcomes} />}
+      {data && data.timings.messageCount > 0 && <Timings {...data.timings} />}
       {data && <Charts points={data.points} />}
     </>
   );
@@ -60,6 +62,7 @@ const outcomeNames = {
   sent: 'sent',
   deleted: 'deleted',
   failed: 'failed attempts',
+  timedOut: 'timeouts',
   deadLettered: 'dead-lettered',
   expired: 'expired',
   discarded: 'discarded',
@@ -133,6 +136,11 @@ function toSeries(points: History['points']) {
         label: 'Failed',
         colour: 'in-flight',
         values: points.map((point) => point.failedPerMinute),
+      },
+      {
+        label: 'Timed out',
+        colour: 'delayed',
+        values: points.map((point) => point.timedOutPerMinute),
       },
       {
         label: 'Dead-lettered',

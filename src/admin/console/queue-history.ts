@@ -1,4 +1,5 @@
 import type { StatementRunner } from '../../postgres/statements/statement.ts';
+import { type Timings, timingColumns } from '../queue-timings.ts';
 import { fillSteps } from './fill-steps.ts';
 import type { QueueStats } from './queue-stats.ts';
 import { readOutcomesOf } from './recent-outcomes.ts';
@@ -12,7 +13,7 @@ const maxPoints = 500;
 /** What `queue_history` has in one step. The counts by state are those of its last row. */
 interface Step
   extends Record<
-    'added' | 'removed' | 'deleted' | 'failed' | 'deadLettered' | 'expired',
+    'added' | 'removed' | 'deleted' | 'failed' | 'timedOut' | 'deadLettered' | 'expired',
     number | null
   > {
   step: number;
@@ -90,7 +91,14 @@ export async function readHistory(
     oldestVisibleSeconds,
     ...ratesOf(latest, latest !== undefined && latest.step < lastMinute, 1),
   });
-  return { points, outcomes: await readOutcomesOf(statements, queue, hours * 60) };
+  const [timings] = await statements.run<Timings>(
+    `select ${timingColumns} from trunkline._queue_timings($1, $2, now() - make_interval(hours => $3), null)`,
+    [accountId, name, hours],
+  );
+  if (timings === undefined) {
+    throw new Error('The database did not return the timings.');
+  }
+  return { points, outcomes: await readOutcomesOf(statements, queue, hours * 60), timings };
 }
 
 /** @param isQuiet whether nothing was sampled in the period, so that the step is an earlier one */
@@ -103,6 +111,7 @@ function ratesOf(step: Step | undefined, isQuiet: boolean, minutes: number): Rat
     outPerMinute: rate(step?.removed),
     deletedPerMinute: outcome(step?.deleted),
     failedPerMinute: outcome(step?.failed),
+    timedOutPerMinute: outcome(step?.timedOut),
     deadLetteredPerMinute: outcome(step?.deadLettered),
     expiredPerMinute: outcome(step?.expired),
   };
@@ -128,6 +137,7 @@ async function readSteps(
         sum(removed)::double precision as removed,
         sum(deleted)::double precision as deleted,
         sum(failed)::double precision as failed,
+        sum(timed_out)::double precision as "timedOut",
         sum(dead_lettered)::double precision as "deadLettered",
         sum(expired)::double precision as expired
       from trunkline.queue_history

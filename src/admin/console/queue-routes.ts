@@ -2,6 +2,7 @@ import Type from 'typebox';
 import type { Access } from '../../access/access.ts';
 import { queueArn, queueUrl } from '../../sqs/queue-address.ts';
 import { failureRate, type Outcomes } from '../outcomes.ts';
+import { discreetDetail } from '../queue-problems.ts';
 import { allowedOnQueue } from './allowed-actions.ts';
 import { type ConsoleApp, type ConsoleRouteOptions, isAllowed, withQueue } from './console-app.ts';
 import type { ConsoleDatabase } from './console-database.ts';
@@ -31,6 +32,7 @@ import {
 import { keepAllowed } from './visibility.ts';
 
 const maxListed = 1_000;
+const maxUrgent = 5;
 const maxHours = 90 * 24;
 
 export const queuePath = Type.Object({ name: Type.String() });
@@ -80,23 +82,30 @@ export function addQueueRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): voi
         ]),
       );
       const matching = [...sources.keys()].filter(selections[show]);
-      const page = sortQueues(matching, sort, reversed)
-        .slice(offset, offset + limit)
-        .flatMap((summary) => sources.get(summary) ?? []);
-      const shares = allShares ?? (await findShares(opened, access, page));
-      const outcomes = allOutcomes ?? (await opened.readLastHourOutcomes(page));
-      const lastHours = await opened.readLastHours(page);
+      const take = (summaries: QueueSummary[], from: number, count: number): QueueStats[] =>
+        summaries.slice(from, from + count).flatMap((summary) => sources.get(summary) ?? []);
+      const page = take(sortQueues(matching, sort, reversed), offset, limit);
+      const urgent = take(
+        sortQueues(matching.filter(selections.problems), 'problems', false),
+        0,
+        maxUrgent,
+      );
+      const shown = [...new Set([...page, ...urgent])];
+      const shares = allShares ?? (await findShares(opened, access, shown));
+      const outcomes = allOutcomes ?? (await opened.readLastHourOutcomes(shown));
+      const lastHours = await opened.readLastHours(shown);
+      const complete = (queue: QueueStats): QueueSummary =>
+        summarize(
+          queue,
+          shares.get(queue.name),
+          access,
+          url,
+          outcomes.get(queue),
+          lastHours.get(queue),
+        );
       return {
-        queues: page.map((queue) =>
-          summarize(
-            queue,
-            shares.get(queue.name),
-            access,
-            url,
-            outcomes.get(queue),
-            lastHours.get(queue),
-          ),
-        ),
+        queues: page.map(complete),
+        mostUrgent: urgent.map(complete),
         hasMore: matching.length > offset + limit,
         totals: sumQueues(matching),
         endpoint: url,
@@ -241,12 +250,27 @@ async function findShares(
   access: Access,
   queues: readonly QueueStats[],
 ): Promise<Map<string, DeadLetterShare>> {
-  const permitted = await keepAllowed(
-    queues,
-    ({ deadLetterQueue }) =>
-      deadLetterQueue !== undefined && isAllowed(access, 'GetQueueAttributes', deadLetterQueue),
-  );
+  const permitted = await keepAllowed(queues, (queue) => mayViewDeadLetters(access, queue));
   return await deadLetterShares.of(access.accountId, permitted);
+}
+
+function mayViewDeadLetters(access: Access, { deadLetterQueue }: QueueStats): boolean {
+  return deadLetterQueue !== undefined && isAllowed(access, 'GetQueueAttributes', deadLetterQueue);
+}
+
+function showProblems(queue: QueueStats, access: Access): QueueSummary['problems'] {
+  return queue.problems.map((one) => {
+    const mayRead =
+      one.problem === 'dead_letters'
+        ? mayViewDeadLetters(access, queue)
+        : isAllowed(access, 'ReceiveMessage', queue);
+    return {
+      problem: one.problem,
+      severity: one.severity,
+      since: one.since?.toISOString() ?? null,
+      detail: mayRead ? one.detail : discreetDetail(one),
+    };
+  });
 }
 
 /** Names each member, since a copy of the rest would take ten times as long for a thousand queues. */
@@ -268,6 +292,8 @@ function summarize(
     retrying: queue.retrying,
     delayed: queue.delayed,
     oldestVisibleSeconds: queue.oldestVisibleSeconds,
+    oldestMessageSeconds: queue.oldestMessageSeconds,
+    problems: showProblems(queue, access),
     inPerMinute: queue.inPerMinute,
     outPerMinute: queue.outPerMinute,
     lastHourOutcomes: outcomes,

@@ -1,9 +1,11 @@
+import { problemNames } from '../problem-names.ts';
 import type { QueueList, QueueSummary } from './shapes.ts';
 
-/** How the list of queues is filtered and sorted. Shared with the console's pages, so it imports only types. */
+/** How the list of queues is filtered and sorted. Shared with the console's pages, so it imports no server code. */
 
 export const selections = {
   all: () => true,
+  problems: (queue) => queue.problems.length > 0,
   messages: (queue) => countMessages(queue) > 0,
   retrying: (queue) => queue.retrying > 0,
   'dead-letters': (queue) => (queue.deadLettersWaiting ?? 0) > 0,
@@ -20,6 +22,9 @@ export const sortValues = {
   'in-flight': (queue) => queue.inFlight,
   delayed: (queue) => queue.delayed,
   oldest: (queue) => queue.oldestVisibleSeconds,
+  age: (queue) => queue.oldestMessageSeconds,
+  problems: ({ problems: [first] }) =>
+    first ? problemNames.length - problemNames.indexOf(first.problem) : null,
   in: (queue) => queue.inPerMinute,
   out: (queue) => queue.outPerMinute,
   failures: (queue) => queue.failureRate,
@@ -64,6 +69,7 @@ export function sumQueues(queues: readonly QueueSummary[]): QueueList['totals'] 
     queues.reduce((total, queue) => total + (queue[figure] ?? 0), 0);
   return {
     queues: queues.length,
+    queuesWithProblems: queues.filter(selections.problems).length,
     visible: sum('visible'),
     inFlight: sum('inFlight'),
     inPerMinute: sum('inPerMinute'),

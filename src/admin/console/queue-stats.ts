@@ -4,6 +4,7 @@ import type { StatementRunner } from '../../postgres/statements/statement.ts';
 import { queueDoesNotExist } from '../../sqs/errors.ts';
 import type { QueueAddress } from '../../sqs/queue-address.ts';
 import type { Outcomes } from '../outcomes.ts';
+import { type QueueProblem, readProblems } from '../queue-problems.ts';
 import { fillSteps } from './fill-steps.ts';
 import { readOutcomes } from './recent-outcomes.ts';
 
@@ -17,6 +18,8 @@ export interface QueueStats extends Resource {
   retrying: number;
   delayed: number;
   oldestVisibleSeconds: number | null;
+  oldestMessageSeconds: number | null;
+  problems: QueueProblem[];
   inPerMinute: number | null;
   outPerMinute: number | null;
   deadLetterQueue: Resource | undefined;
@@ -32,7 +35,8 @@ export interface QueueStats extends Resource {
   limitedBy: 'max_in_flight' | 'max_per_second' | 'max_in_flight_per_group' | null;
 }
 
-interface Row extends Omit<QueueStats, 'database' | 'accountId' | 'policy' | 'deadLetterQueue'> {
+interface Row
+  extends Omit<QueueStats, 'database' | 'accountId' | 'policy' | 'deadLetterQueue' | 'problems'> {
   queuePolicy: string | null;
   deadLetterName: string | null;
   deadLetterPolicy: string | null;
@@ -52,6 +56,9 @@ const outcomesForMsPerQueue = 60;
 /** Keeps each statement far below the statement timeout. */
 const outcomesPerStatement = 1_000;
 
+/** Reading an account's problems may take a twentieth of the time, so with many queues they are reused for longer. */
+const problemsReuseFactor = 20;
+
 /** The figures of the queues in a database. */
 export class QueueStatsReader {
   readonly #statements: StatementRunner;
@@ -66,6 +73,17 @@ export class QueueStatsReader {
   });
   readonly #lastHours = new LRUCache<string, number[]>({ max: 10_000, ttl: lastHourForMs });
   readonly #outcomes = new LRUCache<string, Outcomes>({ max: 50_000, ttl: sharedForMs });
+  readonly #problems = new LRUCache<string, QueueProblem[]>({
+    max: 100,
+    ttl: sharedForMs,
+    fetchMethod: async (accountId, _stale, { options }) => {
+      const startedAtMs = performance.now();
+      const problems = await readProblems(this.#statements.typed, { accountId });
+      const tookMs = performance.now() - startedAtMs;
+      options.ttl = Math.min(Math.ceil(tookMs) * problemsReuseFactor, lastHourForMs);
+      return problems;
+    },
+  });
 
   constructor(statements: StatementRunner, database: string | null) {
     this.#statements = statements;
@@ -155,6 +173,10 @@ export class QueueStatsReader {
           as retrying,
         delayed::double precision,
         oldest_visible_seconds as "oldestVisibleSeconds",
+        case
+          when visible + in_flight > 0
+            then date_part('epoch', trunkline._report_oldest_message_age(own.id, clock_timestamp()))
+        end as "oldestMessageSeconds",
         in_per_minute as "inPerMinute",
         out_per_minute as "outPerMinute",
         dead_letter_queue_name as "deadLetterName",
@@ -175,10 +197,18 @@ export class QueueStatsReader {
       ) as own`,
       [accountId, search, name],
     );
+    const found = await (name === null
+      ? this.#problems.fetch(accountId)
+      : readProblems(this.#statements.typed, { accountId, name }));
+    const problems = new Map<string, QueueProblem[]>();
+    for (const problem of found ?? []) {
+      problems.set(problem.name, [...(problems.get(problem.name) ?? []), problem]);
+    }
     return rows.map((row) =>
       Object.assign(row, {
         database: this.#database,
         accountId,
+        problems: problems.get(row.name) ?? [],
         policy: row.queuePolicy ?? undefined,
         deadLetterQueue:
           row.deadLetterName === null

@@ -6,6 +6,7 @@ export const noOutcomes: Outcomes = {
   sent: 0,
   deleted: 0,
   failed: 0,
+  timedOut: 0,
   deadLettered: 0,
   expired: 0,
   discarded: 0,
@@ -24,6 +25,8 @@ export async function readOutcomes(
       sent::double precision,
       deleted::double precision,
       failed::double precision,
+      trunkline._recent_timeouts(found.queue, statement_timestamp() - make_interval(mins => $3))::double precision
+        as "timedOut",
       dead_lettered::double precision as "deadLettered",
       expired::double precision,
       discarded::double precision

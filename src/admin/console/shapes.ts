@@ -1,5 +1,6 @@
 import Type, { type Static, type TSchema } from 'typebox';
 import { backlogStates, filterStates, outcomes } from '../../client/message-states.ts';
+import { problemNames } from '../problem-names.ts';
 
 /**
  * What the console's API under `/console/api` accepts and returns. The server checks requests by these shapes and
@@ -28,22 +29,31 @@ export const session = Type.Object({
 
 export const signIn = Type.Object({ accessKeyId: Type.String(), secretAccessKey: Type.String() });
 
-/** As in `queue_history`. `failed` counts attempts, and the others count messages. */
+/** As in `queue_history`. `failed` and `timedOut` count deliveries, and the others count messages. */
 const outcomeCounts = Type.Object({
   sent: count,
   deleted: count,
   failed: count,
+  timedOut: count,
   deadLettered: count,
   expired: count,
   discarded: count,
 });
 
-/** A line in the table of queues. */
 /** The limit that holds back visible messages. */
 const limitedBy = nullable(
   Type.Enum(['max_in_flight', 'max_per_second', 'max_in_flight_per_group']),
 );
 
+/** A row of `queue_problems`. */
+const queueProblem = Type.Object({
+  problem: Type.Enum([...problemNames]),
+  severity: Type.Enum(['notice', 'problem']),
+  since: nullable(time),
+  detail: Type.String(),
+});
+
+/** A line in the table of queues. */
 export const queueSummary = Type.Object({
   name: Type.String(),
   url: Type.String(),
@@ -57,11 +67,15 @@ export const queueSummary = Type.Object({
   delayed: count,
   /** Null when no message is visible. */
   oldestVisibleSeconds: nullable(seconds),
+  /** Of the oldest message that is not delayed. A redelivery does not reset it. */
+  oldestMessageSeconds: nullable(seconds),
+  /** The most urgent first. */
+  problems: Type.Array(queueProblem),
   /** Messages per minute; null while they are not known yet. */
   inPerMinute: nullable(Type.Number()),
   outPerMinute: nullable(Type.Number()),
   lastHourOutcomes: outcomeCounts,
-  /** The share of failures in `lastHourOutcomes`, from 0 to 1. Null if nothing failed or was deleted. */
+  /** The share of deliveries in `lastHourOutcomes` that failed or timed out, from 0 to 1. Null without any. */
   failureRate: nullable(Type.Number()),
   /** How long messages have been ready without any receive. Null if that is brief or intended. */
   unattendedSeconds: nullable(Type.Number()),
@@ -91,11 +105,14 @@ export const queueList = Type.Object({
   /** The address of the SQS API. */
   endpoint: Type.String(),
   queues: Type.Array(queueSummary),
+  /** The five matching queues with the most urgent problems, on whichever page they are. */
+  mostUrgent: Type.Array(queueSummary),
   /** Whether there is another page. */
   hasMore: Type.Boolean(),
   /** Of the matching queues on all pages. */
   totals: Type.Object({
     queues: count,
+    queuesWithProblems: count,
     visible: count,
     inFlight: count,
     inPerMinute: Type.Number(),
@@ -127,6 +144,10 @@ export const queueDetails = Type.Object({
   deadLetterQueueAllowedActions: nullable(Type.Array(Type.String())),
 });
 
+const percentiles = nullable(
+  Type.Object({ p50: Type.Number(), p95: Type.Number(), p99: Type.Number() }),
+);
+
 /** The figures of one queue over time, the earliest first. */
 export const history = Type.Object({
   points: Type.Array(
@@ -145,10 +166,18 @@ export const history = Type.Object({
       failedPerMinute: nullable(Type.Number()),
       deadLetteredPerMinute: nullable(Type.Number()),
       expiredPerMinute: nullable(Type.Number()),
+      /** Null before version 0.12.0. */
+      timedOutPerMinute: nullable(Type.Number()),
     }),
   ),
   /** The totals of the whole period. */
   outcomes: outcomeCounts,
+  /** Of the messages deleted in the whole period, as in `queue_timings`. */
+  timings: Type.Object({
+    messageCount: count,
+    waitingSeconds: percentiles,
+    processingSeconds: percentiles,
+  }),
 });
 
 /** A message group: of a FIFO queue in the order of `blocked longest first`, of a standard queue only noisy ones. */
@@ -183,10 +212,6 @@ export const groupBacklog = Type.Object({
     }),
   ),
 });
-
-const percentiles = nullable(
-  Type.Object({ p50: Type.Number(), p95: Type.Number(), p99: Type.Number() }),
-);
 
 export const archiveStatus = Type.Object({
   /** Zero if the archive is off. */

@@ -3,7 +3,6 @@ import { checkSubscriptions } from '../topics/doctor.ts';
 import { checkDeadLetterRetention } from './dead-letters.ts';
 import type { Check, CheckedDatabase, Finding } from './finding.ts';
 import { checkLogicalReplication } from './logical-replication.ts';
-import { checkMaintenance } from './maintenance.ts';
 import { checkPolicies } from './policies.ts';
 import {
   checkAutovacuum,
@@ -12,7 +11,7 @@ import {
   checkDurability,
   checkServer,
 } from './postgres.ts';
-import { checkConsumers } from './queues.ts';
+import { checkQueues } from './queues.ts';
 import { checkReplicas, checkReplicationSlots } from './replication.ts';
 import { checkAccessKeys, checkRoles, checkSchema } from './schema.ts';
 import { checkStoredSettings } from './settings.ts';
@@ -48,13 +47,12 @@ const serverChecks: readonly Check[] = [
 const schemaChecks: readonly Check[] = [
   checkDeadRows,
   checkEmptySpace,
-  checkMaintenance,
+  checkQueues,
   checkStoredSettings,
   checkRoles,
   checkAccessKeys,
   checkPolicies,
   checkDeadLetterRetention,
-  checkConsumers,
   checkSubscriptions,
   checkSchedules,
 ];

@@ -17,7 +17,11 @@ interface Status {
   wasFoldedRecently: SqlBool;
 }
 
-export async function checkMaintenance({ pool, viewer }: CheckedDatabase): Promise<Finding[]> {
+/** @param overdueLevel the severity of `maintenance_overdue`, if any queue has that problem */
+export async function checkMaintenance(
+  { pool, viewer }: CheckedDatabase,
+  overdueLevel?: Finding['level'],
+): Promise<Finding[]> {
   if ((await readLogicalReplication(pool)).isReplica) {
     const text = 'It runs on the publisher, and must not run on this logical replica.';
     return [{ level: 'ok', about: 'maintenance', text }];
@@ -53,11 +57,14 @@ export async function checkMaintenance({ pool, viewer }: CheckedDatabase): Promi
     // The task comes first. The error after it can name any queue.
     const recentError =
       viewer && status.recentError?.replace(/:.*/s, '. Run `trunkline doctor` to see the error.');
-    return { about: 'maintenance', ...assess(recentError ? { ...status, recentError } : status) };
+    return {
+      about: 'maintenance',
+      ...assess(recentError ? { ...status, recentError } : status, overdueLevel),
+    };
   });
 }
 
-function assess(status: Status): Omit<Finding, 'about'> {
+function assess(status: Status, overdueLevel: Finding['level'] = 'notice'): Omit<Finding, 'about'> {
   const { ageSeconds, runBy, isOverdue, recentError, deltas, hasMessages } = status;
   const lastRun =
     ageSeconds === null
@@ -76,7 +83,7 @@ function assess(status: Status): Omit<Finding, 'about'> {
     return { level: 'ok', text: `${lastRun} There are no messages to maintain.` };
   }
   return {
-    level: deltas >= manyDeltas ? 'problem' : 'notice',
+    level: deltas >= manyDeltas ? 'problem' : overdueLevel,
     text: `${lastRun} Without it, expired messages are never removed and calls slow down. Run a server or a database Consumer, or schedule this every minute: call trunkline.run_maintenance();`,
   };
 }

@@ -1,91 +1,77 @@
-import { type NotNull, sql } from 'kysely';
-import type { Pool } from 'pg';
 import { typedDatabase } from '../../postgres/statements/typed-database.ts';
-import type { QueueAddress } from '../../sqs/queue-address.ts';
-import { duration } from '../duration.ts';
-import type { Outcomes } from '../outcomes.ts';
-import { describeOutcomes, isMostlyFailing } from '../outcomes.ts';
-import { lastHourOutcomes } from '../queue-health.ts';
+import type { ProblemName } from '../problem-names.ts';
+import { discreetDetail, type QueueProblem, readProblems } from '../queue-problems.ts';
 import { listNames, maySee } from '../viewer.ts';
 import type { CheckedDatabase, Finding } from './finding.ts';
+import { checkMaintenance } from './maintenance.ts';
 
 const maxNamed = 10;
 
-/** Keeps each statement far below the statement timeout. */
-const queuesPerRead = 1_000;
-
-/** The console repeats the checks every few seconds. With this, it reads 10,000 queues once in five minutes. */
-const reuseMsPerQueue = 30;
-
-/** Fewer queues than this are cheap enough to read every time. */
-const minQueuesForReuse = 200;
-
-interface Queue extends QueueAddress {
-  unattendedSeconds: number | null;
-  lastHour: Outcomes;
+interface Wording {
+  about: string;
+  heading: string;
+  advice: string;
 }
 
-const readings = new WeakMap<Pool, Promise<Queue[]>>();
+const wordings: Record<Exclude<ProblemName, 'maintenance_overdue'>, Wording> = {
+  failing: {
+    about: 'consumers',
+    heading: 'These queues fail more often than they succeed',
+    advice:
+      '`trunkline peek --by-reason` counts the recorded errors. After timeouts, read the logs of the consumers, and check that the visibility timeout is long enough.',
+  },
+  unattended: {
+    about: 'consumers',
+    heading: 'Nobody receives from these queues',
+    advice: 'Start their consumers, or add some if all are busy.',
+  },
+  stuck_group: {
+    about: 'consumers',
+    heading: 'These queues have a stuck message group',
+    advice:
+      '`trunkline peek --group` shows its first message. Fix the cause, or move that message away.',
+  },
+  behind: {
+    about: 'consumers',
+    heading: 'These queues are behind',
+    advice: 'Add consumers, or make them faster.',
+  },
+  expiring: {
+    about: 'messages',
+    heading: 'Messages expire in these queues',
+    advice: 'Handle them sooner, or raise the MessageRetentionPeriod.',
+  },
+  dead_letters: {
+    about: 'messages',
+    heading: 'These queues have dead letters',
+    advice: 'Fix the cause, then run `trunkline redrive` on the dead-letter queue.',
+  },
+  paused: {
+    about: 'messages',
+    heading: 'Messages wait in these paused queues',
+    advice: 'Run `trunkline resume` before they expire.',
+  },
+  limited: {
+    about: 'messages',
+    heading: 'Limits hold back messages in these queues',
+    advice: 'More consumers will not help. `trunkline limits` changes a limit.',
+  },
+};
 
-async function readQueues(pool: Pool): Promise<Queue[]> {
-  const queues: Queue[] = [];
-  for (;;) {
-    const { accountId = '', name = '' } = queues.at(-1) ?? {};
-    const page = await typedDatabase(pool)
-      .selectFrom('trunkline.queue_backlog')
-      .select([
-        'account_id as accountId',
-        'queue_name as name',
-        sql<number | null>`extract(epoch from unattended_for)::float8`.as('unattendedSeconds'),
-        lastHourOutcomes.as('lastHour'),
-      ])
-      .where(sql<boolean>`(account_id, queue_name) > (${accountId}, ${name})`)
-      .orderBy('account_id')
-      .orderBy('queue_name')
-      .limit(queuesPerRead)
-      .$narrowType<{ accountId: NotNull; name: NotNull }>()
-      .execute();
-    queues.push(...page);
-    if (page.length < queuesPerRead) {
-      return queues;
-    }
-  }
-}
-
-/** All viewers of a database share one reading, because it takes time in proportion to the number of queues. */
-function recentQueues(pool: Pool): Promise<Queue[]> {
-  let reading = readings.get(pool);
-  if (reading === undefined) {
-    reading = readQueues(pool);
-    readings.set(pool, reading);
-    const forget = () => readings.delete(pool);
-    reading.then(({ length }) => {
-      if (length < minQueuesForReuse) {
-        forget();
-      } else {
-        setTimeout(forget, length * reuseMsPerQueue).unref();
-      }
-    }, forget);
-  }
-  return reading;
-}
-
-/** These are notices, because a consumer may run only now and then, and the database itself is in order. */
-export async function checkConsumers({ pool, viewer }: CheckedDatabase): Promise<Finding[]> {
-  const queues = await recentQueues(pool);
-  const list = (found: Queue[], describe: (queue: Queue) => string): string => {
-    const shown = found.filter((queue) => maySee(viewer, 'queue', queue)).slice(0, maxNamed);
-    return listNames(
-      shown.map((queue) => `${queue.name} (${describe(queue)})`),
-      found.length,
-    );
-  };
-  const unattended = queues.filter(({ unattendedSeconds }) => unattendedSeconds !== null);
-  const failing = queues.filter(({ lastHour }) => isMostlyFailing(lastHour));
-  return [
-    unattended.length > 0 &&
-      `Nobody receives from these queues: ${list(unattended, (queue) => `for ${duration(queue.unattendedSeconds)}`)}. Messages are ready. Start their consumers, or add some if all are busy.`,
-    failing.length > 0 &&
-      `These queues fail more often than they succeed: ${list(failing, (queue) => describeOutcomes(queue.lastHour))}. \`trunkline peek\` shows the errors of retrying messages and dead letters.`,
-  ].flatMap((text) => (text ? [{ level: 'notice', about: 'consumers', text }] : []));
+/** Reports `queue_problems`, with one finding per kind of problem. */
+export async function checkQueues(database: CheckedDatabase): Promise<Finding[]> {
+  const { pool, viewer } = database;
+  const problems = await readProblems(typedDatabase(pool));
+  const describe = (one: QueueProblem): string =>
+    `${one.name} (${(viewer ? discreetDetail(one) : one.detail).replace(/\.$/, '')})`;
+  const findings = Object.entries(wordings).flatMap(
+    ([name, { about, heading, advice }]): Finding[] => {
+      const found = problems.filter(({ problem }) => problem === name);
+      const shown = found.filter((one) => maySee(viewer, 'queue', one)).slice(0, maxNamed);
+      const text = `${heading}: ${listNames(shown.map(describe), found.length)}. ${advice}`;
+      return found[0] ? [{ level: found[0].severity, about, text }] : [];
+    },
+  );
+  const overdue = problems.find(({ problem }) => problem === 'maintenance_overdue');
+  return [...(await checkMaintenance(database, overdue?.severity)), ...findings];
 }

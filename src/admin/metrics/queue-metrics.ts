@@ -20,12 +20,14 @@ interface QueueStats {
   sent: number;
   deleted: number;
   failed: number;
+  timed_out: number;
   dead_lettered: number;
   discarded: number;
   expired: number;
   moved_in: number;
   moved_out: number;
   oldest_visible_seconds: number;
+  oldest_message_seconds: number;
 }
 
 /** A row for each queue, and one without a queue when there is none. */
@@ -172,6 +174,11 @@ export class QueueMetrics {
     'For how long the message that is visible longest has been visible; 0 when none is.',
     queueLabels,
   );
+  readonly #oldestMessageAge = this.#gauge(
+    'trunkline_queue_oldest_message_age_seconds',
+    'The age of the oldest message that is not delayed, whether it is visible or in flight; 0 when there is none.',
+    queueLabels,
+  );
   readonly #deadLetterInfo = this.#gauge(
     'trunkline_queue_dead_letter_info',
     'Has the value 1 for a queue that is the target of a redrive policy.',
@@ -203,6 +210,11 @@ export class QueueMetrics {
     'Attempts that consumers reported as failed.',
     queueLabels,
   );
+  readonly #timedOut = this.#counter(
+    'timed_out',
+    'Deliveries that ended without a delete, a failure or a release.',
+    queueLabels,
+  );
   readonly #deadLettered = this.#counter(
     'dead_lettered',
     'Messages that a queue moved to its dead-letter queue.',
@@ -229,7 +241,8 @@ export class QueueMetrics {
         `select account_id, queue_name, visible::double precision, in_flight::double precision,
             delayed::double precision, sent::double precision, deleted::double precision, expired::double precision,
             failed::double precision, dead_lettered::double precision, discarded::double precision,
-            moved_in::double precision, moved_out::double precision,
+            moved_in::double precision, moved_out::double precision, timed_out::double precision,
+            coalesce(extract(epoch from oldest_message_age), 0)::double precision as oldest_message_seconds,
             coalesce(extract(epoch from oldest_visible_age), 0)::double precision as oldest_visible_seconds,
             case
               when in_flight > 0 then least(trunkline._sampled_retrying(account_id, queue_name), in_flight) else 0
@@ -312,9 +325,11 @@ export class QueueMetrics {
     }
     this.#retrying.set(labels, row.retrying);
     this.#oldestVisibleAge.set(labels, row.oldest_visible_seconds);
+    this.#oldestMessageAge.set(labels, row.oldest_message_seconds);
     this.#sent.inc(labels, row.sent);
     this.#deleted.inc(labels, row.deleted);
     this.#failed.inc(labels, row.failed);
+    this.#timedOut.inc(labels, row.timed_out);
     this.#deadLettered.inc(labels, row.dead_lettered);
     this.#discarded.inc(labels, row.discarded);
     this.#expired.inc(labels, row.expired);

@@ -13,12 +13,12 @@ const browser = useBrowser();
 it.runIf(hasBrowser)('marks a queue that dead-letters every message', async () => {
   await createQueue(pool, 'failed');
   await createQueue(pool, 'broken', {
-    RedrivePolicy: { deadLetterTargetArn: 'failed', maxReceiveCount: 5 },
+    RedrivePolicy: { deadLetterTargetArn: 'failed', maxReceiveCount: 1 },
   });
   await createQueue(pool, 'flaky');
   await pool.query(`
     select trunkline.send_message(name, 'a') from unnest(array['broken', 'flaky']) as name, generate_series(1, 3);
-    select trunkline.dead_letter_message('broken', receipt_handle, 'Bad') from trunkline.receive_message('broken', 3);
+    select trunkline.fail_message('broken', receipt_handle, 'Bad') from trunkline.receive_message('broken', 3);
     select trunkline.fail_message('flaky', receipt_handle, 'Timeout', 0) from trunkline.receive_message('flaky');
     select trunkline.delete_message('flaky', receipt_handle) from trunkline.receive_message('flaky', 3);
     select trunkline.purge_queue('failed');
@@ -30,7 +30,7 @@ it.runIf(hasBrowser)('marks a queue that dead-letters every message', async () =
     expect.stringMatching(/^flakyStandard.*25%/),
   ]);
   await page.getByRole('link', { name: 'broken' }).click();
-  await page.getByText('3 dead-lettered and 0 deleted in the last hour').waitFor();
+  await page.getByText('3 of the last 3 deliveries failed').waitFor();
   await page.getByRole('img', { name: /^Outcomes.*Dead-lettered: 0 now, at most 3\./ }).waitFor();
   await expectNoBarriers(page);
 });
@@ -42,8 +42,8 @@ it('plots an age as it was sampled, and ends with the rates of the latest minute
     update trunkline.messages set visible_at = date_trunc('minute', now()) - interval '5 minutes' where body = 'a'`);
   await foldAllCountDeltas(pool);
   await pool.query(`
-    select trunkline._sample_statistics(p_now => visible_at + interval '1.5 seconds')
-    from trunkline.queue_messages where queue_name = 'recent';
+    select trunkline._sample_statistics();
+    update trunkline.queue_statistics set sampled_at = visible_from + interval '1.5 seconds' where queue_name = 'recent';
     select trunkline.send_message('recent', 'b') from generate_series(1, 9);
     select trunkline.fail_message('recent', receipt_handle, 'Down', 600) from trunkline.receive_message('recent', 10);
     select trunkline._sample_statistics()`);

@@ -164,10 +164,10 @@ describe.skipIf(!hasBrowser)('The console in a browser', () => {
       await page.getByRole('button', { name: 'Sign in' }).click();
     };
     await signIn(rootKey);
-    await page.getByText('Oldest visible').waitFor();
+    await page.getByText('Oldest message').waitFor();
     await page.getByRole('button', { name: 'Sign out' }).click();
     await signIn(guest);
     await page.getByText('payroll cannot be shown').waitFor();
-    expect(await page.getByText('Oldest visible').count()).toBe(0);
+    expect(await page.getByText('Oldest message').count()).toBe(0);
   });
 });

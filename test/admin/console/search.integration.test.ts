@@ -84,7 +84,9 @@ it('downloads the matches of a search with their errors, in a form that can be i
     { MessageBody: '{"order": 17}', Errors: [{ error: '<b>No order</b> 17' }] },
     { MessageBody: '{"order": 100123}', Errors: [{ error: '<b>No order</b> 100123' }] },
   ]);
-  expect(messagesIn({ value: lines, firstLine: 1 }, false)).toHaveLength(2);
+  expect(
+    messagesIn({ value: lines, firstLine: 1, lastLine: 2, length: body.length }, false),
+  ).toHaveLength(2);
   expect((await call(`${path}?text=100123`)).body).not.toContain('Errors');
   expect((await call(`${path}?state=in_flight`)).body).toBe('');
   for (const query of ['since=never', 'state=archived']) {

@@ -31,7 +31,7 @@ describe.skipIf(!hasBrowser)('The console in a browser', () => {
 
     await page.goto(`${url}billing`);
     await page.getByText('shorter retention than this queue: 1 h instead of 4 d').waitFor();
-    await page.getByText('2 messages could not be handled').waitFor();
+    await page.getByText('has 2 messages from this queue').waitFor();
     await page.getByRole('link', { name: 'Show them' }).click();
     await page.getByText('Searched 3 messages, found 2.').waitFor();
 
