@@ -61,7 +61,7 @@ describe('The package', () => {
     expect(output).toContain('function');
     expect(exitCode).toBe(0);
     const packages = packagesIn(output);
-    expect(packages).toContain('node-pg-migrate');
+    expect(packages).toContain('pg');
     expect(packages).not.toContain('fastify');
     expect(packages).not.toContain('fast-xml-parser');
   });
