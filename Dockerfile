@@ -12,12 +12,10 @@ WORKDIR /app
 COPY package.json package-lock.json ./
 # Compilers are optional dependencies of their packages, one for each platform.
 RUN npm ci --ignore-scripts
-COPY tsconfig.json tsconfig.build.json vite.config.ts ./
+COPY tsconfig.json vite.config.ts ./
 COPY src src
 COPY console console
-RUN npx tsc --project tsconfig.build.json --declaration false --sourceMap false --incremental false \
-  && npx vite build console \
-  && npx vite build
+RUN npx vite build console && npx vite build
 
 FROM node:24-slim AS server
 LABEL org.opencontainers.image.title="Trunkline" \

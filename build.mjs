@@ -1,54 +1,120 @@
 /**
- * Compiles the package: dist/ with the pages of the console and the SQL script, and library/dist/ for CommonJS. Further
- * projects, such as bench, are arguments.
+ * Builds both packages: dist/ with the pages of the console and the SQL script, and library/dist/ and
+ * library/migrations/. It does nothing if no source has changed.
  *
  * npm runs `build.mjs prepare` after an install in a clone, and so for a dependency from git. It does nothing where the
  * compiler is not installed, as with `npm ci --omit=dev`.
  */
-import { execFileSync } from 'node:child_process';
-import { existsSync, openSync, readdirSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
+import { execFile } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import * as fs from 'node:fs';
+import { dirname, join } from 'node:path';
+import { promisify } from 'node:util';
 
-/** Where the compiler writes, and the folder of what it compiles. */
-const outputs = { dist: 'src', 'library/dist': 'src', 'bench/dist': '.' };
+const outputs = ['dist', 'library/dist', 'library/migrations'];
+const stampFile = 'dist/.sources';
+const emitted = 'dist/.declarations';
 
-/** The compiler leaves what it made of a source that is gone. */
-function removeLeftovers() {
-  for (const [output, sources] of Object.entries(outputs)) {
-    const files = existsSync(output) ? readdirSync(output, { recursive: true }) : [];
-    for (const file of files) {
-      const [, name] = /^(.+?)(?:\.d\.ts|\.js(?:\.map)?)$/.exec(file) ?? [];
-      if (
-        name !== undefined &&
-        !file.startsWith('pages') &&
-        !existsSync(join(sources, `${name}.ts`))
-      ) {
-        rmSync(join(output, file));
-      }
+function filesIn(directory) {
+  return fs
+    .readdirSync(directory, { recursive: true })
+    .map((name) => join(directory, name))
+    .filter((path) => fs.statSync(path).isFile());
+}
+
+function write(path, content) {
+  fs.mkdirSync(dirname(path), { recursive: true });
+  fs.writeFileSync(path, content);
+}
+
+async function node(...words) {
+  const options = { maxBuffer: Infinity };
+  return (await promisify(execFile)(process.execPath, words, options)).stdout;
+}
+
+function hashSources() {
+  const settings = fs.readdirSync('.').filter((name) => /\.(json|mjs|ts)$/.test(name));
+  const installed = ['node_modules/.package-lock.json'].filter(fs.existsSync);
+  const sources = ['src', 'console', 'migrations'].flatMap(filesIn);
+  const hash = createHash('sha256');
+  for (const path of [...settings, ...installed, ...sources].sort()) {
+    hash.update(path).update(fs.readFileSync(path));
+  }
+  return hash.digest('hex');
+}
+
+/**
+ * Makes the classes of one package assignable to those of the other. TypeScript compares private and protected members
+ * by where they are declared. So the private ones are left out, and every copy of `Trunkline` inherits the protected
+ * ones from the same class: that of whichever overload comes last in a global interface.
+ */
+function makeInterchangeable(declarations) {
+  const text = declarations.replace(/^ +#private;\r?\n/gm, '');
+  const protectedMember = /^ +(?:\/\*\*(?:[^*]|\*(?!\/))*\*\/\s+)?protected .*\r?\n/gm;
+  const members = text.match(protectedMember) ?? [];
+  if (text.includes('class QueueAdministration {')) {
+    return `${text.replace(protectedMember, '').replace('class QueueAdministration', '$& extends Shared')}
+declare class ProtectedMembers {
+${members.join('').replaceAll('protected abstract', 'protected')}}
+declare global {
+    interface TrunklineCopies {
+        base(): typeof ProtectedMembers;
+    }
+}
+declare const Shared: ReturnType<TrunklineCopies['base']>;
+export {};
+`;
+  }
+  // Without a member that names it, the type argument of another copy cannot be inferred.
+  return text.includes('class Trunkline<')
+    ? text.replace(/^ +protected executor.*/m, "    '~database'?(database: Database): void;")
+    : text;
+}
+
+/** Copies the declarations that the entry points lead to. The others refer to dependencies that are not installed. */
+function copyDeclarations(output, entryPoints) {
+  const files = new Set(entryPoints.map((name) => join(`${name}.d.ts`)));
+  for (const file of files) {
+    const text = fs.readFileSync(join(emitted, file), 'utf8');
+    write(join(output, file), makeInterchangeable(text));
+    for (const [, name] of text.matchAll(/\b(?:from |import[ (])['"](\.[^'"]*)\.ts['"]/g)) {
+      files.add(join(dirname(file), `${name}.d.ts`));
     }
   }
 }
 
-const [, , ...projects] = process.argv;
-const isPrepare = projects[0] === 'prepare';
-if (!isPrepare || existsSync('node_modules/typescript')) {
-  removeLeftovers();
+async function bundle() {
   const { build } = await import('vite');
   await build({ root: 'console', logLevel: 'warn' });
   await build({ logLevel: 'warn' });
-  execFileSync(process.execPath, ['dist/cli/main.js', 'sql'], {
-    stdio: ['ignore', openSync('dist/trunkline.sql', 'w'), 'inherit'],
-  });
-  // In this process, which the compiler replaces where Node.js can do that. So a signal ends both.
-  process.argv.splice(
-    2,
-    Infinity,
-    '--build',
-    'tsconfig.build.json',
-    'library',
-    ...(isPrepare ? [] : projects),
-  );
-  await import(
-    import.meta.resolve('typescript/package.json').replace('package.json', 'lib/tsc.js')
-  );
+  await build({ mode: 'library', logLevel: 'warn' });
+  write('dist/trunkline.sql', await node('dist/cli/main.js', 'sql'));
+}
+
+async function buildIfChanged() {
+  const stamp = hashSources();
+  if (
+    [...outputs, stampFile].every(fs.existsSync) &&
+    fs.readFileSync(stampFile, 'utf8') === stamp
+  ) {
+    return;
+  }
+  for (const output of outputs) {
+    fs.rmSync(output, { recursive: true, force: true });
+  }
+  const compiler = 'node_modules/typescript/bin/tsc';
+  await Promise.all([bundle(), node(compiler, '--project', 'tsconfig.build.json')]);
+
+  const shared = ['client/index', 'client/opentelemetry', 'setup/migrate', 'testing/index'];
+  copyDeclarations('dist', [...shared, 'plugin/fastify']);
+  copyDeclarations('library/dist', [...shared, 'testing/commonjs']);
+  fs.rmSync(emitted, { recursive: true });
+  for (const path of filesIn('migrations').filter((path) => path.endsWith('.sql'))) {
+    write(join('library', path), fs.readFileSync(path));
+  }
+  write(stampFile, stamp);
+}
+
+if (process.argv[2] !== 'prepare' || fs.existsSync('node_modules/typescript')) {
+  await buildIfChanged();
 }

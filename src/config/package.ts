@@ -15,13 +15,14 @@ function findPackage(directory: string | undefined): string {
     }
   }
   throw new Error(
-    'Trunkline cannot find its SQL files: trunkline/migrate cannot be bundled. Mark it as external (esbuild: --external:trunkline/migrate) and deploy it in node_modules, or run `trunkline migrate` as a separate step.',
+    'Trunkline cannot find its SQL files: its migrate module cannot be bundled. Mark it as external (esbuild: --external:trunkline/migrate or --external:trunkline-library/migrate) and deploy it in node_modules, or run `trunkline migrate` as a separate step.',
   );
 }
 
-/** Looks at the command and not the name, so that the package can be republished under a scope. */
+/** Looks at an entry point of both packages and not at the name, so that they can be republished under a scope. */
 function isOurs(manifest: string): boolean {
-  return JSON.parse(readFileSync(manifest, 'utf8')).bin?.trunkline !== undefined;
+  const { exports } = JSON.parse(readFileSync(manifest, 'utf8'));
+  return exports?.['./migrate']?.types === './dist/setup/migrate.d.ts';
 }
 
 /** Where package.json and migrations/ are. A build puts several modules into one file, at another depth. */

@@ -1,7 +1,5 @@
 /** Setup from the application: `import { applyQueues, migrate } from 'trunkline/migrate'`. */
 
-// First, so that a bundle fails with our explanation before a dependency fails without one.
-import '../config/package.ts';
 import { describeChange } from '../admin/declared-queues/apply.ts';
 import { connectionStringProblem } from '../config/connection-string.ts';
 import {

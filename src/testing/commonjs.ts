@@ -1,7 +1,7 @@
 /** `trunkline/testing` for Jest, whose own module loader cannot require an ES module. */
 
 import { runInThisContext } from 'node:vm';
-import * as library from '../client/index.ts';
+import { Consumer, DatabaseSource, Trunkline } from '../client/index.ts';
 import type { TestDatabase, TestDatabaseOptions } from './types.ts';
 
 export type { LoggedMessage, Outcome, TestDatabase, TestDatabaseOptions } from './types.ts';
@@ -10,5 +10,6 @@ export type { LoggedMessage, Outcome, TestDatabase, TestDatabaseOptions } from '
 export async function startTestDatabase(options: TestDatabaseOptions = {}): Promise<TestDatabase> {
   // Jest replaces `process` and `node:module`, but not in the main context.
   const { createRequire } = runInThisContext('process').getBuiltinModule('node:module');
-  return await createRequire(__filename)('../../../dist/testing/start.js').start(library, options);
+  const { start } = createRequire(__filename)('../../../dist/testing/start.js');
+  return await start({ Consumer, DatabaseSource, Trunkline }, options);
 }

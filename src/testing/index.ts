@@ -1,6 +1,6 @@
 /** For an application's tests: `import { startTestDatabase } from 'trunkline/testing'`. */
 
-import * as library from '../client/index.ts';
+import { Consumer, DatabaseSource, Trunkline } from '../client/index.ts';
 import { start } from './start.ts';
 import type { TestDatabase, TestDatabaseOptions } from './types.ts';
 
@@ -8,5 +8,5 @@ export type { LoggedMessage, Outcome, TestDatabase, TestDatabaseOptions } from '
 
 /** Starts a new, migrated database. It never opens an existing one, and ignores DATABASE_URL. */
 export async function startTestDatabase(options: TestDatabaseOptions = {}): Promise<TestDatabase> {
-  return await start(library, options);
+  return await start({ Consumer, DatabaseSource, Trunkline }, options);
 }

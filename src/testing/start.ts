@@ -4,12 +4,13 @@ import type { ConsumerOptions } from '../client/index.ts';
 import { requireBetween } from '../client/number-range.ts';
 import { endsWithin } from '../client/waits.ts';
 import { PostgresPool } from '../postgres/connections/postgres-client.ts';
-import { startEphemeralPostgres } from '../server/embedded/index.ts';
+import { requireEmbeddedPostgres, startEphemeralPostgres } from '../server/embedded/index.ts';
 import type { Server } from '../server/server.ts';
 import { applyQueues, migrate } from '../setup/migrate.ts';
 import { drain } from './drain.ts';
 import { exclusively } from './exclusively.ts';
-import { createScratchDatabase } from './scratch-database.ts';
+import { startHttpServer } from './http-server.ts';
+import { createScratchDatabase, type ScratchDatabase } from './scratch-database.ts';
 import { clearSentLog, installSentLog, readSentLog } from './sent-log.ts';
 import { restoreSnapshot, takeSnapshot } from './snapshot.ts';
 import { advanceTime, isOneOffDue, planCronRuns } from './time.ts';
@@ -19,14 +20,12 @@ const centurySeconds = 100 * 365 * 86_400;
 
 /** @param library the application's copy, whose error classes its handlers throw */
 export async function start(
-  library: typeof Library,
+  library: Pick<typeof Library, 'Consumer' | 'DatabaseSource' | 'Trunkline'>,
   options: TestDatabaseOptions,
 ): Promise<TestDatabase> {
   const { declarations, setup, http = false, postgresUrl, ...settings } = options;
   const postgres =
-    postgresUrl === undefined
-      ? await startEphemeralPostgres()
-      : await createScratchDatabase(postgresUrl);
+    postgresUrl === undefined ? await startEmbedded() : await createScratchDatabase(postgresUrl);
   const url = postgres.connectionString;
   const pool = createPool(url, 10);
   // A test that exhausts its pool can still be reset.
@@ -108,6 +107,18 @@ export async function start(
   }
 }
 
+/** The server's advice for a missing PostgreSQL is to set DATABASE_URL, which a test ignores. */
+async function startEmbedded(): Promise<ScratchDatabase> {
+  try {
+    requireEmbeddedPostgres();
+  } catch {
+    throw new Error(
+      "The embedded PostgreSQL is not available here. Name a server on which tests may create databases: startTestDatabase({ postgresUrl: 'postgresql://user:password@localhost/postgres' }).",
+    );
+  }
+  return await startEphemeralPostgres();
+}
+
 function nameOf(queue: QueueName): string {
   return typeof queue === 'string' ? queue : queue.name;
 }
@@ -118,11 +129,4 @@ function createPool(connectionString: string, max: number): Pool {
   pool.on('error', () => {});
   pool.on('connect', (client) => client.on('error', () => {}));
   return pool;
-}
-
-/** The server is loaded on demand, and takes no settings from the environment. */
-async function startHttpServer(url: string): Promise<Server> {
-  const { readConfig } = await import('../config/config.ts');
-  const { startServer } = await import('../server/server.ts');
-  return await startServer(readConfig({ PORT: '0', LOG_LEVEL: 'error' }), url);
 }

@@ -41,7 +41,7 @@ describe('The package', () => {
     );
     expect(output).toContain('function function');
     expect(exitCode).toBe(0);
-    expect(output).toContain('dist/client/trunkline.js');
+    expect(output).toContain('dist/client/index.js');
     expect(packagesIn(output)).toEqual([]);
   });
 

@@ -1,13 +1,14 @@
 import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
-import { join, resolve } from 'node:path';
+import { copyFile, mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { dirname, join, resolve } from 'node:path';
 import { promisify } from 'node:util';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, inject, it } from 'vitest';
 import { runCommand, startServerProcess } from '../support/compiled-server.ts';
 import { useDatabase } from '../support/database.ts';
 
-/** The packages as npm would publish them, unpacked where a program finds them, and their dependencies above. */
+/** The packages as npm would publish them, unpacked outside the checkout with only their declared dependencies. */
 
 const repository = resolve(import.meta.dirname, '../..');
 const run = promisify(execFile);
@@ -31,13 +32,21 @@ async function unpack(source: string, name: string): Promise<void> {
 }
 
 beforeAll(async () => {
-  const cache = join(repository, 'node_modules/.cache');
-  await mkdir(cache, { recursive: true });
-  project = await mkdtemp(join(cache, 'trunkline-package-'));
+  project = await mkdtemp(join(tmpdir(), 'trunkline-package-'));
   await writeFile(join(project, 'package.json'), '{}');
-  await unpack('.', 'trunkline');
-  await unpack('./library', 'trunkline-library');
+  await Promise.all([unpack('.', 'trunkline'), unpack('./library', 'trunkline-library')]);
+  const { dependencies } = JSON.parse(await readFile(join(repository, 'package.json'), 'utf8'));
+  for (const name of [...Object.keys(dependencies), '@types/node', '@types/pg']) {
+    const link = join(project, 'node_modules', name);
+    await mkdir(dirname(link), { recursive: true });
+    await symlink(join(repository, 'node_modules', name), link);
+  }
 });
+
+async function runProgram(type: 'module' | 'commonjs', program: string): Promise<string> {
+  const words = [`--input-type=${type}`, '--eval', program];
+  return (await run(process.execPath, words, { cwd: project })).stdout;
+}
 
 afterAll(() => rm(project, { recursive: true, force: true }));
 
@@ -67,6 +76,55 @@ it('brings a server that starts', async () => {
   const { url } = await startServerProcess(packed, environment);
   expect((await fetch(`${url}/health`)).status).toBe(200);
   expect((await runCommand(packed, ['queues'], environment)).exitCode).toBe(0);
+});
+
+it('runs a job with the library and pg alone', async () => {
+  await copyFile(join(import.meta.dirname, 'job.mjs'), join(project, 'job.mjs'));
+  const words = ['job.mjs', 'trunkline-library', inject('administrationUrl')];
+  const { stdout } = await run(process.execPath, words, { cwd: project });
+  expect(stdout).toBe('+ mail\ncommitted deleted\n');
+});
+
+it("tells the library's tests what needs more than the library", async () => {
+  const output = await runProgram(
+    'commonjs',
+    `const { startTestDatabase } = require('trunkline-library/testing');
+    startTestDatabase().catch(({ message }) => console.log(message));
+    startTestDatabase({ http: true, postgresUrl: '${inject('administrationUrl')}' })
+      .catch(({ message }) => console.log(message));`,
+  );
+  expect(output).toMatch(/not available here.*postgresUrl.*\n.*`http` needs.*'trunkline\/testing'/);
+});
+
+it('exports the same names from both packages, to import and to require', async () => {
+  const output = await runProgram(
+    'module',
+    `import { createRequire } from 'node:module';
+    const require = createRequire(process.cwd() + '/');
+    const subpaths = ['', '/migrate', '/opentelemetry', '/testing'];
+    const names = (module) => Object.keys(module).filter((name) => !/^(default|__esModule|module.exports)$/.test(name));
+    const list = async (name, load) => (await Promise.all(subpaths.map((path) => load(name + path)))).flatMap(names);
+    for (const name of ['trunkline', 'trunkline-library']) {
+      for (const load of [(path) => import(path), require]) {
+        console.log((await list(name, load)).sort().join());
+      }
+    }`,
+  );
+  const sources = await Promise.all([
+    import('../../src/client/index.ts'),
+    import('../../src/setup/migrate.ts'),
+    import('../../src/client/opentelemetry.ts'),
+    import('../../src/testing/index.ts'),
+  ]);
+  expect(output).toBe(`${sources.flatMap(Object.keys).sort()}\n`.repeat(4));
+});
+
+it.each([
+  ['trunkline/dist/programs', '@aws-sdk/client-sqs'],
+  ['trunkline-library/dist/setup', 'kysely'],
+])('keeps the licenses of what %s bundles', async (folder, name) => {
+  const licenses = await readFile(join(project, 'node_modules', folder, 'licenses.md'), 'utf8');
+  expect(licenses.split(`## ${name} - `)[1]?.split('\n## ')[0]).toContain('Copyright');
 });
 
 it('brings the SQL script', async () => {
@@ -109,22 +167,57 @@ const trunkline = new Trunkline(database);
 trunkline.noSuchMethod;
 console.log(typeof trunkline.sendMessage, typeof new Alone(database).sendMessage);`;
 
+/** An application on the library, whose tests use the full package. */
+const together = `
+import type { Pool } from 'pg';
+import * as full from 'trunkline';
+import type { TestDatabase } from 'trunkline/testing';
+import * as alone from 'trunkline-library';
+import type {} from 'trunkline-library/migrate';
+import type * as aloneTesting from 'trunkline-library/testing';
+
+export async function check(db: TestDatabase, consumer: alone.Consumer) {
+  const trunkline: alone.Trunkline<Pool> = db.trunkline;
+  const back: full.Trunkline<Pool> = trunkline;
+  const general: alone.Trunkline = back;
+  const same: [aloneTesting.TestDatabase, full.Consumer] = [db, consumer];
+  const source = new alone.DatabaseSource(db.trunkline, 'mail');
+  await db.drain({ source, transactionalHandler: async (_message, client) => void client.escapeLiteral('') });
+  // @ts-expect-error: the member is still protected.
+  trunkline.call;
+}
+
+${['full', 'alone']
+  .map(
+    (name) => `
+export class Extended_${name} extends ${name}.Trunkline<Pool> {
+  protected override executor(transaction: ${name}.TransactionLike | undefined): ${name}.Executor {
+    return super.executor(transaction);
+  }
+  count = async (): Promise<number> => (await this.call<number>('', []))[0] ?? this.callForValue<number>('', []);
+}`,
+  )
+  .join('')}`;
+
 const subpaths = `
 import plugin from 'trunkline/fastify';
 import { migrate } from 'trunkline/migrate';
 console.log(typeof plugin, typeof migrate);`;
 
-it('gives types and code to CommonJS programs', async () => {
+it('gives CommonJS programs code, and types that agree between the packages', async () => {
   for (const [module, options] of Object.entries(settings)) {
     const directory = join(project, module);
     await mkdir(directory);
     await writeFile(join(directory, 'main.ts'), main);
     await writeFile(join(directory, 'subpaths.ts'), module === 'node16' ? '' : subpaths);
+    await writeFile(join(directory, 'together.ts'), together);
+    await writeFile(join(directory, 'together.mts'), module === 'nodenext' ? together : '');
     const compilerOptions = {
       module,
       target: 'es2022',
       strict: true,
-      skipLibCheck: true,
+      // Once is enough to find a declaration that needs a package which is not installed.
+      skipLibCheck: module !== 'nodenext',
       types: ['node'],
     };
     await writeFile(
