@@ -86,8 +86,9 @@ function copyDeclarations(output, entryPoints) {
 async function bundle() {
   const { build } = await import('vite');
   await build({ root: 'console', logLevel: 'warn' });
-  await build({ logLevel: 'warn' });
-  await build({ mode: 'library', logLevel: 'warn' });
+  for (const mode of ['production', 'client', 'setup']) {
+    await build({ mode, logLevel: 'warn' });
+  }
   write('dist/trunkline.sql', await node('dist/cli/main.js', 'sql'));
 }
 

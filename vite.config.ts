@@ -7,14 +7,12 @@ import { defineConfig, type UserConfig } from 'vite';
  */
 const ssr = { noExternal: true, external: ['@opentelemetry/api', 'fastify', 'pg'] } as const;
 
-const shared = ['client/index', 'client/opentelemetry', 'setup/migrate', 'testing/index'];
+const build = { ssr: true, target: 'node20', emptyOutDir: false, reportCompressedSize: false };
 
 /** Each entry point has the path of its source, and thus of its declarations. */
 function entryPoints(...names: string[]): Record<string, string> {
-  return Object.fromEntries([...shared, ...names].map((name) => [name, `src/${name}.ts`]));
+  return Object.fromEntries(names.map((name) => [name, `src/${name}.ts`]));
 }
-
-const build = { ssr: true, target: 'node20', emptyOutDir: false, reportCompressedSize: false };
 
 /** `trunkline`, as ES modules. */
 const full: UserConfig = {
@@ -25,7 +23,17 @@ const full: UserConfig = {
     outDir: 'dist',
     license: { fileName: 'programs/licenses.md' },
     rolldownOptions: {
-      input: entryPoints('main', 'cli/main', 'plugin/fastify', 'testing/start', 'config/package'),
+      input: entryPoints(
+        'main',
+        'cli/main',
+        'client/index',
+        'client/opentelemetry',
+        'config/package',
+        'plugin/fastify',
+        'setup/migrate',
+        'testing/index',
+        'testing/start',
+      ),
       preserveEntrySignatures: 'strict',
       output: {
         entryFileNames: '[name].js',
@@ -38,8 +46,32 @@ const full: UserConfig = {
   },
 };
 
-/** `trunkline-library`, as CommonJS. `trunkline` includes its folder client/, which has no dependency in it. */
-const library: UserConfig = {
+const commonJs = {
+  format: 'cjs',
+  esModule: true,
+  strict: true,
+  // Jest cannot run import().
+  dynamicImportInCjs: false,
+  entryFileNames: '[name].js',
+} as const;
+
+/** The CommonJS client of both packages. In one build with the next, it would load a chunk of `migrate`. */
+const client: UserConfig = {
+  publicDir: false,
+  ssr,
+  build: {
+    ...build,
+    outDir: 'library/dist',
+    rolldownOptions: {
+      input: entryPoints('client/index', 'client/opentelemetry', 'testing/commonjs'),
+      preserveEntrySignatures: 'strict',
+      output: { ...commonJs, chunkFileNames: 'client/[name].js' },
+    },
+  },
+};
+
+/** The rest of `trunkline-library`. */
+const setup: UserConfig = {
   publicDir: false,
   ssr,
   resolve: {
@@ -50,22 +82,18 @@ const library: UserConfig = {
     outDir: 'library/dist',
     license: { fileName: 'setup/licenses.md' },
     rolldownOptions: {
-      input: entryPoints('testing/commonjs'),
+      input: entryPoints('setup/migrate', 'testing/index'),
       preserveEntrySignatures: 'strict',
+      external: /\/client\/index\.ts$/,
       output: {
-        format: 'cjs',
-        esModule: true,
-        strict: true,
-        // Jest cannot run import().
-        dynamicImportInCjs: false,
-        entryFileNames: '[name].js',
-        chunkFileNames: ({ moduleIds }) =>
-          moduleIds.every((id) => /^\0|\/src\/(client|sqs)\//.test(id.replaceAll('\\', '/')))
-            ? 'client/[name].js'
-            : 'setup/[name].js',
+        ...commonJs,
+        chunkFileNames: 'setup/[name].js',
+        paths: (id) => (id.endsWith('index.ts') ? './client/index.js' : id),
       },
     },
   },
 };
 
-export default defineConfig(({ mode }) => (mode === 'library' ? library : full));
+const byMode: Record<string, UserConfig> = { client, setup };
+
+export default defineConfig(({ mode }) => byMode[mode] ?? full);

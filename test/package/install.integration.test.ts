@@ -85,6 +85,17 @@ it('runs a job with the library and pg alone', async () => {
   expect(stdout).toBe('+ mail\ncommitted deleted\n');
 });
 
+it('loads no migrator and no other package for the CommonJS library of either package', async () => {
+  const output = await runProgram(
+    'commonjs',
+    `require('trunkline-library');
+    require('./node_modules/trunkline');
+    require('./node_modules/trunkline/library/dist/testing/commonjs.js');
+    console.log(Object.keys(require.cache).filter((path) => !/library.dist.(client|testing)/.test(path)));`,
+  );
+  expect(output).toBe('[]\n');
+});
+
 it("tells the library's tests what needs more than the library", async () => {
   const output = await runProgram(
     'commonjs',
