@@ -9,15 +9,30 @@ interface EntityManager<Self> {
   transactional<Result>(work: (manager: Self) => Promise<Result>): Promise<Result>;
 }
 
+/** The size of a `pg` Pool that is given none. */
+const defaultPoolSize = 10;
+
+/** MikroORM 6 has the pool of Knex. MikroORM 7 hides a `pg` Pool, which it creates from its settings. */
+function poolSizeOf(manager: object): unknown {
+  const connection = Object(manager).getConnection?.('write');
+  if (connection?.getKnex !== undefined) {
+    return connection.getKnex().client?.pool?.max;
+  }
+  const { config } = Object(manager);
+  const options = config?.get('driverOptions');
+  // In place of options, there may be a function, or a Kysely instance or dialect with a pool of its own.
+  return options?.constructor === Object && !('createDriver' in options)
+    ? (options.max ?? config.get('pool')?.max ?? defaultPoolSize)
+    : undefined;
+}
+
 export function fromMikroOrm<Manager extends EntityManager<Manager>>(
   manager: Manager,
 ): Connection<Manager> {
   const executor = (on: Manager): Executor =>
     questionMarkExecutor((text, values) => on.execute(text, values));
   return {
-    ...pooledBy(manager, {
-      size: () => Object(manager).getConnection?.('write').getKnex?.().client?.pool?.max,
-    }),
+    ...pooledBy(manager, { size: () => poolSizeOf(manager) }),
     ...executor(manager),
     // Without the fork, concurrent handlers would share entities through the manager's identity map.
     transaction: (work) =>

@@ -1,13 +1,14 @@
 import type { Connection, Executor } from '../executor.ts';
 import { pooledBy } from '../pools.ts';
+import { splitAtPlaceholders } from './placeholders.ts';
 import { rowsOf } from './rows.ts';
 
-/** A Prisma client, or that of one of its interactive transactions. */
+/** A client of Prisma 7 or earlier, or that of one of its interactive transactions. */
 interface PrismaExecutor {
   $queryRawUnsafe(text: string, ...values: unknown[]): PromiseLike<unknown>;
 }
 
-/** Options of Prisma's `$transaction`, in milliseconds. */
+/** Options of Prisma's transactions, in milliseconds. Prisma 8 has no `maxWait`. */
 interface PrismaTransactionOptions {
   timeout?: number;
   maxWait?: number;
@@ -23,6 +24,43 @@ interface PrismaDatabase<Transaction> extends PrismaExecutor {
   ): Promise<Result>;
 }
 
+/** A client of Prisma 8, or one of its transactions. */
+interface Prisma8Executor {
+  readonly raw: {
+    sql(
+      strings: TemplateStringsArray,
+      ...values: never[]
+    ): { affectedCount(): { build(): unknown } };
+  };
+  query(plan: never): PromiseLike<unknown>;
+}
+
+interface Prisma8Database<Transaction> extends Prisma8Executor {
+  transaction<Result>(
+    work: (transaction: Transaction) => PromiseLike<Result>,
+    options?: { timeout?: number },
+  ): Promise<Result>;
+}
+
+function prisma8Executor(prisma: Prisma8Executor): Executor {
+  return {
+    async query(text, values) {
+      // Prisma refuses null as a parameter, so it goes into the text.
+      const withNulls = text.replace(/\$(\d+)/g, (placeholder, position) =>
+        values[position - 1] === null ? 'null' : placeholder,
+      );
+      const { parts, ordered } = splitAtPlaceholders(withNulls, values);
+      const strings = Object.assign([...parts], { raw: parts });
+      // Only a plan that declares no columns yields the rows of any statement as they are.
+      const plan = prisma.raw
+        .sql(strings, ...(ordered as never[]))
+        .affectedCount()
+        .build();
+      return { rows: rowsOf(await prisma.query(plan as never)) };
+    },
+  };
+}
+
 function executor(prisma: PrismaExecutor): Executor {
   return {
     query: async (text, values) => ({
@@ -31,16 +69,31 @@ function executor(prisma: PrismaExecutor): Executor {
   };
 }
 
+/** @param options for transactions that Trunkline opens; the timeout defaults to 12 hours */
+export function fromPrisma<Transaction extends Prisma8Executor>(
+  prisma: Prisma8Database<Transaction>,
+  options?: Pick<PrismaTransactionOptions, 'timeout'>,
+): Connection<Transaction>;
 /** @param options for transactions that Trunkline opens; both default to 12 hours */
 export function fromPrisma<Transaction extends PrismaExecutor>(
   prisma: PrismaDatabase<Transaction>,
   options?: PrismaTransactionOptions,
 ): Connection<Transaction>;
 export function fromPrisma(prisma: PrismaExecutor): Executor;
-export function fromPrisma<Transaction extends PrismaExecutor>(
-  prisma: PrismaExecutor | PrismaDatabase<Transaction>,
+export function fromPrisma(
+  prisma: PrismaExecutor | PrismaDatabase<PrismaExecutor> | Prisma8Database<Prisma8Executor>,
   { timeout = defaultLimitMs, maxWait = defaultLimitMs }: PrismaTransactionOptions = {},
-): Executor | Connection<Transaction> {
+): Executor | Connection<PrismaExecutor> | Connection<Prisma8Executor> {
+  if (!('$queryRawUnsafe' in prisma)) {
+    return {
+      ...pooledBy(prisma),
+      ...prisma8Executor(prisma),
+      transaction: (work) =>
+        prisma.transaction((transaction) => work(transaction, prisma8Executor(transaction)), {
+          timeout,
+        }),
+    } satisfies Connection<Prisma8Executor>;
+  }
   if (!('$transaction' in prisma)) {
     return executor(prisma);
   }
@@ -52,5 +105,5 @@ export function fromPrisma<Transaction extends PrismaExecutor>(
         timeout,
         maxWait,
       }),
-  };
+  } satisfies Connection<PrismaExecutor>;
 }

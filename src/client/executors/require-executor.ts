@@ -1,6 +1,6 @@
 /** Each library's adapter, and sets of properties that identify the library's objects. */
 const adapters = [
-  { library: 'Prisma', call: 'fromPrisma(prisma)', marks: [['$queryRawUnsafe']] },
+  { library: 'Prisma', call: 'fromPrisma(prisma)', marks: [['$queryRawUnsafe'], ['raw', 'orm']] },
   { library: 'Knex', call: 'fromKnex(knex)', marks: [['raw', 'queryBuilder']] },
   { library: 'postgres.js', call: 'fromPostgresJs(sql)', marks: [['unsafe', 'typed']] },
   { library: 'Drizzle', call: 'fromDrizzle(db, sql)', marks: [['execute', 'selectDistinctOn']] },
