@@ -8,7 +8,7 @@ import { defineConfig } from 'vitest/config';
 const common = {
   // The files of a worker share the modules that they import, which saves a fifth of the time.
   isolate: false,
-  setupFiles: './test/support/seed.ts',
+  setupFiles: ['./test/support/seed.ts', './test/support/warnings.ts'],
   // These only end a test that hangs, so they allow for a busy machine.
   testTimeout: 90_000,
   hookTimeout: 160_000,
@@ -38,7 +38,8 @@ export default defineConfig({
     globalSetup: './test/support/build.ts',
     // Tests spend part of their time waiting.
     maxWorkers: Math.min(availableParallelism() + 1, 4),
-    reporters: ['default', './test/support/plain-summary-reporter.ts'],
+    silent: 'passed-only',
+    reporters: ['./test/support/failures-reporter.ts', './test/support/plain-summary-reporter.ts'],
     projects: [
       { test: { ...common, name: 'unit', include: ['test/**/*.unit.test.ts'] } },
       {

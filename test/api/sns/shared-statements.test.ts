@@ -6,7 +6,7 @@ import { useServer } from '../../support/server.ts';
 import { openClients, outcomeOf } from './clients.ts';
 
 const database = useDatabase();
-const server = useServer(database);
+const server = useServer(database, { logLevel: 'silent' });
 
 /** Holds publishes back until this many have arrived, so that they share a statement. */
 function gatherPublishes(count: number): void {

@@ -4,7 +4,7 @@ import { useDatabase } from '../../support/database.ts';
 import { useServer } from '../../support/server.ts';
 
 const database = useDatabase();
-const server = useServer(database);
+const server = useServer(database, { logLevel: 'silent' });
 
 const failures = {
   'a row of another type (42804)': 'select 1 as id into v_row;',
