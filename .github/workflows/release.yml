@@ -30,16 +30,28 @@ jobs:
           node-version: 24
       - name: Compare the tag with the version
         run: test "$GITHUB_REF_NAME" = "v$(node --print 'require("./package.json").version')"
+      # The npm of Node.js 24 can be too old to stage a package.
+      - run: npm install --global npm@12
       - run: npm ci
       - run: npm audit --omit=dev
+      - name: Audit the development dependencies that are bundled
+        run: |
+          sed -nE 's/^## (\S+) - .*/\1/p' dist/programs/licenses.md dist/pages/licenses.md >"$RUNNER_TEMP/bundled"
+          ! npm audit --json | jq --raw-output '.vulnerabilities | keys[]' | grep -Fxf "$RUNNER_TEMP/bundled"
+      - name: Name this repository, as provenance requires
+        run: |
+          url="git+$GITHUB_SERVER_URL/$GITHUB_REPOSITORY.git"
+          npm pkg set repository.url="$url"
+          npm pkg set --prefix library repository.url="$url" repository.directory=library
       # For the first release only: a package that does not exist yet has no trusted publisher.
       - name: Use the token, if there is one
         run: |
           test -z "$NPM_TOKEN" || npm config set "$(npm config get registry | cut -d: -f2):_authToken=$NPM_TOKEN"
         env:
           NPM_TOKEN: ${{ secrets.NPM_TOKEN }}
-      - run: npm publish --provenance --access public
-      - run: npm publish ./library --provenance --access public
+      # npm is ending direct publishing by token. A staged version is public once a maintainer approves it.
+      - run: npm stage publish --provenance --access public
+      - run: npm stage publish ./library --provenance --access public
 
   # A job of its own, so that no job can both publish packages and write to the repository.
   script:
