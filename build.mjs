@@ -9,6 +9,7 @@ import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 
 const outputs = ['dist', 'library/dist', 'library/migrations'];
@@ -103,7 +104,9 @@ async function buildIfChanged() {
   for (const output of outputs) {
     fs.rmSync(output, { recursive: true, force: true });
   }
-  const compiler = 'node_modules/typescript/bin/tsc';
+  const compiler = fileURLToPath(
+    new URL('bin/tsc', import.meta.resolve('typescript/package.json')),
+  );
   await Promise.all([bundle(), node(compiler, '--project', 'tsconfig.build.json')]);
 
   const shared = ['client/index', 'client/opentelemetry', 'setup/migrate', 'testing/index'];

@@ -7,6 +7,7 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, inject, it } from 'vitest';
 import { runCommand, startServerProcess } from '../support/compiled-server.ts';
 import { useDatabase } from '../support/database.ts';
+import { createQueue, receive, send } from '../support/plain-requests.ts';
 
 /** The packages as npm would publish them, unpacked outside the checkout with only their declared dependencies. */
 
@@ -69,13 +70,26 @@ it.each([
   },
 );
 
-it('brings a server that starts', async () => {
+it('brings a server that starts, and a command with the parts of the AWS SDK that it loads', async () => {
   const directory = join(project, 'node_modules/trunkline/dist');
   const packed = { main: join(directory, 'main.js'), command: join(directory, 'cli/main.js') };
   const environment = { DATABASE_URL: database.url };
   const { url } = await startServerProcess(packed, environment);
   expect((await fetch(`${url}/health`)).status).toBe(200);
-  expect((await runCommand(packed, ['queues'], environment)).exitCode).toBe(0);
+  await send(url, await createQueue(url, 'old'), 'hello');
+  await createQueue(url, 'new');
+
+  const credentials = join(project, 'credentials');
+  await writeFile(credentials, '[any]\naws_access_key_id = any\naws_secret_access_key = any\n');
+  const words = ['from', 'to'].map((side) => `--${side}-profile=any`);
+  const queues = `${url}/000000000000`;
+  const copied = await runCommand(
+    packed,
+    ['copy', `--from=${queues}/old`, `--to=${queues}/new`, '--move-messages', ...words],
+    { AWS_SHARED_CREDENTIALS_FILE: credentials, AWS_EC2_METADATA_DISABLED: 'true' },
+  );
+  expect(copied.exitCode, copied.errors).toBe(0);
+  expect(await receive(url, 'new')).toMatchObject([{ Body: 'hello' }]);
 });
 
 it('runs a job with the library and pg alone', async () => {
