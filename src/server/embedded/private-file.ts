@@ -1,4 +1,6 @@
+import { fsync } from 'node:fs';
 import { open, rename, rm } from 'node:fs/promises';
+import { promisify } from 'node:util';
 import type { Account } from './run-program.ts';
 
 /**
@@ -20,7 +22,8 @@ export async function writePrivateFile(
     }
     await file.writeFile(content);
     if (mustSync) {
-      await file.sync();
+      // Yarn's Plug'n'Play replaces file handles with ones that lack `sync`.
+      await promisify(fsync)(file.fd);
     }
   } finally {
     await file.close();
