@@ -1,3 +1,6 @@
+// First, so that a bundle fails with our explanation before a dependency fails without one.
+import '../../config/package.ts';
+import { runner } from 'node-pg-migrate';
 import type { Client } from 'pg';
 import { catchUpSequences, sequencesNotice } from '../stores/sequences.ts';
 import { runFiles } from './embedded-files.ts';
@@ -20,7 +23,7 @@ import { lockRelations } from './relation-locks.ts';
 import { type Release, thisRelease } from './release.ts';
 import { actAsOwner, reportMissingRoles } from './roles.ts';
 import { describeHiddenTables, findHiddenTables } from './row-security.ts';
-import { correctHistory, createHistory, historySql } from './schema-repair.ts';
+import { correctHistory } from './schema-repair.ts';
 import { writeStamp } from './schema-stamp.ts';
 
 // The public name, which `trunkline/migrate` has exported since 0.1.0.
@@ -35,17 +38,62 @@ export { MigrationError };
 
 type Log = (message: string) => void;
 
-async function runMigrations(client: Client, { migrations }: MigrationPlan): Promise<void> {
+/**
+ * A client for node-pg-migrate that collects the statements of its transaction instead of running them. It would take
+ * two round trips for each migration, and then commit, so that programs would meet new tables with old functions.
+ */
+function collecting(client: Client, statements: string[]): Client {
+  let isInTransaction = false;
+  const query = (...parameters: unknown[]) => {
+    const text = String(parameters[0]);
+    if (/^(begin|commit|rollback)$/i.test(text)) {
+      isInTransaction = /^begin$/i.test(text);
+    } else if (isInTransaction) {
+      statements.push(text);
+    } else {
+      return Reflect.apply(client.query, client, parameters);
+    }
+    return Promise.resolve({ rows: [] });
+  };
+  return Object.create(client, { query: { value: query } });
+}
+
+async function runMigrations(
+  client: Client,
+  { migrations: pending }: MigrationPlan,
+  { migrationsDirectory }: Release,
+): Promise<void> {
+  // `create schema if not exists` needs the right to create schemas even where the schema exists.
+  const { rows } = await client.query(`select from pg_namespace where nspname = 'trunkline'`);
+  const hasSchema = rows.length > 0;
+  const statements: string[] = [];
+  await runner({
+    dbClient: collecting(client, statements),
+    dir: migrationsDirectory,
+    ignorePattern: '\\..*|.*\\.md',
+    direction: 'up',
+    singleTransaction: true,
+    migrationsSchema: 'trunkline',
+    createMigrationsSchema: !hasSchema,
+    migrationsTable: 'schema_migrations',
+    // This module holds a lock of its own, which waits where node-pg-migrate's would fail.
+    noLock: true,
+    // Its check sorts by local time, so it fails when migrations ran in different time zones.
+    checkOrder: false,
+    // It complains of file names that do not begin with a timestamp. Errors are thrown in any case.
+    logger: { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} },
+  });
   const settings = Object.entries(migrationSettings);
-  await client.query(
-    `do $$ begin ${createHistory} end $$;
-    ${settings.map(([name, value]) => `set local ${name} = ${value};`).join('')}`,
+  await client.query(settings.map(([name, value]) => `set local ${name} = ${value};`).join(''));
+  // Each migration has two statements: its file, of which the plan has the adapted text, and the insert into the history.
+  await runFiles(
+    client,
+    pending.map(({ name, text }, index) => ({
+      name,
+      text: `${text};\n${statements[index * 2 + 1]}`,
+    })),
   );
-  await runFiles(client, migrations);
-  await client.query(
-    `${settings.map(([name]) => `set local ${name} to default;`).join('')}
-    ${historySql(migrations.map(({ name }) => name))}`,
-  );
+  await client.query(settings.map(([name]) => `set local ${name} to default;`).join(''));
 }
 
 /** Applies a plan in the current transaction. Returns what to tell the user once that has committed. */
@@ -81,7 +129,7 @@ async function applyPlan(
     await client.query(repair);
   }
   if (isMigrationDue) {
-    await runMigrations(client, plan);
+    await runMigrations(client, plan, release);
   }
   const dropped = plan.areFilesDue ? await installFiles(client, schemaFiles, plan) : [];
   if (format1) {

@@ -53,14 +53,6 @@ export async function detectMigrations(
   return applied.map(({ name }) => name);
 }
 
-/** PL/pgSQL, because `create schema if not exists` needs the right to create schemas even where the schema exists. */
-export const createHistory = `if to_regnamespace('trunkline') is null then
-      create schema trunkline;
-    end if;
-    if to_regclass('trunkline.schema_migrations') is null then
-      create table trunkline.schema_migrations (id serial primary key, name varchar(255) not null, run_on timestamp not null);
-    end if;`;
-
 /** Returns SQL that records migrations as applied, wherever that is missing. */
 export function historySql(applied: readonly string[]): string {
   const inserts = applied.map(escapeLiteral).map(

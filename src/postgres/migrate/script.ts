@@ -25,7 +25,7 @@ import {
 } from './roles.ts';
 import { describeHiddenTables, hiddenTablesQuery } from './row-security.ts';
 import { fileChangesQuery, listFiles, readSchemaFiles, type Script } from './schema-files.ts';
-import { catchUpHistory, createHistory, firstObjectOf } from './schema-repair.ts';
+import { catchUpHistory, firstObjectOf } from './schema-repair.ts';
 import {
   checksumOf,
   installedChecksum,
@@ -152,6 +152,7 @@ function checkStartingPoint(from: string): string {
 /** Migrations skip what was built ahead, and PostgreSQL's notices about that would only confuse. */
 const quietMigrationSettings = { ...migrationSettings, client_min_messages: 'warning' };
 
+/** The history table is the one that node-pg-migrate creates. */
 const runMigrations = `-- An older snapshot would hide the rows that were committed before the tables were locked.
     if v_applied > 0 and current_setting('transaction_isolation') in ('repeatable read', 'serializable') then
       ${refuse(`Upgrading the schema trunkline needs the isolation level read committed, but this transaction has {{current_setting('transaction_isolation')}}. Begin it with \`set transaction isolation level read committed\`, or run \`trunkline migrate\`. Nothing has been changed.`)}
@@ -160,7 +161,12 @@ const runMigrations = `-- An older snapshot would hide the rows that were commit
     ${checkRowSecurity}
     v_names := v_made || array(select unnest(mentions) from ${eachMigration} where ordinality > v_applied);
     ${lockRelationsBlock(relationsNamed('v_names'))}
-    ${createHistory}
+    if to_regnamespace('trunkline') is null then
+      create schema trunkline;
+    end if;
+    if to_regclass('trunkline.schema_migrations') is null then
+      create table trunkline.schema_migrations (id serial primary key, name varchar(255) not null, run_on timestamp not null);
+    end if;
     ${changeSettings(quietMigrationSettings)}
     ${runFilesBlock('v_texts', 'v_pending')}
     perform set_config(name, v_settings ->> name, true) from unnest(${textArray(Object.keys(quietMigrationSettings))}) as name;
