@@ -9,8 +9,11 @@ export interface Outcomes {
   discarded: number;
 }
 
-/** Returns the share of deliveries that failed or timed out, or null if none has ended. */
-export function failureRate({ deleted, failed, timedOut }: Outcomes): number | null {
-  const failures = failed + timedOut;
+/**
+ * Returns the share of deliveries that failed or timed out, or null if none has ended. A consumer can also dead-letter a
+ * message without either.
+ */
+export function failureRate({ deleted, failed, timedOut, deadLettered }: Outcomes): number | null {
+  const failures = Math.max(failed + timedOut, deadLettered);
   return failures + deleted === 0 ? null : failures / (failures + deleted);
 }

@@ -26,7 +26,7 @@ begin
   select * into v_queue from trunkline.queues where account_id = v_account_id and name = queue_name;
   if not found then
     -- A join with a view passes the names of all accounts' queues.
-    if queue_name is null or exists (select from trunkline.queues where name = queue_name) then
+    if exists (select from trunkline.queues where name = queue_name) then
       return;
     end if;
     perform trunkline._raise_queue_not_found(queue_name, null);

@@ -12,6 +12,8 @@ return interval '4 minutes';
 -- It tries each period that ends now and lasts between one minute and _recent_period, so a new incident shows soon and
 -- one good minute does not hide it. Long timeouts and backoffs leave gaps between failures, so a queue that still holds
 -- messages is also judged by the failures since its last delete. It looks back at most an hour.
+--
+-- Dead letters beyond the failures and timeouts come from dead_letter_message, and count as failures.
 create or replace function trunkline._find_failures(
   p_queue trunkline.queues,
   p_progress trunkline.queue_progress,
@@ -30,10 +32,13 @@ declare
   v_is_failing boolean := false;
 begin
   select
-    totals.failed - coalesce((v_latest.outcome_totals).failed, 0) as failed,
+    greatest(
+      totals.failed - coalesce((v_latest.outcome_totals).failed, 0),
+      totals.dead_lettered - coalesce((v_latest.outcome_totals).dead_lettered, 0) - timeouts.unsampled
+    ) as failed,
     timeouts.unsampled as timed_out,
     totals.deleted - coalesce((v_latest.outcome_totals).deleted, 0) as deleted,
-    totals.failed + timeouts.total as all_failures
+    totals.failed + totals.dead_lettered + timeouts.total as all_failures
   into v_unsampled
   from trunkline._outcome_totals(p_queue.id, p_progress) as totals,
     trunkline._timeout_totals(p_queue.id, p_progress, v_latest) as timeouts;
@@ -48,7 +53,7 @@ begin
   for v_row in
     select
       sample.sampled_at,
-      coalesce((sample.outcomes).failed, 0) as failed,
+      greatest((sample.outcomes).failed, (sample.outcomes).dead_lettered - sample.timed_out, 0) as failed,
       coalesce(sample.timed_out, 0) as timed_out,
       coalesce((sample.outcomes).deleted, 0) as deleted
     from trunkline.queue_statistics as sample

@@ -40,11 +40,12 @@ begin
   union
   select queue_id from trunkline.queue_progress
   -- Their latest outcomes may be in no sample yet.
-  where watched_until > p_now - interval '1 minute' and (outcomes).failed + (outcomes).expired + coalesce(timed_out, 0) > 0
+  where watched_until > p_now - interval '1 minute'
+    and (outcomes).failed + (outcomes).dead_lettered + (outcomes).expired + coalesce(timed_out, 0) > 0
   union
   select queue_id from trunkline.queue_statistics
   where sampled_at > '-infinity' and sampled_at > p_now - trunkline._recent_period()
-    and (outcomes).failed + (outcomes).expired + coalesce(timed_out, 0) > 0
+    and (outcomes).failed + (outcomes).dead_lettered + (outcomes).expired + coalesce(timed_out, 0) > 0
   union
   select source.id
   from trunkline.dead_letter_counts as counted

@@ -120,7 +120,7 @@ describe('trunkline_admin', () => {
   it('may execute the public functions on queues and nothing else', async () => {
     const all = await namesOf(
       `select distinct proname as name from pg_proc
-      where pronamespace = 'trunkline'::regnamespace and proname not like '\\_%' and proname <> 'group_backlog'
+      where pronamespace = 'trunkline'::regnamespace and proname not like '\\_%' and proname not in ('group_backlog', 'queue_timings')
       order by name`,
     );
     const shared = [
@@ -229,7 +229,7 @@ describe('trunkline_report', () => {
     expect(rights).toEqual({
       functions: await namesOf(
         `select distinct proname as name from pg_proc
-        where pronamespace = 'trunkline'::regnamespace and (proname like '\\_report\\_%' or proname = 'group_backlog')
+        where pronamespace = 'trunkline'::regnamespace and (proname like '\\_report\\_%' or proname in ('group_backlog', 'queue_timings'))
         order by name`,
       ),
       relations: views

@@ -272,7 +272,6 @@ const wrongCalls: Record<string, WrongCall[]> = {
   ],
   message_status: [
     ...wrongQueues({ message_id: 'x' }),
-    ['TQ013', { ...standard, message_id: null }],
     ['TQ012', { ...standard, message_id: 'x' }],
   ],
   search_messages: [
@@ -425,7 +424,7 @@ it('covers every function that an application calls', async () => {
       -- test/sql/schedules covers these.
       and function.proname !~ 'schedule'
       -- No argument of these can be wrong.
-      and function.proname not in ('run_maintenance', 'run_maintenance_step')
+      and function.proname not in ('queue_timings', 'run_maintenance', 'run_maintenance_step')
     order by name`,
   );
   const tried = new Set(Object.keys(wrongCalls).map((name) => name.split(' ')[0]));

@@ -150,7 +150,7 @@ it('counts timeouts once with priorities, in one delta without them, and at expi
   expect(await take(queue, 10)).toHaveLength(4);
   await pass(pool, 600);
   expect(await timeoutsOf(queue)).toBe(6);
-  await expireMessages(pool);
+  await expireMessages(pool, 100);
   await pass(pool, 60);
   expect(await timeoutsOf(queue)).toBe(10);
 });

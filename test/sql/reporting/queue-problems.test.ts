@@ -117,6 +117,19 @@ describe('A queue is failing', () => {
     expect(await rowsOf(queue)).toEqual([]);
   });
 
+  it('while its consumer dead-letters every message', async () => {
+    const RedrivePolicy = { deadLetterTargetArn: await createQueue(pool), maxReceiveCount: 5 };
+    const queue = await createQueue(pool, { RedrivePolicy });
+    await fill(queue, 3);
+    await pool.query(
+      `select trunkline.dead_letter_message($1, receipt_handle, 'invalid') from trunkline.receive_message($1, 3)`,
+      [queue],
+    );
+    expect(await problemsOf(queue)).toEqual(['dead_letters', 'failing']);
+    await pass(pool, 60);
+    expect(await problemsOf(queue)).toEqual(['dead_letters', 'failing']);
+  });
+
   describe('through a server', () => {
     const database = useDatabase();
     const server = useServer(database);
@@ -194,7 +207,7 @@ it('warns before messages expire, and for a while afterwards', async () => {
     {},
   ]);
   await pass(pool, 400);
-  await expireMessages(pool);
+  await expireMessages(pool, 100);
   const expired = [{ problem: 'expiring', detail: '1 message expired in the last few minutes.' }];
   expect(await rowsOf(queue)).toMatchObject(expired);
   await pass(pool, 60);
