@@ -169,19 +169,13 @@ begin
       null,
       timeouts.unsampled,
       timeouts.total,
-      least(p_horizon.horizon_message_id + 1, (
-        select message.id
-        from trunkline.messages as message
-        where message.queue_id = (candidate.queue).id and message.id >= coalesce(
-          case
-            when not v_are_all and (candidate.sample).queue_id = (candidate.queue).id
-              then (candidate.sample).first_message_id
-          end,
-          0
-        )
-        order by message.id
-        limit 1
-      ))
+      least(
+        p_horizon.horizon_message_id + 1,
+        trunkline._first_message_id(candidate.queue, case
+          when v_are_all then 0
+          when (candidate.sample).queue_id = (candidate.queue).id then (candidate.sample).first_message_id
+        end)
+      )
     )::trunkline.queue_statistics
     from trunkline._queues_to_sample(p_horizon, p_delta_id, p_queue_id, p_now) as candidate
     left join carried on carried.queue_id = (candidate.queue).id

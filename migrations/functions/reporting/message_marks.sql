@@ -80,3 +80,32 @@ begin
   );
 end
 $$;
+
+-- Returns the lowest ID of a queue's messages from p_from_id on. Without that mark, the primary key could start with any
+-- number of dead rows, so it looks only at the next thousand messages to be received.
+create or replace function trunkline._first_message_id(p_queue trunkline.queues, p_from_id bigint)
+returns bigint
+language plpgsql
+stable
+set search_path = pg_catalog, pg_temp
+set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
+set enable_seqscan = off set enable_bitmapscan = off set enable_sort = off
+as $$
+declare
+  v_visible_from timestamptz;
+begin
+  if p_from_id is not null then
+    return (select id from trunkline.messages where queue_id = p_queue.id and id >= p_from_id order by id limit 1);
+  end if;
+  v_visible_from := trunkline._message_low_water_mark(p_queue);
+  return (
+    select min(id)
+    from (
+      select id from trunkline.messages
+      where queue_id = p_queue.id and visible_at > '-infinity' and visible_at >= v_visible_from
+      order by visible_at
+      limit 1000
+    ) as next
+  );
+end
+$$;
