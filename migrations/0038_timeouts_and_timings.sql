@@ -6,18 +6,18 @@
 create table trunkline.timing_statistics (
   account_id text not null,
   queue_name text not null,
-  -- When the first timings of that minute or hour were stored.
-  started_at timestamptz not null,
+  -- When timings were last added. It rises, so the key has the latest version first under an old snapshot.
+  recorded_at timestamptz not null,
   is_hourly boolean not null,
   buckets smallint[] not null,
   waiting integer[] not null,
   processing integer[] not null,
-  primary key (queue_name, account_id, started_at)
-) with (fillfactor = 70);
+  primary key (queue_name, account_id, recorded_at)
+);
 
 -- Serves _reap_timings. The condition keeps this index from lookups by name, as in queue_statistics.
-create index timing_statistics_started_at_idx on trunkline.timing_statistics (is_hourly, started_at)
-  where started_at > '-infinity';
+create index timing_statistics_recorded_at_idx on trunkline.timing_statistics (is_hourly, recorded_at)
+  where recorded_at > '-infinity';
 
 -- The seconds that each deleted message waited and was processed, in pairs.
 alter table trunkline.count_deltas add column timings real[];

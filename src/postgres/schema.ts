@@ -911,7 +911,7 @@ export interface TrunklineTimingStatistics {
   is_hourly: boolean;
   processing: number[];
   queue_name: string;
-  started_at: Timestamp;
+  recorded_at: Timestamp;
   waiting: number[];
 }
 

@@ -30,13 +30,15 @@ create or replace function trunkline._add_timings(p_timings trunkline.timing_sta
 returns void
 language plpgsql
 set search_path = pg_catalog, pg_temp
+set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
+set enable_seqscan = off set enable_bitmapscan = off set enable_sort = off
 as $$
 declare
   v_length constant interval := case when p_timings.is_hourly then '1 hour' else '1 minute' end;
-  v_start constant timestamptz := date_bin(v_length, p_timings.started_at, 'epoch');
+  v_start constant timestamptz := date_bin(v_length, p_timings.recorded_at, 'epoch');
 begin
   update trunkline.timing_statistics as stored
-  set (buckets, waiting, processing) = (
+  set recorded_at = greatest(stored.recorded_at, p_timings.recorded_at), (buckets, waiting, processing) = (
     select array_agg(merged.bucket), array_agg(merged.waiting), array_agg(merged.processing)
     from (
       select part.bucket, sum(part.waiting)::integer as waiting, sum(part.processing)::integer as processing
@@ -51,7 +53,8 @@ begin
   where stored.ctid = (
     select ctid from trunkline.timing_statistics
     where queue_name = p_timings.queue_name and account_id = p_timings.account_id and is_hourly = p_timings.is_hourly
-      and started_at >= v_start and started_at < v_start + v_length
+      and recorded_at >= v_start and recorded_at < v_start + v_length
+    order by recorded_at desc
     limit 1
   );
   if not found then

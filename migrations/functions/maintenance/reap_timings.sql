@@ -15,8 +15,8 @@ declare
       as kind (is_hourly, before)
     cross join lateral (
       select ctid from trunkline.timing_statistics
-      where is_hourly = kind.is_hourly and started_at > '-infinity' and started_at < kind.before
-      order by started_at
+      where is_hourly = kind.is_hourly and recorded_at > '-infinity' and recorded_at < kind.before
+      order by recorded_at
       limit p_limit
     ) as old
   );

@@ -44,9 +44,9 @@ begin
       lateral (select case when stored.is_hourly then 'hour' else 'minute' end) as period (unit),
       unnest(stored.buckets, stored.waiting, stored.processing) as part (bucket, waiting, processing)
     where stored.queue_name = p_queue_name and stored.account_id = p_account_id
-      and stored.started_at >= date_trunc('hour', v_since, 'UTC') and stored.started_at < v_until + interval '1 hour'
-      and stored.started_at >= date_trunc(period.unit, v_since, 'UTC')
-      and date_trunc(period.unit, stored.started_at, 'UTC') < v_until
+      and stored.recorded_at >= date_trunc('hour', v_since, 'UTC') and stored.recorded_at < v_until + interval '1 hour'
+      and stored.recorded_at >= date_trunc(period.unit, v_since, 'UTC')
+      and date_trunc(period.unit, stored.recorded_at, 'UTC') < v_until
     group by part.bucket
   ) as running;
 end

@@ -243,9 +243,14 @@ describe('An empty receive with more emptied groups than it examines', () => {
     await report.query('begin isolation level repeatable read; select 1');
     await pool.query('delete from trunkline.messages where queue_id = $1', [queueId]);
     await addEmptied(queueId, 1_100);
+    // Only the horizon moves between the measurements, because an insert can add a level to an index.
+    const { rows } = await pool.query('select now()::text as before_backlog');
+    await addBacklog(queueId, 2_000);
     await pool.query('update trunkline.commit_horizon set horizon_at = now()');
     const before = await measure(session, queueId);
-    await addBacklog(queueId, 2_000);
+    await pool.query('update trunkline.commit_horizon set horizon_at = $1', [
+      rows[0].before_backlog,
+    ]);
     expect(await measure(session, queueId)).toBeLessThan(before + 200);
     await report.query('commit');
   });
