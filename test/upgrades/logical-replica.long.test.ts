@@ -135,7 +135,13 @@ it('shows change data capture the documented number of row changes per message',
     );
     expect(await capture('without_trunkline', 'peek')).toEqual({});
     // What maintenance writes here depends on time, and not on the number of messages.
-    const periodic = ['commit_horizon', 'maintenance_state', 'queue_progress', 'queue_statistics'];
+    const periodic = [
+      'commit_horizon',
+      'maintenance_state',
+      'queue_progress',
+      'queue_statistics',
+      'timing_statistics',
+    ];
     return Object.entries(await capture('everything', 'get'))
       .filter(([table]) => !periodic.includes(table))
       .reduce((sum, [, changes]) => sum + Number(changes), 0);
