@@ -86,6 +86,7 @@ declare
   v_progress trunkline.queue_progress;
   v_known text[];
   v_noisy text[];
+  v_earliest text;
 begin
   if not pg_try_advisory_xact_lock(hashtext('trunkline'), hashtext('find noisy groups')) then
     return false;
@@ -106,6 +107,11 @@ begin
   if not found then
     return false;
   end if;
+  select noisy.group_id into v_earliest
+  from trunkline.noisy_groups as noisy
+  where noisy.queue_id = p_queue_id
+  order by noisy.noisy_since, noisy.group_id = any (v_noisy)
+  limit 1;
   delete from trunkline.noisy_groups as noisy
   where noisy.queue_id = p_queue_id and noisy.group_id <> all (coalesce(v_noisy, '{}'));
   insert into trunkline.noisy_groups (queue_id, group_id, noisy_since)
@@ -114,7 +120,9 @@ begin
   on conflict do nothing;
   if v_noisy is null then
     delete from trunkline.preference_scans as scan where scan.queue_id = p_queue_id;
-  elsif v_known is null then
+  elsif v_known is null or cardinality(v_noisy) = 1 and v_earliest <> v_noisy[1] then
+    -- What the earliest group sent while it was noisy would wait for the whole backlog of the one that remains. A scan
+    -- whenever a group leaves would flag a backlog that the sample misses again and again.
     insert into trunkline.preference_scans (queue_id) values (p_queue_id)
     on conflict (queue_id) do update set before_id = null;
   end if;

@@ -4,7 +4,7 @@ import { useDatabase } from '../../support/database.ts';
 import { nameDeadLetterQueue } from '../../support/dead-letters.ts';
 import { runTasks, startTask } from '../../support/move-tasks.ts';
 import { openParty, openSession } from '../../support/sessions.ts';
-import { createQueue, receive, send } from '../../support/standard-calls.ts';
+import { createQueue, deleteMessages, receive, send } from '../../support/standard-calls.ts';
 import {
   findNoisyGroups,
   findNoisyGroupsOnce,
@@ -73,6 +73,36 @@ describe('The background work', () => {
     await receive(pool, queueId, { limit: 1_000 });
     await findNoisyGroups(pool, queueId, undefined, 500);
     expect(await preferredMessages(pool, queueId)).toEqual({ '': 2_500 });
+  });
+
+  it('flags the messages of a group that was noisy before the one that still is', async () => {
+    const queueId = await createQueue(pool);
+    await sendMany(pool, queueId, 'first', 1_000);
+    await findNoisyGroups(pool, queueId);
+    await sendMany(pool, queueId, 'second', 3_000);
+    await findNoisyGroups(pool, queueId);
+    await sendMany(pool, queueId, 'first', 1);
+    expect(await noisyGroups(pool, queueId)).toEqual(['first', 'second']);
+
+    const received = await receive(pool, queueId, { limit: 1_000 });
+    await deleteMessages(
+      pool,
+      queueId,
+      received.map(({ receiptHandle }) => receiptHandle),
+    );
+    await findNoisyGroups(pool, queueId);
+    expect(await preferredMessages(pool, queueId)).toEqual({ first: 1 });
+  });
+
+  it('does not flag a backlog again and again that the sample misses', async () => {
+    const queueId = await createQueue(pool);
+    await sendMany(pool, queueId, 'noisy', 1_000);
+    await sendMany(pool, queueId, 'missed', 1_500);
+    await sendMany(pool, queueId, 'noisy', 1_000);
+    await findNoisyGroups(pool, queueId);
+    await findNoisyGroups(pool, queueId);
+    expect(await findNoisyGroups(pool, queueId)).toBe(1);
+    expect(await preferredMessages(pool, queueId)).toEqual({});
   });
 
   it('leaves what is flagged when no group is noisy any more, and corrects it when one is', async () => {
