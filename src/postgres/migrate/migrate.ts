@@ -143,7 +143,7 @@ async function applyPlan(
   // The others are former signatures of functions that still exist.
   const gone = dropped.filter((name) => plan.removed.includes(/\.(\w+)/.exec(name)?.[1] ?? ''));
   // A long list of private functions would bury the other notices.
-  const named = gone.length > 10 ? gone.filter((name) => !name.startsWith('trunkline._')) : gone;
+  const named = gone.length > 3 ? gone.filter((name) => !name.startsWith('trunkline._')) : gone;
   return [
     plan.isRecordForeign &&
       'Repaired a schema that did not match its migration history, as on a logical replica whose publisher was upgraded first.',
