@@ -305,3 +305,16 @@ it('counts messages in flight from HTTP and SQL against the same quota', async (
   await pool.query('update trunkline.settings set in_flight_limit_standard = 120000');
   await receiveOne(pool, name);
 });
+
+it('reports a queue as failing while an SQS client crashes on every message', async () => {
+  const name = await createQueue(pool, { VisibilityTimeout: 0 });
+  await send(pool, name, 'poison');
+  for (let count = 0; count < 5; count += 1) {
+    await receiveOverHttp(name);
+  }
+  const { rows } = await pool.query(
+    `select detail from trunkline.queue_problems where queue_name = $1 and problem = 'failing'`,
+    [name],
+  );
+  expect(rows).toEqual([{ detail: '4 of the last 4 deliveries timed out.' }]);
+});

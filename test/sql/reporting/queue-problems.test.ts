@@ -3,10 +3,7 @@ import { Consumer, DatabaseSource, Trunkline } from '../../../src/client/index.t
 import { exclusively } from '../../../src/testing/exclusively.ts';
 import { advanceTime } from '../../../src/testing/time.ts';
 import { expireMessages } from '../../support/background-work.ts';
-import { jsonClient } from '../../support/clients.ts';
 import { useDatabase } from '../../support/database.ts';
-import { inMainDatabase } from '../../support/other-databases.ts';
-import { useServer } from '../../support/server.ts';
 import { until } from '../../support/server-events.ts';
 import { call, createQueue, deleteMessage, receive, send } from '../../support/sql-api-calls.ts';
 import { pass } from './passing-time.ts';
@@ -128,25 +125,6 @@ describe('A queue is failing', () => {
     expect(await problemsOf(queue)).toEqual(['dead_letters', 'failing']);
     await pass(pool, 60);
     expect(await problemsOf(queue)).toEqual(['dead_letters', 'failing']);
-  });
-
-  describe('through a server', () => {
-    const database = useDatabase();
-    const server = useServer(database);
-
-    it('while an SQS client crashes on every message', async () => {
-      const client = jsonClient(server.url);
-      const Attributes = { VisibilityTimeout: '0' };
-      const tags = inMainDatabase;
-      const { QueueUrl } = await client.createQueue({ QueueName: 'crashing', Attributes, tags });
-      await client.sendMessage({ QueueUrl, MessageBody: 'poison' });
-      for (let count = 0; count < 5; count += 1) {
-        await client.receiveMessage({ QueueUrl });
-      }
-      expect(await rowsOf('crashing', database.pool)).toContainEqual(
-        expect.objectContaining({ detail: '4 of the last 4 deliveries timed out.' }),
-      );
-    });
   });
 });
 
