@@ -7,7 +7,36 @@ language sql
 immutable
 return interval '4 minutes';
 
--- Returns a row if a queue is failing: at least three of its latest deliveries, and most of them, failed or timed out.
+-- Returns when the latest deliveries timed out whose messages nobody has received again. A timeout is counted at that
+-- receive, which behind a backlog can be hours away.
+--
+-- It looks only while consumers hold more messages than they delete in a minute, because deletes leave dead rows in this
+-- part of the index.
+create or replace function trunkline._uncounted_timeouts(p_latest trunkline.queue_statistics, p_now timestamptz)
+returns timestamptz[]
+language plpgsql
+stable
+set search_path = pg_catalog, pg_temp
+as $$
+begin
+  return array(
+    select visible_at
+    from (
+      select visible_at, receipt_nonce from trunkline.messages
+      where p_latest.visible > 0
+        and ((p_latest.outcomes).deleted <= p_latest.in_flight or p_latest.sampled_at < p_now - interval '90 seconds')
+        and queue_id = p_latest.queue_id
+        and visible_at > '-infinity' and visible_at between p_now - trunkline._recent_period() and p_now
+      order by visible_at desc
+      limit 1000
+    ) as latest
+    where receipt_nonce is not null
+  );
+end
+$$;
+
+-- Returns a row if a queue is failing: at least three of its latest deliveries, and over 60 % of them, failed or timed
+-- out. Half would not do, because after a crash each message counts one timeout and then one delete.
 --
 -- It tries each period that ends now and lasts between one minute and _recent_period, so a new incident shows soon and
 -- one good minute does not hide it. Long timeouts and backoffs leave gaps between failures, so a queue that still holds
@@ -27,6 +56,7 @@ set search_path = pg_catalog, pg_temp
 as $$
 declare
   v_latest constant trunkline.queue_statistics := trunkline._latest_statistics(p_queue);
+  v_uncounted constant timestamptz[] := trunkline._uncounted_timeouts(v_latest, p_now);
   v_unsampled record;
   v_row record;
   v_is_failing boolean := false;
@@ -42,7 +72,7 @@ begin
   into v_unsampled
   from trunkline._outcome_totals(p_queue.id, p_progress) as totals,
     trunkline._timeout_totals(p_queue.id, p_progress, v_latest) as timeouts;
-  if v_unsampled.all_failures < 3 then
+  if v_unsampled.all_failures + cardinality(v_uncounted) < 3 then
     return;
   end if;
   failed := v_unsampled.failed;
@@ -59,10 +89,12 @@ begin
     from trunkline.queue_statistics as sample
     where sample.account_id = p_queue.account_id and sample.queue_name = p_queue.name and sample.queue_id = p_queue.id
       and sample.sampled_at > p_now - interval '1 hour'
-    order by sample.sampled_at desc
+    union all
+    select unnest(v_uncounted), 0, 1, 0
+    order by sampled_at desc
   loop
     v_is_failing := v_is_failing
-      or v_row.sampled_at <= p_now - interval '1 minute' and failed + timed_out > greatest(deleted, 2);
+      or v_row.sampled_at <= p_now - interval '1 minute' and failed + timed_out > greatest(1.5 * deleted, 2);
     if v_is_failing then
       -- The remaining samples only tell when it began.
       exit when v_row.deleted > v_row.failed + v_row.timed_out;
@@ -77,7 +109,7 @@ begin
       since := v_row.sampled_at - interval '1 minute';
     end if;
   end loop;
-  if failed + timed_out > greatest(deleted, 2) then
+  if failed + timed_out > greatest(1.5 * deleted, 2) then
     return next;
   end if;
 end

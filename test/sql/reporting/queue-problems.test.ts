@@ -70,6 +70,20 @@ describe('A queue is failing', () => {
     expect(await rowsOf(queue)).toEqual([]);
   });
 
+  it('also while its timed-out messages wait behind a backlog, but not while it works them off', async () => {
+    const queue = await createQueue(pool);
+    await fill(queue, 30);
+    for (let minute = 0; minute < 3; minute += 1) {
+      await receive(pool, queue, { max_number_of_messages: 10 });
+      await pass(pool, 60);
+    }
+    expect(await problemsOf(queue)).toContain('failing');
+    await pass(pool, 300);
+    await handle(queue, 20);
+    await receive(pool, queue, { max_number_of_messages: 5 });
+    expect(await problemsOf(queue)).toEqual(['behind']);
+  });
+
   it('also between retries that are far apart', async () => {
     const queue = await createQueue(pool);
     await fill(queue, 3);
