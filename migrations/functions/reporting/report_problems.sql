@@ -57,7 +57,8 @@ end
 $$;
 
 -- Returns a phrase for the limit that holds back a queue's oldest messages, or null. Busy consumers leave a limit for a
--- moment after each message, so one that was reached a short while ago counts too.
+-- moment after each message, so one that was reached a short while ago counts too. Slow consumers also reach a rate for
+-- a moment, so that counts only if a recent minute has used three quarters of it.
 create or replace function trunkline._describe_reached_limit(p_queue trunkline.queues, p_now timestamptz)
 returns text
 language plpgsql
@@ -65,18 +66,19 @@ stable
 set search_path = pg_catalog, pg_temp
 as $$
 declare
-  v_limit constant text := trunkline._report_reached_limit(p_queue.id, p_now);
   v_from constant timestamptz := trunkline._message_low_water_mark(p_queue);
+  v_peak record;
 begin
-  if v_limit = 'max_per_second' then
+  select
+    max(in_flight - retrying) as held,
+    coalesce(max((outcomes).deleted + (outcomes).failed + timed_out), 0) as deliveries
+  into v_peak
+  from trunkline.queue_statistics
+  where account_id = p_queue.account_id and queue_name = p_queue.name
+    and sampled_at > p_now - trunkline._recent_period();
+  if v_peak.deliveries >= floor(0.75 * 60 * p_queue.max_per_second) then
     return format('the queue is at its max_per_second of %s', p_queue.max_per_second);
-  elsif v_limit = 'max_in_flight' or exists (
-    select
-    from trunkline.queue_statistics as sample
-    where sample.account_id = p_queue.account_id and sample.queue_name = p_queue.name
-      and sample.sampled_at > p_now - trunkline._recent_period()
-      and sample.in_flight - sample.retrying >= p_queue.max_in_flight
-  ) then
+  elsif v_peak.held >= p_queue.max_in_flight or trunkline._report_reached_limit(p_queue.id, p_now) = 'max_in_flight' then
     return format('the queue is at its max_in_flight of %s', p_queue.max_in_flight);
   end if;
   return (
@@ -114,6 +116,7 @@ declare
   v_visible_at constant timestamptz := trunkline._oldest_message(
     p_queue.id, trunkline._message_low_water_mark(p_queue), p_now - trunkline._max_receive_gap()
   );
+  v_long_wait constant interval := '5 minutes';
   v_unattended_for interval;
   v_wait text;
   v_limit text;
@@ -122,13 +125,16 @@ begin
     return;
   end if;
   v_unattended_for := trunkline._unattended_for(p_queue, v_visible_at, p_now);
-  if v_unattended_for is not null then
+  -- Consumers that hold messages are probably busy with long handlers, so they get more time.
+  if v_unattended_for >= v_long_wait or v_unattended_for is not null and not exists (
+    select from trunkline._latest_statistics(p_queue) where in_flight > retrying
+  ) then
     return query select 'unattended', p_now - v_unattended_for, format(
       'Nobody has received for %s although messages are ready, so the consumers have stopped or are all busy.',
       trunkline._describe_duration(v_unattended_for)
     );
     return;
-  elsif v_visible_at > p_now - interval '5 minutes' then
+  elsif v_visible_at > p_now - v_long_wait then
     return;
   end if;
 
@@ -146,7 +152,7 @@ begin
 end
 $$;
 
--- Returns a row if a FIFO group is stuck behind its first message.
+-- Returns a row if a FIFO group is stuck behind its first message. Most retries succeed within a minute.
 create or replace function trunkline._find_stuck_group(p_queue trunkline.queues, p_now timestamptz)
 returns table (since timestamptz, detail text)
 language plpgsql
@@ -169,7 +175,7 @@ begin
     where queue_id = p_queue.id and group_id = v_group_id
     order by changed_at desc
     limit 1
-  );
+  ) and greatest(head.first_received_at, head.dead_lettered_at) <= p_now - interval '1 minute';
 end
 $$;
 
