@@ -63,9 +63,7 @@ beforeAll(async () => {
   // Like an SQS consumer that crashes, this one reports nothing and lets each delivery time out.
   await send(pool, 'crashing.fifo', 'body', { message_group_id: 'tenant-7' });
   await pool.query(`
-    update trunkline.messages
-    set sent_at = now() - interval '19 minutes', first_received_at = now() - interval '19 minutes'
-    where group_id = 'tenant-7'`);
+    update trunkline.messages set sent_at = now() - interval '19 minutes' where group_id = 'tenant-7'`);
   for (let delivery = 0; delivery < 5; delivery += 1) {
     await receive(pool, 'crashing.fifo', { visibility_timeout: 0 });
   }

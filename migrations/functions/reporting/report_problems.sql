@@ -116,7 +116,6 @@ declare
   v_visible_at constant timestamptz := trunkline._oldest_message(
     p_queue.id, trunkline._message_low_water_mark(p_queue), p_now - trunkline._max_receive_gap()
   );
-  v_long_wait constant interval := '5 minutes';
   v_unattended_for interval;
   v_wait text;
   v_limit text;
@@ -125,16 +124,13 @@ begin
     return;
   end if;
   v_unattended_for := trunkline._unattended_for(p_queue, v_visible_at, p_now);
-  -- Consumers that hold messages are probably busy with long handlers, so they get more time.
-  if v_unattended_for >= v_long_wait or v_unattended_for is not null and not exists (
-    select from trunkline._latest_statistics(p_queue) where in_flight > retrying
-  ) then
+  if v_unattended_for is not null then
     return query select 'unattended', p_now - v_unattended_for, format(
       'Nobody has received for %s although messages are ready, so the consumers have stopped or are all busy.',
       trunkline._describe_duration(v_unattended_for)
     );
     return;
-  elsif v_visible_at > p_now - v_long_wait then
+  elsif v_visible_at > p_now - interval '5 minutes' then
     return;
   end if;
 
@@ -152,7 +148,7 @@ begin
 end
 $$;
 
--- Returns a row if a FIFO group is stuck behind its first message. Most retries succeed within a minute.
+-- Returns a row if a FIFO group is stuck behind its first message.
 create or replace function trunkline._find_stuck_group(p_queue trunkline.queues, p_now timestamptz)
 returns table (since timestamptz, detail text)
 language plpgsql
@@ -175,7 +171,7 @@ begin
     where queue_id = p_queue.id and group_id = v_group_id
     order by changed_at desc
     limit 1
-  ) and greatest(head.first_received_at, head.dead_lettered_at) <= p_now - interval '1 minute';
+  );
 end
 $$;
 

@@ -24,8 +24,7 @@ beforeAll(async () => {
     from trunkline.receive_message('orders', 2);
     select trunkline.send_message('payments.fifo', E'charge \\u202egpj.exe', message_group_id => 'ada');
     select trunkline.record_message_error('payments.fifo', receipt_handle, 'Card declined')
-    from trunkline.receive_message('payments.fifo', 1, 3600);
-    update trunkline.messages set first_received_at = now() - interval '2 minutes' where group_id = 'ada'`);
+    from trunkline.receive_message('payments.fifo', 1, 3600)`);
 });
 
 it('searches the whole queue in one request unless it is given a cursor', async () => {

@@ -175,16 +175,6 @@ it('names the one reason why messages have waited long, until they are gone', as
   expect(await rowsOf(queue)).toEqual([]);
 });
 
-it('gives consumers five minutes while they hold messages', async () => {
-  const queue = await createQueue(pool, { VisibilityTimeout: 3_600 });
-  await fill(queue, 2);
-  await receive(pool, queue);
-  await pass(pool, 200);
-  expect(await rowsOf(queue)).toEqual([]);
-  await pass(pool, 200);
-  expect(await problemsOf(queue)).toEqual(['unattended']);
-});
-
 it('blames a rate limit by the deliveries of a minute, and not by those of the moment', async () => {
   const [fast, slow] = [await createQueue(pool), await createQueue(pool)];
   await fill(fast, 60);
@@ -204,8 +194,6 @@ it('blames a stuck group, and not the consumers, for the messages behind it', as
   const queue = await createQueue(pool, { FifoQueue: true, ContentBasedDeduplication: true });
   await fill(queue, 2, 'acme');
   await handle(queue, 1, { fails: true, retryIn: 900 });
-  // A retry usually succeeds within seconds.
-  expect(await rowsOf(queue)).toEqual([]);
   await pass(pool, 600);
   expect(await rowsOf(queue)).toMatchObject([
     { problem: 'stuck_group', minutes: 10, detail: expect.stringContaining('"acme"') },
