@@ -15,7 +15,7 @@ function findPackage(directory: string | undefined): string {
     }
   }
   throw new Error(
-    'Trunkline cannot find its SQL files: its migrate module cannot be bundled. Mark it as external (esbuild: --external:trunkline/migrate or --external:trunkline-library/migrate) and deploy it in node_modules, or run `trunkline migrate` as a separate step.',
+    'Trunkline cannot find its SQL files: its migrate module cannot be bundled. Mark it as external (esbuild: --external:trunkline/migrate or --external:trunkline-library/migrate; Next.js: serverExternalPackages) and deploy it in node_modules, or run `trunkline migrate` as a separate step.',
   );
 }
 
@@ -25,8 +25,13 @@ function isOurs(manifest: string): boolean {
   return exports?.['./migrate']?.types === './dist/setup/migrate.d.ts';
 }
 
-/** Where package.json and migrations/ are. A build puts several modules into one file, at another depth. */
-export const packageDirectory: string = findPackage(import.meta.dirname);
+/**
+ * Where package.json and migrations/ are. The search starts at their usual place, because Next.js and other tools that
+ * trace a program's files deploy only the paths that they can read from its code.
+ */
+export const packageDirectory: string = findPackage(
+  import.meta.dirname && join(import.meta.dirname, '../../migrations'),
+);
 
 /** The version in package.json. */
 export const version: string = String(
