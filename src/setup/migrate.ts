@@ -1,5 +1,6 @@
 /** Setup from the application: `import { applyQueues, migrate } from 'trunkline/migrate'`. */
 
+import { escapeLiteral } from 'pg';
 import { describeChange } from '../admin/declared-queues/apply.ts';
 import { connectionStringProblem } from '../config/connection-string.ts';
 import {
@@ -51,6 +52,10 @@ export async function migrate(
     typeof options === 'function' ? { log: options } : options;
   if (typeof connectionString === 'object') {
     throw new ConfigError('Invalid connection string: expected a string.');
+  }
+  // trunkline-library uses the application's pg, and the rest of it works with older versions.
+  if (escapeLiteral === undefined) {
+    throw new MigrationError('migrate needs pg 8.11 or later. Upgrade the package pg.');
   }
   checkSettings(settings, settingValidators);
   await migrateSchema(connectionString, log, internal);

@@ -121,6 +121,15 @@ it("tells the library's tests what needs more than the library", async () => {
   expect(output).toMatch(/not available here.*postgresUrl.*\n.*`http` needs.*'trunkline\/testing'/);
 });
 
+it('says so when the pg of an application is too old to migrate', async () => {
+  const output = await runProgram(
+    'commonjs',
+    `delete require('pg').escapeLiteral;
+    require('trunkline-library/migrate').migrate('${database.url}').catch(({ message }) => console.log(message));`,
+  );
+  expect(output).toContain('pg 8.11 or later');
+});
+
 it('exports the same names from both packages, to import and to require', async () => {
   const output = await runProgram(
     'module',
