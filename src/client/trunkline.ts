@@ -355,7 +355,7 @@ export class Trunkline<Database extends DatabaseLike = DatabaseLike> extends Sch
 
   /** Gives a message back without using an attempt. Returns false if it is no longer the caller's. */
   async releaseMessage(
-    request: ReleaseMessageRequest,
+    request: Named<ReleaseMessageRequest>,
     transaction?: TransactionLike,
   ): Promise<boolean> {
     checkRequest('releaseMessage', request, transaction);
@@ -397,6 +397,13 @@ export class Trunkline<Database extends DatabaseLike = DatabaseLike> extends Sch
     transaction?: TransactionLike,
   ): Promise<MessageStatus> {
     const { queueName, messageId } = readRequest('messageStatus', request, transaction);
+    // For the sake of joins, the SQL function returns no row in this case.
+    if (messageId === undefined || messageId === null) {
+      throw new TrunklineError(
+        'MissingParameter',
+        'The request must contain the parameter MessageId.',
+      );
+    }
     const values = [queueName, messageId];
     return toMessageStatus(await this.callForValue(statements.messageStatus, values, transaction));
   }

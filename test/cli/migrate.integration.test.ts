@@ -34,7 +34,7 @@ it('names the right that its role lacks', async () => {
 it('is what other commands ask for', async () => {
   expect(await run(['queues'])).toMatchObject({
     exitCode: 1,
-    errors: expect.stringContaining('The database has no schema trunkline yet. Start a server or'),
+    errors: expect.stringContaining('The database has no schema trunkline yet. To set it up,'),
   });
 });
 

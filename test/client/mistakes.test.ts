@@ -10,11 +10,13 @@ import {
   defineQueue,
   defineTopic,
   exponentialBackoff,
+  type QueueDefinition,
   SqsSource,
   Trunkline,
   type TrunklineOptions,
 } from '../../src/client/index.ts';
 import { type optionMembers, requestMembers } from '../../src/client/mistakes/members.ts';
+import { applyQueues } from '../../src/setup/migrate.ts';
 import { useDatabase } from '../support/database.ts';
 
 const { pool } = useDatabase();
@@ -91,6 +93,17 @@ describe('An unknown option', () => {
       () => call('sendMessageBatch', { queueName, entries: [{ messageBody, group: 'a' }] }),
       'messageGroupId',
     ],
+    [
+      'id',
+      () => call('sendMessageBatch', { queueName, entries: [{ messageBody, id: '1' }] }),
+      'It takes messageBody',
+    ],
+    ['name', () => call('sendMessage', { ...message, name: 'welcome' }), 'It takes queueName'],
+    [
+      'retryLimit',
+      () => defineQueue(queueName, { schema: z.string(), retryLimit: 3 } as never),
+      'maxReceiveCount',
+    ],
     ['limits', () => call('createQueue', { queueName, limits: {} }), 'setQueueLimits({'],
     ['fifo', () => call('createQueue', { queueName, fifo: true }), 'queueName, attributes, tags'],
     ['tz', () => call('createSchedule', { ...schedule, tz: 'UTC' }), 'timeZone'],
@@ -140,6 +153,7 @@ describe('An unknown option', () => {
       | Unlisted<ConsumerOptions, Options['Consumer']>
       | Unlisted<TrunklineOptions, Options['Trunkline']>
       | Unlisted<DatabaseSourceOptions, Options['DatabaseSource']>
+      | Unlisted<Parameters<typeof defineQueue>[1], Options['defineQueue']>
     >().toBeNever();
   });
 });
@@ -166,6 +180,8 @@ it.each<[string, unknown[], string]>([
   ['sendMessageBatch', [{ queueName }], `must be an array. Call ${sendBatch}`],
   ['deleteMessage', [{ queueName, messageId: 'a' }], 'deleteMessage({ queueName, receiptHandle })'],
   ['messageStatus', ['an ID'], 'messageStatus({ queueName, messageId })'],
+  ['messageStatus', [{ queueName }], 'must contain the parameter MessageId'],
+  ['messageStatus', [{ queueName, messageId: null }], 'must contain the parameter MessageId'],
   ['createQueue', [{ queueName: 'a.fifo' }], '"FifoQueue": true'],
   ['createQueue', [{ queueName, attributes: { maxReceiveCount: 3 } }], 'RedrivePolicy: {'],
   ['createQueue', [{ queueName, attributes: { DelaySeconds: 5 } }], 'setQueueAttributes({'],
@@ -195,6 +211,27 @@ it("says how to install the schema, in the driver's own error", async () => {
   expect(error).toBeInstanceOf(DatabaseError);
   const advice = expect.stringMatching(/not installed.*migrate\(databaseUrl\)/);
   expect([error.code, error.message, error.stack]).toEqual(['3F000', advice, advice]);
+});
+
+it('says to migrate before applying queues', async () => {
+  await expect(applyQueues(empty.url, { queues: {} })).rejects.toThrow('call migrate()');
+});
+
+it('has types that allow a definition as every queueName', () => {
+  type Refuses<Request> = Request extends { queueName: infer Queue }
+    ? QueueDefinition extends Queue
+      ? never
+      : true
+    : never;
+  expectTypeOf<
+    {
+      [Name in keyof typeof requestMembers]: [Refuses<Parameters<Trunkline[Name]>[0]>] extends [
+        never,
+      ]
+        ? never
+        : Name;
+    }[keyof typeof requestMembers]
+  >().toBeNever();
 });
 
 it('takes a definition wherever it takes a name', async () => {

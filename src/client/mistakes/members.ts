@@ -90,5 +90,7 @@ export const optionMembers = {
   DatabaseSource: 'poolSize',
   Consumer:
     'source, handler, transactionalHandler, batchHandler, transactionalBatchHandler, concurrency, batchSize, batchWaitMs, visibilityTimeout, heartbeatIntervalMs, waitTimeSeconds, backoff, handlerTimeoutMs, requestTimeoutMs, stopTimeoutMs, stopOnSignals, maintenance, recordErrors, tracing',
+  defineQueue: 'schema, onInvalid',
+  defineTopic: 'schema, onInvalid',
   exponentialBackoff: 'baseSeconds, maximumSeconds',
 } as const;

@@ -54,7 +54,8 @@ function adviceOn(name: string, known: readonly string[]): string {
     return text;
   }
   const similar = known.filter((each) => each.toLowerCase().includes(name.toLowerCase()));
-  return similar.length > 0
+  // These two are part of unrelated options, such as messageGroupId and queueName.
+  return similar.length > 0 && !/^(id|name)$/i.test(name)
     ? `Did you mean ${similar.join(' or ')}?`
     : `It takes ${known.join(', ')}.`;
 }

@@ -3,6 +3,7 @@ import { gateOf, markNeedsTurn, needsTurn } from '../consumer/gate.ts';
 import type { BatchContext } from '../consumer/options.ts';
 import { TrunklineError } from '../error.ts';
 import type { Message } from '../message.ts';
+import { checkOptions } from '../mistakes/unknown-options.ts';
 import {
   describeIssues,
   type StandardSchema,
@@ -78,6 +79,7 @@ function define<Kind extends 'queue' | 'topic', Input, Output>(
       `A ${kind} definition needs a name and { schema }, a Standard Schema validator such as Zod's.`,
     );
   }
+  checkOptions(kind === 'queue' ? 'defineQueue' : 'defineTopic', options);
   if (onInvalid !== 'retry' && onInvalid !== 'dead-letter') {
     throw new TypeError(`onInvalid must be 'retry' or 'dead-letter'.`);
   }

@@ -77,7 +77,7 @@ export async function findDatabaseProblem(
     return format1Notice;
   }
   if (!tables[0]?.is_installed) {
-    return 'The database has no schema trunkline yet. Start a server or run `trunkline migrate`, which sets it up.';
+    return 'The database has no schema trunkline yet. To set it up, start a server, run `trunkline migrate` or call migrate().';
   }
   const database = typedDatabase(pool);
   const migrations = database.selectFrom('trunkline.schema_migrations').select('name');
