@@ -23,10 +23,8 @@ beforeAll(async () => {
   await mkdir(join(repository, 'node_modules/.cache'), { recursive: true });
   directory = await mkdtemp(join(repository, 'node_modules/.cache/trunkline-guide-'));
   await mkdir(join(directory, 'node_modules'));
-  // The full package has the same exports as the library's.
-  for (const name of ['trunkline', 'trunkline-library']) {
-    await symlink(repository, join(directory, 'node_modules', name));
-  }
+  await symlink(repository, join(directory, 'node_modules/trunkline'));
+  await symlink(join(repository, 'library'), join(directory, 'node_modules/trunkline-library'));
   for (const page of ['guides/background-jobs.md', 'getting-started.md']) {
     const text = await readFile(join(repository, 'docs', page), 'utf8');
     for (const [, name = '', code = ''] of text.matchAll(
