@@ -149,6 +149,9 @@ export const receiveMessage = defineQueueOperation({
           },
           deadlineMs,
           context.hangUpSignal(),
+          // A receive can stop early at FIFO groups and at a limit per group.
+          (messages) =>
+            messages.length < request.limit && messages.every(({ groupId }) => groupId === null),
         );
       } finally {
         poll.leave();

@@ -144,6 +144,10 @@ export class Messages {
     for (;;) {
       const { messages = [], isUnfinished } = (await this.#receiveOnce(queue, pending)) ?? {};
       const isOver = !isUnfinished || performance.now() >= deadlineMs || !isWanted();
+      if (messages.length > 0 && isUnfinished) {
+        // A receive that returns fewer messages than it may would otherwise pass for the end of the queue.
+        this.#options.onMessages(queue.id);
+      }
       if (messages.length > 0 || isOver) {
         return messages;
       }

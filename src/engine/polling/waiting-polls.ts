@@ -8,8 +8,8 @@ import { DueChecks, type DueChecksOptions } from './due-checks.ts';
  * Polls are woken by sends on this server, by the commit watcher, and by due checks, which find messages that become
  * visible over time and any that the watcher missed.
  *
- * When a queue may have a message, one of its polls is woken. A poll that found messages wakes the next one. So five
- * hundred polls of one queue do not all ask for one message.
+ * When a queue may have a message, one of its polls is woken. A poll that may have left messages wakes the next one.
+ * So five hundred polls of one queue do not all ask for one message.
  */
 export interface WaitingPollsOptions
   extends Pick<DueChecksOptions, 'checkDueMessages' | 'intervalMs' | 'onError'> {
@@ -30,7 +30,7 @@ export interface QueuePolls {
   waiting: Set<() => void>;
   /** How often the queue was woken. By this a poll sees that a wake came while it was receiving. */
   wakes: number;
-  /** What `wakes` was when the last receive began, if that found nothing. */
+  /** What `wakes` was when the last receive began, if that left nothing. */
   emptyAtWake: number | undefined;
   hasRateLimit: boolean;
   /** How many early due checks there were since a poll got messages. */
@@ -253,12 +253,14 @@ export class Poll {
    * Receives again and again until there are messages, the time is up, the client is gone, or the server closes.
    *
    * @param deadlineMs by performance.now()
+   * @param isAll whether a receive that returned these messages has left none for the next poll
    * @returns what the last receive returned
    */
   async until<Item>(
     receive: () => Promise<Item[]>,
     deadlineMs: number,
     signal: AbortSignal,
+    isAll: (received: Item[]) => boolean = () => false,
   ): Promise<Item[]> {
     for (;;) {
       const seenWakes = this.#polls.wakes;
@@ -268,10 +270,13 @@ export class Poll {
         this.#wakeNext();
         return [];
       }
-      this.#polls.emptyAtWake = received.length > 0 ? undefined : seenWakes;
+      const isEmpty = received.length === 0 || (!this.#polls.hasRateLimit && isAll(received));
+      this.#polls.emptyAtWake = isEmpty ? seenWakes : undefined;
       if (received.length > 0) {
         this.#polls.earlyChecks = 0;
-        this.#wakeNext();
+        if (!isEmpty) {
+          this.#wakeNext();
+        }
         return received;
       }
       if (this.#waitingPolls.isClosed || performance.now() >= deadlineMs) {

@@ -2,6 +2,9 @@ import { randomUUID } from 'node:crypto';
 import { connect } from 'node:net';
 import type { PoolClient } from 'pg';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { CommitWatcher } from '../../../src/client/watcher/commit-watcher.ts';
+import { DueChecks } from '../../../src/engine/polling/due-checks.ts';
+import { WaitingPolls } from '../../../src/engine/polling/waiting-polls.ts';
 import { useDatabase } from '../../support/database.ts';
 import { untilStatementsWait } from '../../support/locks.ts';
 import { call, createQueue, receive, send } from '../../support/plain-requests.ts';
@@ -80,6 +83,34 @@ describe('Clients that wait for messages', () => {
       } finally {
         await other.close();
       }
+    },
+  );
+
+  it.each([
+    { limit: 10, group: undefined, wakes: 0 },
+    { limit: 1, group: undefined, wakes: 1 },
+    { limit: 10, group: 'tenant', wakes: 1 },
+  ])(
+    'wakes $wakes more after one message of the group $group, asked for $limit',
+    async ({ limit, group, wakes }) => {
+      const watch = vi.spyOn(CommitWatcher.prototype, 'watch').mockReturnValue();
+      const start = vi.spyOn(DueChecks.prototype, 'start').mockReturnValue();
+      const wake = vi.spyOn(WaitingPolls.prototype, 'wake');
+      const own = await openServer(database.url, { poolSize: 2 });
+      onTestFinished(async () => {
+        await own.close();
+        for (const spy of [watch, start, wake]) {
+          spy.mockRestore();
+        }
+      });
+      const QueueUrl = await createQueue(own.url, randomUUID());
+      const poll = receive(own.url, QueueUrl, { WaitTimeSeconds: 20, MaxNumberOfMessages: limit });
+      await untilWaiting(QueueUrl);
+      wake.mockClear();
+      await call(own.url, 'SendMessage', { QueueUrl, MessageBody: 'x', MessageGroupId: group });
+      expect(await poll).toHaveLength(1);
+      // The send is the first wake.
+      expect(wake).toHaveBeenCalledTimes(1 + wakes);
     },
   );
 
