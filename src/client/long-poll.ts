@@ -14,8 +14,14 @@ export interface LongPollOptions {
   signal: AbortSignal | undefined;
 }
 
-/** Runs a receive. If the queue's rate allows no message, it calls `onLimited` with the time until it does. */
-export type Look<Item> = (onLimited?: (waitMs: number) => void) => Promise<Item[]>;
+/**
+ * Runs a receive. If the queue's rate allows no message, it calls `onLimited` with the time until it does. A poll's
+ * first look may be skipped by a caller that has drained the queue after `unchangedSinceMs`.
+ */
+export type Look<Item> = (
+  onLimited?: (waitMs: number) => void,
+  unchangedSinceMs?: number,
+) => Promise<Item[]>;
 
 /** A hidden member of a request to `receiveMessages`, with which a consumer replaces the statement. */
 export const lookKey: unique symbol = Symbol.for('trunkline.look');
@@ -32,7 +38,7 @@ export const defaultMaximumPauseMs = 500;
 /**
  * Receives until there is a message or the time is up, with jittered backoff. Polling finds what no commit announces,
  * such as expiring delays and visibility timeouts, and everything else while the watcher is down. The pool's shared
- * checks take over when the backoff ends, or immediately if several queues are polled.
+ * checks take over when the backoff ends, or immediately if `skipsBackoff`.
  */
 export async function pollUntilFound<Item>(
   look: Look<Item>,
@@ -53,9 +59,10 @@ export async function pollUntilFound<Item>(
         endPause = resolve;
       });
       limitedForMs = 0;
+      const sinceMs = pauseMs === firstPauseMs ? waiters?.unchangedSinceMs(queueName) : undefined;
       const found = await look((waitMs) => {
         limitedForMs = waitMs;
-      }).catch(ignoreOverLimit);
+      }, sinceMs).catch(ignoreOverLimit);
       isOverLimit = found === undefined;
       const leftMs = deadlineMs - performance.now();
       if (found?.length || leftMs <= 0 || signal?.aborted) {
@@ -63,7 +70,7 @@ export async function pollUntilFound<Item>(
       }
       waiters?.watch();
       const leaveChecks =
-        limitedForMs > maximumPauseMs || pauseMs > maximumPauseMs || waiters?.hasSeveralQueues()
+        limitedForMs > maximumPauseMs || pauseMs > maximumPauseMs || waiters?.skipsBackoff()
           ? waiters?.idleChecks(Math.min(maximumPauseMs, longestWaitMs)).add(queueName, endPause)
           : undefined;
       const backoffMs = Math.min(pauseMs, maximumPauseMs) * (0.75 + Math.random() / 2);

@@ -69,6 +69,7 @@ import { searchInSteps } from './search-steps.ts';
 import { pollStatement, statements } from './statements.ts';
 import type { Tracing } from './tracing.ts';
 import { type Named, type QueueTarget, type ToQueue, withPlainMessages } from './typed/outgoing.ts';
+import { noteSend, wakingAfterCommit } from './watcher/own-sends.ts';
 import { waitersOf } from './watcher/waiters.ts';
 
 /** Between two batches of maintenance, to leave time for traffic. */
@@ -156,6 +157,7 @@ export class Trunkline<Database extends DatabaseLike = DatabaseLike> extends Sch
       const values = [queueName, ...toSendParameters(messages)];
       const statement = messages.length === 1 ? statements.sendMessage : statements.sendMessages;
       const rows = await this.call<SentRow>(statement, values, transaction);
+      noteSend(this, queueName, messages, transaction);
       return rows.map((row, index) => {
         const sent = toSentMessage(row);
         const message = messages[index];
@@ -490,7 +492,12 @@ export class Trunkline<Database extends DatabaseLike = DatabaseLike> extends Sch
         'transaction takes a function, as in transaction((client) => trunkline.sendMessage(request, client)). If you have a transaction already, pass it as the second argument of each call.',
       );
     }
-    return await runUntilFailure(this.#connection, work);
+    return await wakingAfterCommit(this, (track) =>
+      runUntilFailure(this.#connection, (transaction: TransactionOf<Database>, executor) => {
+        track(transaction, executor);
+        return work(transaction, executor);
+      }),
+    );
   }
 
   protected override executor(transaction: TransactionLike | undefined): Executor {

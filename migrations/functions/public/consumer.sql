@@ -110,6 +110,8 @@ begin
   report := json_build_object(
     'deleted', v_deleted,
     'hasMore', v_claimed > 0 and (v_trimmed.count < v_claimed or v_claimed = v_limit or v_trimmed.wait_until is not null),
+    'limitsInFlight', trunkline._has_slots(v_queue),
+    'limitsRate', v_queue.max_per_second is not null,
     'waitUntil', v_trimmed.wait_until,
     'hasLastAttempt', v_trimmed.has_last_attempt,
     'hasDeadLettered', v_claim.dead_letter_queue_id is not null,

@@ -111,7 +111,7 @@ export class Planner {
     this.#parallel = Math.max(this.#parallel, 1);
   }
 
-  /** A FIFO message has finished, so its group's next message may be visible. A long poll would notice that late. */
+  /** A message has finished that may have held back its group or its queue. A long poll would notice that late. */
   onGroupUnblocked(): void {
     this.#unblockedGroups += 1;
   }

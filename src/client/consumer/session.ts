@@ -84,6 +84,7 @@ export class Session<Transaction> {
   /** A subclass of the source may have dropped the exchange, without which prefetching is not safe. */
   #hasReported = false;
   #hasMissedOldest = false;
+  #limitsInFlight = false;
   /** The last batch was given back or lost before it started, and gathering again could end the same way. */
   #skipsGathering = false;
   /** A stop has timed out, so no handler starts. */
@@ -247,6 +248,7 @@ export class Session<Transaction> {
       onReport: (given) => {
         report = given;
         this.#hasReported = true;
+        this.#limitsInFlight = given.limitsInFlight === true;
         this.#health.noteReceive();
         this.#hasMissedOldest ||= given.hasMissedOldest === true;
         deletions = this.#deletions.resolve(deletions, given.deleted);
@@ -525,8 +527,9 @@ export class Session<Transaction> {
     this.#deletions.flushWithin(isExchangeDue ? deleteLingerMs + this.#prefetch.roundTripMs : 0);
   }
 
+  /** A finished message may have held back another. The receive that looks for it takes the delete along. */
   #unblockGroup(): void {
-    if (this.#settings.isFifo) {
+    if (this.#settings.isFifo || this.#limitsInFlight) {
       this.#planner.onGroupUnblocked();
       this.#endLosslessWaits();
     }

@@ -59,6 +59,9 @@ export interface ExchangeReport {
   /** These messages come alone after a crash. The next should be received only when they have `started` or `ended`. */
   waitUntil: 'started' | 'ended' | null;
   hasLastAttempt?: boolean;
+  /** Whether the queue limits the messages in flight, so that a delete can make room for another. */
+  limitsInFlight?: boolean;
+  limitsRate?: boolean;
   /** Whether the receive moved messages without attempts to the dead-letter queue. */
   hasDeadLettered?: boolean;
   /** Whether it was the oldest message's turn to pass urgent ones, but that message had to be kept back. */

@@ -10,6 +10,7 @@ import {
   type ToQueue,
   withPlainMessages,
 } from '../typed/outgoing.ts';
+import { noteSend } from '../watcher/own-sends.ts';
 import type { KeyedMessageRequest, SendKeyedMessageRequest, SentKeyedMessage } from './requests.ts';
 import { keyStatements, toKeyedSendParameters, toKeyParameters } from './statements.ts';
 
@@ -49,6 +50,7 @@ export abstract class KeyedMessages extends QueueAdministration {
     const send = async ([traced = message]: readonly MessageToSend[]): Promise<SentMessage[]> => {
       const values = toKeyedSendParameters(key, traced);
       results.push(await this.callForValue(keyStatements.send, values, transaction));
+      noteSend(this, queueName, [message], transaction);
       return results.map(({ messageId }) => ({ messageId, sequenceNumber: undefined }));
     };
     await (this.#tracing?.send(queueName, [message], send) ?? send([message]));

@@ -15,6 +15,8 @@ export interface Commits {
   queues: ChangedQueue[];
   /** The minimum pause before the next read. */
   pauseMs: number;
+  /** Whether the read would have reported a commit within milliseconds. */
+  isPrompt?: boolean;
 }
 
 /** Reads which queues have changed since a cursor. */
@@ -30,6 +32,7 @@ const responseTimeoutMs = 5_000;
 const waiting = {
   text: `call trunkline._wait_for_commits($1, $2, '100 milliseconds', null)`,
   pauseMs: 2,
+  isPrompt: true,
 };
 
 /** Returns immediately, for quiet queues and for connections that others need too. */
@@ -38,6 +41,7 @@ const polling = {
 select unseen::text, queues::text
 from trunkline._find_commits($1::text::int8multirange, $2::text::bigint[])`,
   pauseMs: 60,
+  isPrompt: false,
 };
 
 /** Asking first keeps errors out of the application's transactions and PostgreSQL's log. */
@@ -71,7 +75,7 @@ export async function requireAvailable(executor: Executor): Promise<void> {
 
 async function readCommits(
   executor: Executor,
-  { text, pauseMs }: typeof polling,
+  { text, ...pace }: typeof polling,
   cursor: string | null,
   ignoredIds: readonly string[],
 ): Promise<Commits> {
@@ -79,7 +83,7 @@ async function readCommits(
   const [row] = await withDeadline(
     callForRows<{ unseen: string; queues: string | null }>(executor, text, values),
   );
-  return { cursor: row?.unseen ?? null, queues: JSON.parse(row?.queues ?? '[]'), pauseMs };
+  return { cursor: row?.unseen ?? null, queues: JSON.parse(row?.queues ?? '[]'), ...pace };
 }
 
 /** For the pool of an ORM, which may have no connection to spare. */

@@ -37,9 +37,15 @@ export class CommitWatcher {
   #quietReads = 0;
   #failures = 0;
   #isRunning = false;
+  #isPrompt = false;
 
   constructor(feed: CommitFeed) {
     this.#feed = feed;
+  }
+
+  /** Whether commits are reported within milliseconds, so that polling would not find them sooner. */
+  get isPrompt(): boolean {
+    return this.#isPrompt;
   }
 
   /** Called whenever a poll starts waiting. Watches until no listener is waiting. */
@@ -88,8 +94,10 @@ export class CommitWatcher {
     this.#ignored = this.#report(this.#ignored).slice(-maxIgnored);
     const ignoredIds = this.#ignored.map(({ id }) => id);
     const mayBlock = this.#quietReads < maxBlockingReads;
-    const { cursor, queues, pauseMs } = await this.#feed.read(this.#cursor, ignoredIds, mayBlock);
+    const commits = await this.#feed.read(this.#cursor, ignoredIds, mayBlock);
+    const { cursor, queues, pauseMs, isPrompt = false } = commits;
     this.#cursor = cursor;
+    this.#isPrompt = isPrompt;
     if (this.#failures > 0) {
       this.#failures = 0;
       for (const listener of this.#listeners) {
@@ -108,6 +116,7 @@ export class CommitWatcher {
   }
 
   #fail(error: unknown): number {
+    this.#isPrompt = false;
     if (!this.#isNeeded()) {
       return 0;
     }

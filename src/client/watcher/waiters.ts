@@ -11,6 +11,13 @@ import { watcherOf } from './watcher-of.ts';
 /** How long a queue stays watched after its last poll, since a consumer polls again when its handlers finish. */
 const rememberedForMs = 10_000;
 
+interface PolledQueue {
+  wakes: Set<() => void>;
+  /** When the last commit was reported, or else when the queue was first polled, by `performance.now()`. */
+  changedAtMs: number;
+  expiry?: NodeJS.Timeout;
+}
+
 /** Idle checks always use `database`, so that a misconfigured `watcherPool` cannot hide messages. */
 export function waitersOf(database: DatabaseLike, watcherPool?: DatabaseLike): Waiters | undefined {
   const watcher = watcherOf(watcherPool ?? database);
@@ -21,8 +28,21 @@ export function waitersOf(database: DatabaseLike, watcherPool?: DatabaseLike): W
   return perPool(pool, watcher, () => {
     const executor = isPgPool(pool) ? (pool as Pool & Executor) : toConnection(database);
     const tracked = backgroundOf(database).tracked(executor);
-    return new Waiters(watcher, tracked, watcherPool && warnOfWatcherPool);
+    const waiters = new Waiters(watcher, tracked, watcherPool && warnOfWatcherPool);
+    allWaitersOf(pool).push(waiters);
+    return waiters;
   });
+}
+
+/** A pool has several if its users pass different watcher pools. */
+function allWaitersOf(database: object): Waiters[] {
+  return perPool(database, 'waiters', () => []);
+}
+
+export function wakePolls(database: DatabaseLike, queueName: string): void {
+  for (const waiters of allWaitersOf(database)) {
+    waiters.onCommit({ name: queueName });
+  }
 }
 
 function warnOfWatcherPool(error: unknown): void {
@@ -36,7 +56,7 @@ function warnOfWatcherPool(error: unknown): void {
 export class Waiters implements CommitListener {
   readonly onDown: (error: unknown) => void;
   readonly #watcher: CommitWatcher;
-  readonly #queues = new Map<string | null, { wakes: Set<() => void>; expiry?: NodeJS.Timeout }>();
+  readonly #queues = new Map<string | null, PolledQueue>();
   readonly #executor: Executor;
   readonly #checksByInterval = new Map<number, IdleChecks>();
   #count = 0;
@@ -53,7 +73,10 @@ export class Waiters implements CommitListener {
 
   /** Registers a poll before its first receive. Returns a function to call when it ends. */
   join(queueName: string, wake: () => void): () => void {
-    const queue = this.#queues.get(queueName) ?? { wakes: new Set() };
+    const queue = this.#queues.get(queueName) ?? {
+      wakes: new Set(),
+      changedAtMs: performance.now(),
+    };
     this.#queues.set(queueName, queue);
     clearTimeout(queue.expiry);
     queue.wakes.add(wake);
@@ -64,7 +87,7 @@ export class Waiters implements CommitListener {
       if (queue.wakes.size === 0) {
         queue.expiry = setTimeout(() => this.#forget(queueName), rememberedForMs).unref();
       }
-      this.onCommit({ name: queueName });
+      wakeOldest(queue);
     };
   }
 
@@ -80,8 +103,9 @@ export class Waiters implements CommitListener {
     return checks;
   }
 
-  hasSeveralQueues(): boolean {
-    return this.#queues.size > 1;
+  /** Whether idle checks replace the backoff. They are cheaper for several queues, and enough beside a prompt watcher. */
+  skipsBackoff(): boolean {
+    return this.#queues.size > 1 || this.#watcher.isPrompt;
   }
 
   isWaiting(): boolean {
@@ -93,8 +117,16 @@ export class Waiters implements CommitListener {
   }
 
   onCommit({ name }: Pick<ChangedQueue, 'name'>): void {
-    const [oldest] = this.#queues.get(name)?.wakes ?? [];
-    oldest?.();
+    const queue = this.#queues.get(name);
+    if (queue !== undefined) {
+      queue.changedAtMs = performance.now();
+      wakeOldest(queue);
+    }
+  }
+
+  /** Returns the time since which a queue has had no commit, if a later one would be reported promptly. */
+  unchangedSinceMs(queueName: string): number | undefined {
+    return this.#watcher.isPrompt ? this.#queues.get(queueName)?.changedAtMs : undefined;
   }
 
   #forget(queueName: string): void {
@@ -104,4 +136,8 @@ export class Waiters implements CommitListener {
       this.#watcher.unwatch(this);
     }
   }
+}
+
+function wakeOldest({ wakes: [oldest] }: PolledQueue): void {
+  oldest?.();
 }

@@ -24,6 +24,8 @@ export interface TimedExecutor {
 export class Exchanges {
   readonly #trunkline: Client;
   #unavailableUntilMs = 0;
+  /** When the last receive began, if it left no message that could be received. */
+  #drainedAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(trunkline: Client) {
     this.#trunkline = trunkline;
@@ -60,7 +62,13 @@ export class Exchanges {
     const mayDelete = !isOverridden(this.#trunkline.deleteMessageBatchOrIgnore);
     // A long poll ends at a message that it may not take, so that the consumer can ask again on other terms.
     const found = request.waitTimeSeconds > 0 ? new AbortController() : undefined;
-    const lookFor: LookFor = (given, executor) => async (onLimited) => {
+    const lookFor: LookFor = (given, executor) => async (onLimited, unchangedSinceMs) => {
+      const drainedAtMs = this.#drainedAtMs;
+      this.#drainedAtMs = Number.NEGATIVE_INFINITY;
+      if (unchangedSinceMs !== undefined && unchangedSinceMs < drainedAtMs) {
+        return [];
+      }
+      const startedAtMs = performance.now();
       const rows = await callForRows<ReceivedRow>(executor, statements.exchangeMessages, [
         given.queueName,
         mayDelete ? finished.map(({ receiptHandle }) => receiptHandle).join() : '',
@@ -76,6 +84,8 @@ export class Exchanges {
       }
       if (report?.hasMore) {
         found?.abort();
+      } else if (report?.limitsRate === false && !report.hasDeadLettered) {
+        this.#drainedAtMs = startedAtMs;
       }
       return mode === 'single' ? inStartingOrder(messages, freeSlots) : messages;
     };
