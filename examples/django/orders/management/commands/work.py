@@ -45,12 +45,15 @@ class Command(BaseCommand):
     def handle(self, queue, timeout, **options):
         for number in (signal.SIGTERM, signal.SIGINT):
             signal.signal(number, lambda *_: setattr(self, "is_stopping", True))
+        busy_at = time.monotonic()
         with every(1, "select trunkline.run_maintenance_step()"):
             while not self.is_stopping:
                 try:
                     if work_once(queue, timeout):
+                        busy_at = time.monotonic()
                         continue
                 except Error as error:
                     logger.warning("Reconnecting after a database error: %s", error)
                     connection.close()
-                time.sleep(1)
+                # A queue with a rate limit looks empty for about a second at a time.
+                time.sleep(0.05 if time.monotonic() - busy_at < 2 else 1)
