@@ -25,13 +25,13 @@ const standardName = 'standard';
 const fifoGroups = 1_000;
 const signedName = 'signatures checked';
 const unsignedName = 'none checked';
-const signatureTurns = 4;
+const warmUpSeconds = 1.5;
 const accessKey = { accessKeyId: 'BENCHMARKBENCHMARK', secretAccessKey: 'secret-of-the-benchmark' };
 
 /** These have no queues: they only take messages. */
 const sendersOnly: readonly string[] = [bareFastify, batchedInserts];
 
-/** Every request over HTTP: one message and ten at a time, with few and with many connections. */
+/** Every request over HTTP: one message and ten at a time, with one and with many connections. */
 export const http: Benchmark = {
   seconds: 0.5,
   quickSeconds: 0.1,
@@ -46,8 +46,12 @@ export const http: Benchmark = {
       await openClient(databaseUrl, run.closeAtEnd),
       await openClient(databaseUrl, run.closeAtEnd),
     ];
-    const bench = new HttpBench(run, { contenders, signedServer, clients });
-    await bench.run(run.isQuick ? [8] : [1, 32, 128], peers);
+    const bench = new HttpBench(run, { contenders, peers, signedServer, clients });
+    await rawStatements.empty(clients[0]);
+    // Many connections come first, because they warm a new server up sooner.
+    for (const connectionCount of run.isQuick ? [8] : [32, 1]) {
+      await bench.measure(connectionCount);
+    }
     bench.requests.leaveOut(peers.failed);
     const [ours] = contenders;
     const memoryMb = ours && (await peakMemoryMb(ours.server));
@@ -56,13 +60,50 @@ export const http: Benchmark = {
       comparisons: [bench.requests, bench.fifo, bench.signatures],
       notes: [
         ...peers.notes,
-        'Trunkline answers after a durable commit. fauxqs (in memory) and moto lose their messages when they end; bare Fastify has none.',
+        'Trunkline answers after a durable commit. Servers that keep messages in memory lose them when they end; bare Fastify has none.',
         `Processor time of the load generator per SendMessage: ${Math.round(median(bench.generatorMicroseconds))} µs.`,
         `Most memory of the Trunkline server process: ${memoryMb === undefined ? 'unknown here' : `${Math.round(memoryMb)} MB`}.`,
       ],
     };
   },
 };
+
+/** One column of a cell. */
+interface Entrant {
+  /** The contender that is left out if this fails. */
+  contender: string;
+  /** Returns messages per second. */
+  measure(seconds: number): Promise<number>;
+  record(messagesPerSecond: number): void;
+}
+
+type Step = (connection: SqsConnection, queueUrl: string) => Promise<number>;
+
+/** A workload with `fill` receives a backlog, whose sends are not timed. */
+interface Workload {
+  step: Step;
+  fill?: Step;
+  isFifo?: boolean;
+}
+
+const sendOne: Workload = { step: (connection, url) => connection.sendMessage(url) };
+const cycle: Workload = { step: (connection, url) => connection.cycle(url) };
+const sendTen: Workload = { step: (connection, url) => connection.sendBatch(url) };
+const drainTen: Workload = { step: (connection, url) => connection.drain(url), fill: sendTen.step };
+
+let deduplicationId = 0;
+const sendTenToFifo: Workload = {
+  step: (connection, url) => connection.sendFifoBatch(url, fifoGroups, () => ++deduplicationId),
+  isFifo: true,
+};
+const drainTenOfFifo: Workload = { ...drainTen, fill: sendTenToFifo.step, isFifo: true };
+
+interface Servers {
+  contenders: readonly Contender[];
+  peers: Peers;
+  signedServer: Program;
+  clients: readonly [Client, Client];
+}
 
 class HttpBench {
   readonly requests: Comparison;
@@ -72,227 +113,140 @@ class HttpBench {
   ]);
   readonly generatorMicroseconds: number[] = [];
   readonly #run: Run;
-  readonly #contenders: readonly Contender[];
-  readonly #signedServer: Program;
-  readonly #clients: readonly [Client, Client];
+  readonly #servers: Servers;
   #queues = 0;
-  #deduplicationIds = 0;
 
-  constructor(
-    run: Run,
-    {
-      contenders,
-      signedServer,
-      clients,
-    }: {
-      contenders: readonly Contender[];
-      signedServer: Program;
-      clients: readonly [Client, Client];
-    },
-  ) {
+  constructor(run: Run, servers: Servers) {
     this.#run = run;
-    this.#contenders = contenders;
-    this.#signedServer = signedServer;
-    this.#clients = clients;
-    const others = contenders.map(({ name }) => name).filter((name) => name !== trunkline);
+    this.#servers = servers;
+    const others = servers.contenders.map(({ name }) => name).filter((name) => name !== trunkline);
     this.requests = new Comparison('Messages/s over HTTP', trunkline, [...others, rawName]);
   }
 
-  async run(connectionCounts: readonly number[], peers: Peers): Promise<void> {
-    for (const { name, server } of this.#contenders) {
-      this.#run.progress(`Warming up ${name}`);
-      await peers.attempt(name, () => this.#warmUp(name, server.url));
-    }
-    await this.#warmUp(signedName, this.#signedServer.url, accessKey);
-    for (let round = 1; round <= this.#run.rounds; round += 1) {
-      for (const connectionCount of connectionCounts) {
-        for (const contender of this.#contenders) {
-          this.#run.progress(
-            `Round ${round} of ${this.#run.rounds}: ${contender.name}, ${connectionCount} connections`,
-          );
-          await peers.attempt(contender.name, () => this.#measure(contender, connectionCount));
-        }
-        await this.#measureRaw(connectionCount);
-      }
-    }
-  }
-
-  /** Until the code is compiled by the optimizing compiler, as that of a server is that has run for a minute. */
-  async #warmUp(name: string, url: string, key?: AccessKey): Promise<void> {
-    const connections = Array.from({ length: 8 }, () => new SqsConnection(url, key));
-    const load = (step: (connection: SqsConnection) => Promise<number>) =>
-      runLoad({ connections, seconds: this.#run.isQuick ? 0.1 : 4, step });
-    await this.#withQueue(name, connections, {}, async (queueUrl) => {
-      await load((connection) => connection.sendMessage(queueUrl));
-      await load((connection) => connection.sendBatch(queueUrl));
-      if (!sendersOnly.includes(name)) {
-        await load((connection) => connection.cycle(queueUrl));
-        await load((connection) => connection.drain(queueUrl));
-      }
+  async measure(connectionCount: number): Promise<void> {
+    const { contenders, signedServer } = this.#servers;
+    const ours = contenders[0] as Contender;
+    const queues = contenders.filter(({ name }) => !sendersOnly.includes(name));
+    const cell = (task: string): string => `${task}, ${connectionCount} connections`;
+    const enter = (
+      contender: Contender,
+      workload: Workload,
+      record: Entrant['record'],
+      key?: AccessKey,
+    ): Entrant => ({
+      contender: contender.name,
+      measure: (seconds) => this.#load(contender, workload, { connectionCount, seconds, key }),
+      record,
     });
-    for (const connection of connections) {
-      connection.close();
+    const inRequests = (task: string, workload: Workload, some: readonly Contender[]): Entrant[] =>
+      some.map((each) =>
+        enter(each, workload, (rate) => this.requests.record(cell(task), each.name, rate)),
+      );
+
+    await this.#compete(cell('SendMessage'), inRequests('SendMessage', sendOne, contenders));
+    // Both servers get signed requests, as AWS SDKs send them to any server, so the difference is the check alone.
+    await this.#compete(
+      cell('Signatures'),
+      Object.entries({ [unsignedName]: ours.server, [signedName]: signedServer }).map(
+        ([column, server]) =>
+          enter(
+            { ...ours, server },
+            sendOne,
+            (rate) => this.signatures.record(cell('SendMessage'), column, rate),
+            accessKey,
+          ),
+      ),
+    );
+    const cycleTask = 'Send, receive, delete one';
+    await this.#compete(cell(cycleTask), inRequests(cycleTask, cycle, queues));
+    for (const [task, workload, fifoWorkload, some] of [
+      ['SendMessageBatch(10)', sendTen, sendTenToFifo, contenders],
+      ['ReceiveMessage(10) + DeleteMessageBatch(10)', drainTen, drainTenOfFifo, queues],
+    ] as const) {
+      await this.#compete(cell(task), [
+        enter(ours, workload, (rate) => {
+          this.requests.record(cell(task), trunkline, rate);
+          this.fifo.record(cell(task), standardName, rate);
+        }),
+        ...inRequests(task, workload, some.slice(1)),
+        enter(ours, fifoWorkload, (rate) => this.fifo.record(cell(task), fifoName, rate)),
+        {
+          contender: trunkline,
+          measure: (seconds) => this.#loadRaw(workload, connectionCount, seconds),
+          record: (rate) => this.requests.record(cell(task), rawName, rate),
+        },
+      ]);
     }
   }
 
-  async #measure({ name, server }: Contender, connectionCount: number): Promise<void> {
+  /** A cell's rounds follow its warm-up without a gap, because V8 drops the optimized code of an idle server. */
+  async #compete(title: string, entrants: readonly Entrant[]): Promise<void> {
+    const { rounds, seconds, isQuick, progress } = this.#run;
+    for (let round = 0; round <= rounds; round += 1) {
+      progress(`${title}: ${round === 0 ? 'warming up' : `round ${round} of ${rounds}`}`);
+      for (const { contender, measure, record } of entrants) {
+        await this.#servers.peers.attempt(contender, async () => {
+          if (round === 0) {
+            await measure(isQuick ? seconds : warmUpSeconds);
+          } else {
+            record(await measure(seconds));
+          }
+        });
+      }
+    }
+  }
+
+  async #load(
+    { name, server }: Contender,
+    workload: Workload,
+    {
+      connectionCount,
+      seconds,
+      key,
+    }: { connectionCount: number; seconds: number; key: AccessKey | undefined },
+  ): Promise<number> {
+    const { step, fill, isFifo = false } = workload;
     const connections = Array.from(
       { length: connectionCount },
-      () => new SqsConnection(server.url),
+      () => new SqsConnection(server.url, key),
     );
-    const load = (step: (connection: SqsConnection) => Promise<number>) =>
-      runLoad({ connections, seconds: this.#run.seconds, step });
-    const suffix = `${connectionCount} connections`;
-    const record = (task: string, { messagesPerSecond }: Pick<Throughput, 'messagesPerSecond'>) =>
-      this.requests.record(`${task}, ${suffix}`, name, messagesPerSecond);
-
-    await this.#withQueue(name, connections, {}, async (queueUrl) => {
-      const sent = await load((connection) => connection.sendMessage(queueUrl));
-      record('SendMessage', sent);
-      if (name === trunkline) {
-        this.generatorMicroseconds.push(sent.generatorMicroseconds);
-      }
-    });
+    const owner = sendersOnly.includes(name) ? undefined : connections[0];
+    this.#queues += 1;
+    const queueName = `bench-${this.#queues}${isFifo ? '.fifo' : ''}`;
+    const url = (await owner?.createQueue(queueName, isFifo ? { FifoQueue: 'true' } : {})) ?? '';
+    const result: Partial<Throughput> & Pick<Throughput, 'messagesPerSecond'> = await (fill
+      ? runDrains(
+          { ...this.#run, seconds: Math.min(seconds, this.#run.seconds) },
+          { connections, fill: (each) => fill(each, url), drain: (each) => step(each, url) },
+        )
+      : runLoad({ connections, seconds, step: (each) => step(each, url) }));
+    if (name === trunkline && workload === sendOne && key === undefined) {
+      this.generatorMicroseconds.push(result.generatorMicroseconds ?? Number.NaN);
+    }
+    // Nothing is left for the next measurement.
+    await owner?.deleteQueue(url);
+    const [client] = this.#servers.clients;
     if (name === trunkline) {
-      await this.#measureSignatures(server.url, connectionCount, suffix);
-    }
-    if (!sendersOnly.includes(name)) {
-      await this.#withQueue(name, connections, {}, async (queueUrl) => {
-        record('Send, receive, delete one', await load((connection) => connection.cycle(queueUrl)));
-      });
-    }
-    await this.#withQueue(name, connections, {}, async (queueUrl) => {
-      const sent = await load((connection) => connection.sendBatch(queueUrl));
-      record('SendMessageBatch(10)', sent);
-      if (name === trunkline) {
-        this.fifo.record(`Send(10), ${suffix}`, standardName, sent.messagesPerSecond);
-      }
-    });
-    if (!sendersOnly.includes(name)) {
-      await this.#withQueue(name, connections, {}, async (queueUrl) => {
-        const drained = await runDrains(this.#run, {
-          connections,
-          fill: (connection) => connection.sendBatch(queueUrl),
-          drain: (connection) => connection.drain(queueUrl),
-        });
-        record('ReceiveMessage(10) + DeleteMessageBatch(10)', drained);
-        if (name === trunkline) {
-          this.fifo.record(
-            `Receive + delete(10), ${suffix}`,
-            standardName,
-            drained.messagesPerSecond,
-          );
-        }
-      });
-    }
-    if (name === trunkline) {
-      await this.#measureFifo(connections, suffix);
+      await truncateMessages(client);
+    } else if (name === batchedInserts) {
+      await client.query('truncate batched_inserts');
     }
     for (const connection of connections) {
       connection.close();
     }
-  }
-
-  /** Both servers get signed requests, as AWS SDKs send them to any server. So the difference is the check alone. */
-  async #measureSignatures(
-    openUrl: string,
-    connectionCount: number,
-    suffix: string,
-  ): Promise<void> {
-    const connect = (url: string) =>
-      Array.from({ length: connectionCount }, () => new SqsConnection(url, accessKey));
-    const open = connect(openUrl);
-    const checking = connect(this.#signedServer.url);
-    await this.#withQueue(trunkline, open, {}, async (queueUrl) => {
-      const send = async (connections: readonly SqsConnection[]) => {
-        const sent = await runLoad({
-          connections,
-          seconds: this.#run.seconds / signatureTurns,
-          step: (connection) => connection.sendMessage(queueUrl),
-        });
-        return sent.messagesPerSecond;
-      };
-      // Nobody has used the checking server since the last round. It has to open its connections to the database again.
-      await send(checking);
-      for (let turn = 1; turn <= signatureTurns; turn += 1) {
-        this.signatures.record(`SendMessage, ${suffix}`, unsignedName, await send(open));
-        this.signatures.record(`SendMessage, ${suffix}`, signedName, await send(checking));
-      }
-    });
-    for (const connection of [...open, ...checking]) {
-      connection.close();
-    }
-  }
-
-  async #measureFifo(connections: readonly SqsConnection[], suffix: string): Promise<void> {
-    const attributes = { FifoQueue: 'true' };
-    const send = (connection: SqsConnection, queueUrl: string) =>
-      connection.sendFifoBatch(queueUrl, fifoGroups, () => this.#nextDeduplicationId());
-    await this.#withQueue(trunkline, connections, attributes, async (queueUrl) => {
-      const sent = await runLoad({
-        connections,
-        seconds: this.#run.seconds,
-        step: (connection) => send(connection, queueUrl),
-      });
-      this.fifo.record(`Send(10), ${suffix}`, fifoName, sent.messagesPerSecond);
-    });
-    await this.#withQueue(trunkline, connections, attributes, async (queueUrl) => {
-      const drained = await runDrains(this.#run, {
-        connections,
-        fill: (connection) => send(connection, queueUrl),
-        drain: (connection) => connection.drain(queueUrl),
-      });
-      this.fifo.record(`Receive + delete(10), ${suffix}`, fifoName, drained.messagesPerSecond);
-    });
-  }
-
-  /** A queue of its own for each measurement, of which nothing is left for the next one. */
-  async #withQueue(
-    name: string,
-    [connection]: readonly SqsConnection[],
-    attributes: Record<string, string>,
-    work: (queueUrl: string) => Promise<void>,
-  ): Promise<void> {
-    const [client] = this.#clients;
-    if (sendersOnly.includes(name)) {
-      await work('');
-      if (name === batchedInserts) {
-        await client.query('truncate batched_inserts');
-      }
-      return;
-    }
-    this.#queues += 1;
-    const queueName = `bench-${this.#queues}${attributes['FifoQueue'] ? '.fifo' : ''}`;
-    const queueUrl = (await connection?.createQueue(queueName, attributes)) ?? '';
-    await work(queueUrl);
-    await connection?.deleteQueue(queueUrl);
-    if (name === trunkline) {
-      await truncateMessages(client);
-    }
+    return result.messagesPerSecond;
   }
 
   /** The same batches of ten without HTTP and without a queue's logic, on as many connections as pay. */
-  async #measureRaw(connectionCount: number): Promise<void> {
-    const [client] = this.#clients;
-    const connections = connectionCount === 1 ? [client] : this.#clients;
+  async #loadRaw(workload: Workload, connectionCount: number, seconds: number): Promise<number> {
+    const { clients } = this.#servers;
+    const connections = clients.slice(0, connectionCount);
     const send = (connection: Client) => rawStatements.send(connection, 10);
     const drain = (connection: Client) => rawStatements.drain(connection, 10);
-    const suffix = `${connectionCount} connections`;
-    await rawStatements.empty(client);
-    const sent = await runLoad({ connections, seconds: this.#run.seconds, step: send });
-    this.requests.record(`SendMessageBatch(10), ${suffix}`, rawName, sent.messagesPerSecond);
-    await rawStatements.empty(client);
-    const drained = await runDrains(this.#run, { connections, fill: send, drain });
-    this.requests.record(
-      `ReceiveMessage(10) + DeleteMessageBatch(10), ${suffix}`,
-      rawName,
-      drained.messagesPerSecond,
-    );
-    await rawStatements.empty(client);
-  }
-
-  #nextDeduplicationId(): number {
-    this.#deduplicationIds += 1;
-    return this.#deduplicationIds;
+    const { messagesPerSecond } = await (workload.fill
+      ? runDrains(this.#run, { connections, fill: send, drain })
+      : runLoad({ connections, seconds, step: send }));
+    await rawStatements.empty(clients[0]);
+    return messagesPerSecond;
   }
 }
