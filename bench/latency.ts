@@ -14,9 +14,18 @@ import { median, percentile } from './harness/statistics.ts';
 import type { Table } from './harness/table.ts';
 import { startTrunkline } from './harness/trunkline-server.ts';
 import { SqsConnection } from './http/sqs-connection.ts';
-import { consumer, longPoll, measureIdleCosts, nobody, type Waiter } from './waiting.ts';
+import { toMessage } from './library/trunkline.ts';
+import {
+  type ConsumerWaiter,
+  consumer,
+  longPoll,
+  measureIdleCosts,
+  nobody,
+  type Waiter,
+} from './waiting.ts';
 
 const senderCount = 32;
+const event: object = JSON.parse(messageBody);
 
 interface Path extends Omit<Waiter, 'pid'> {
   /** Resolves when the message is committed. */
@@ -53,8 +62,11 @@ export const latency: Benchmark = {
       notifyAndReceive(client, await openClient(url, run.closeAtEnd)),
       { ...poll, send: () => send(client, 'polled') },
       { ...onPg, send: () => send(client, 'pg') },
+      { ...consumer(url, 'pg', 'Drizzle'), send: () => send(client, 'pg') },
       { ...onKysely, send: () => send(client, 'kysely') },
       { ...consumer(url, 'kysely', 'Kysely with watcherPool'), send: () => send(client, 'kysely') },
+      ...ownSends(onPg, 'pg'),
+      ...ownSends(onKysely, 'kysely'),
       ...(hasGraphile ? [graphileWorker(client, url)] : []),
       {
         ...longPoll(server, 'local'),
@@ -77,6 +89,21 @@ function send(client: Client, queueName: string, alsoSelect = ''): Promise<unkno
     text: `select trunkline.send_message($1, $2, message_attributes => $3)${alsoSelect}`,
     values: [queueName, messageBody, nextAttributes()],
   });
+}
+
+/** Sends through the Consumer's own library, alone and in a transaction. */
+function ownSends(waiter: ConsumerWaiter, queueName: string): Path[] {
+  const { name, library } = waiter;
+  const request = () => ({ queueName, ...toMessage({ event, headers: nextValues() }) });
+  return [
+    { ...waiter, name: `${name}, own send`, send: () => library().sendMessage(request()) },
+    {
+      ...waiter,
+      name: `${name}, own transaction`,
+      send: () =>
+        library().transaction((_, executor) => library().sendMessage(request(), executor)),
+    },
+  ];
 }
 
 function notifyAndReceive(sender: Client, listener: Client): Path {

@@ -1,7 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { sql } from 'drizzle-orm';
+import { drizzle } from 'drizzle-orm/node-postgres';
 import { Kysely, PostgresDialect } from 'kysely';
 import { type Client, Pool } from 'pg';
-import { Consumer, type DatabaseLike, DatabaseSource, Trunkline } from '../src/client/index.ts';
+import { Consumer, DatabaseSource, fromDrizzle, Trunkline } from '../src/client/index.ts';
 import { postgresProcessorSeconds, processorSeconds } from './harness/processor-time.ts';
 import type { Table } from './harness/table.ts';
 import { SqsConnection } from './http/sqs-connection.ts';
@@ -41,20 +43,34 @@ export function longPoll({ url, pid }: { url: string; pid: number }, queueName: 
   };
 }
 
+const kyselyOn = (pool: Pool) => new Kysely({ dialect: new PostgresDialect({ pool }) });
+
+const drivers = {
+  pg: (pool) => new Trunkline(pool),
+  Drizzle: (pool) => new Trunkline(fromDrizzle(drizzle(pool), sql)),
+  Kysely: (pool) => new Trunkline(kyselyOn(pool)),
+  'Kysely with watcherPool': (pool) => new Trunkline(kyselyOn(pool), { watcherPool: pool }),
+} satisfies Record<string, (pool: Pool) => unknown>;
+
+export interface ConsumerWaiter extends Waiter {
+  /** The library on which the running Consumer works. */
+  library(): Trunkline;
+}
+
 export function consumer(
   connectionString: string,
   queueName: string,
-  driver: 'pg' | 'Kysely' | 'Kysely with watcherPool' = 'pg',
-): Waiter {
+  driver: keyof typeof drivers = 'pg',
+): ConsumerWaiter {
+  let library: Trunkline;
   return {
     name: `Consumer on ${driver}`,
     pid: process.pid,
+    library: () => library,
     async start(onMessage) {
       const pool = new Pool({ connectionString });
-      const database =
-        driver === 'pg' ? pool : new Kysely({ dialect: new PostgresDialect({ pool }) });
-      const options = driver === 'Kysely with watcherPool' ? { watcherPool: pool } : {};
-      const source = new DatabaseSource(new Trunkline<DatabaseLike>(database, options), queueName);
+      library = drivers[driver](pool);
+      const source = new DatabaseSource(library, queueName);
       const started = new Consumer({ source, handler: async () => onMessage() });
       started.start();
       return async () => {
