@@ -62,7 +62,7 @@ const notInAll = ['scale', 'soak'];
 
 const names = [...Object.keys(benchmarks), 'all'];
 
-const usage = `Usage: npm run bench -- ${names.join('|')} [--only CELL,...] [--seconds N] [--json FILE] [--pgmq FILE] [--quick]`;
+const usage = `Usage: npm run bench -- ${names.join('|')} [--only CELL,...] [--seconds N] [--json FILE] [--pgmq FILE] [--pgque FILE] [--moto] [--quick]`;
 
 function say(text: string): void {
   process.stdout.write(`${text}\n`);
@@ -142,14 +142,15 @@ async function main(): Promise<void> {
       `${options.name} has no cell "${unknown}". Its cells: ${cells.join(', ') || 'none'}.`,
     );
   }
-  const pgmq =
-    options.pgmqFile &&
-    (await attempt(`read ${options.pgmqFile}`, readFile(options.pgmqFile, 'utf8')));
+  const { pgmqFile, pgqueFile } = options;
+  const [pgmq, pgque] = await Promise.all(
+    [pgmqFile, pgqueFile].map((file) => file && attempt(`read ${file}`, readFile(file, 'utf8'))),
+  );
   const jsonFile =
     options.jsonFile && (await attempt(`write ${options.jsonFile}`, open(options.jsonFile, 'w')));
   progress.show('Starting PostgreSQL');
   const postgres = await openPostgres(closeAtEnd);
-  const machine = await describeMachine(postgres, options.pgmqFile);
+  const machine = await describeMachine(postgres, { pgmq: pgmqFile, PgQue: pgqueFile });
   progress.clear();
   say(
     `Benchmark ${options.name}\n${Object.entries(machine)
@@ -158,9 +159,9 @@ async function main(): Promise<void> {
   );
 
   const isAll = options.name === 'all';
-  const { isQuick, seconds, only } = options;
+  const { isQuick, seconds, only, hasMoto } = options;
   const rounds = isQuick ? (isAll ? 1 : 3) : 5;
-  const run = { rounds, isQuick, pgmq, only, postgres, progress: progress.show };
+  const run = { rounds, isQuick, pgmq, pgque, hasMoto, only, postgres, progress: progress.show };
   const reports: Report[] = [];
   for (const [name, benchmark] of Object.entries(benchmarks)) {
     if (name === options.name || (isAll && !notInAll.includes(name))) {

@@ -11,6 +11,10 @@ export interface Run {
   isQuick: boolean;
   /** The SQL that installs pgmq, to compare with it. */
   pgmq: string | undefined;
+  /** The SQL that installs PgQue. */
+  pgque: string | undefined;
+  /** Whether `http` includes moto, which is slow. */
+  hasMoto: boolean;
   /** The cells that `--only` names; undefined for all. */
   only: string[] | undefined;
   postgres: PostgresServer;

@@ -33,12 +33,14 @@ async function describePeers(): Promise<string[]> {
 /** What a figure is worth nothing without. */
 export async function describeMachine(
   postgres: PostgresServer,
-  pgmqFile: string | undefined,
+  sqlFiles: Record<string, string | undefined>,
 ): Promise<Record<string, string>> {
   const { stdout } = await promisify(execFile)(nodeOfPrograms, ['--version']);
   const peers = await describePeers();
-  if (pgmqFile !== undefined) {
-    peers.push(`pgmq (${basename(pgmqFile)})`);
+  for (const [name, file] of Object.entries(sqlFiles)) {
+    if (file !== undefined) {
+      peers.push(`${name} (${basename(file)})`);
+    }
   }
   return {
     Date: new Date().toISOString(),

@@ -9,6 +9,8 @@ export interface Options {
   jsonFile: string | undefined;
   /** The SQL file that installs pgmq, to compare with it. */
   pgmqFile: string | undefined;
+  pgqueFile: string | undefined;
+  hasMoto: boolean;
   only: string[] | undefined;
   isQuick: boolean;
 }
@@ -57,6 +59,8 @@ export function readOptions(
     seconds,
     jsonFile: fromCaller(values.json),
     pgmqFile: fromCaller(values.pgmq),
+    pgqueFile: fromCaller(values.pgque),
+    hasMoto: values.moto === true,
     only: values.only?.split(','),
     isQuick: values.quick === true,
   };
@@ -83,6 +87,8 @@ function parse(argv: readonly string[]) {
       seconds: { type: 'string' },
       json: { type: 'string' },
       pgmq: { type: 'string' },
+      pgque: { type: 'string' },
+      moto: { type: 'boolean' },
       only: { type: 'string' },
       quick: { type: 'boolean' },
       help: { type: 'boolean' },

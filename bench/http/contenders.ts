@@ -86,7 +86,7 @@ export async function startContenders(
     ],
     ['fauxqs (in memory)', () => startFauxqs(run)],
     ['fauxqs (SQLite)', () => startFauxqsOnDisk(run)],
-    ['moto (in memory)', () => startMoto(run)],
+    ['moto (in memory)', async () => (run.hasMoto ? await startMoto(run) : undefined)],
   ];
   const contenders: Contender[] = [];
   for (const [name, start] of starts) {

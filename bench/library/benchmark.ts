@@ -4,6 +4,8 @@ import type { Benchmark, Run } from '../harness/benchmark.ts';
 import { Comparison } from '../harness/comparison.ts';
 import { compiledBench, peersDirectory } from '../harness/paths.ts';
 import { Peers } from '../harness/peers.ts';
+import { describePgque } from '../harness/pgque.ts';
+import { openClient } from '../harness/postgres.ts';
 import { startTrunkline } from '../harness/trunkline-server.ts';
 import { cells } from './delayed/cells.ts';
 import { measureDelayed } from './delayed/measure.ts';
@@ -53,6 +55,7 @@ export const library: Benchmark = {
       comparisons,
       notes: [
         ...peers.notes,
+        describePgque(run),
         'The time ends when the database has the last acknowledgement. With the delay, it starts at the first handler call.',
       ],
     };
@@ -154,6 +157,16 @@ async function startLibraries(run: Run, peers: Peers): Promise<LibraryProcess[]>
         libraries.push(await startLibrary(peer, module, url, run.closeAtEnd));
       });
     }
+  }
+  const { pgque } = run;
+  if (pgque !== undefined) {
+    run.progress('Starting PgQue');
+    const url = await run.postgres.createDatabase('library_pgque');
+    await peers.attempt('PgQue', async () => {
+      await (await openClient(url, run.closeAtEnd)).query(pgque);
+      const module = compiledBench('library/pgque.js');
+      libraries.push(await startLibrary('PgQue', module, url, run.closeAtEnd));
+    });
   }
   return libraries;
 }

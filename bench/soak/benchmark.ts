@@ -6,6 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Benchmark, Run } from '../harness/benchmark.ts';
 import { peersDirectory, storesDirectory } from '../harness/paths.ts';
 import { Peers } from '../harness/peers.ts';
+import { describePgque } from '../harness/pgque.ts';
 import { pgmqMissingNote } from '../sql/pgmq.ts';
 import { drawChart } from './chart.ts';
 import { type Contender, startContender } from './contender.ts';
@@ -80,17 +81,19 @@ export const soak: Benchmark = {
         sharing,
         ...failures.notes,
         ...(run.pgmq === undefined ? [pgmqMissingNote] : []),
+        describePgque(run),
         `The samples are in ${path}.jsonl, and the chart is ${path}.svg.`,
       ],
     };
   },
 };
 
-function kindsOf({ only, pgmq }: Run): Kind[] {
+function kindsOf({ only, pgmq, pgque }: Run): Kind[] {
   const isAvailable: Record<Kind, boolean> = {
     standard: true,
     fifo: true,
     pgmq: pgmq !== undefined,
+    pgque: pgque !== undefined,
     'graphile-worker': existsSync(resolve(peersDirectory, 'node_modules/graphile-worker')),
   };
   const kinds = Object.keys(contenders) as Kind[];

@@ -9,6 +9,7 @@ const strokes: Record<string, string> = {
   [contenders.fifo]: 'stroke="#009e73" stroke-dasharray="6 3"',
   [contenders.pgmq]: 'stroke="#d55e00"',
   [contenders['graphile-worker']]: 'stroke="#cc79a7" stroke-dasharray="6 3"',
+  [contenders.pgque]: 'stroke="#e69f00"',
 };
 
 const panels = [

@@ -42,6 +42,8 @@ export async function startContender(kind: Kind, run: Run): Promise<Contender> {
     kind === 'standard' || kind === 'fifo' ? await startTrunkline(url, run.closeAtEnd) : undefined;
   if (kind === 'pgmq') {
     await observer.query(`create schema pgmq; ${run.pgmq}`);
+  } else if (kind === 'pgque') {
+    await observer.query(`${run.pgque}`);
   }
   const child = fork(compiledBench('soak/traffic.js'), [kind, url], {
     ...ownSession,

@@ -5,6 +5,7 @@ import { pathToFileURL } from 'node:url';
 import { Pool, type PoolClient, type QueryConfig } from 'pg';
 import { nextAttributes, nextValues } from '../harness/messages.ts';
 import { peersDirectory } from '../harness/paths.ts';
+import { pgqueStatements, startPgque } from '../harness/pgque.ts';
 import { nextGroupId, smallEvents } from '../sql/workloads.ts';
 import type { Kind } from './samples.ts';
 
@@ -26,7 +27,7 @@ export interface Meter {
 export type Send = (dueAtMs: number) => Promise<unknown>;
 
 interface Statements {
-  create: string;
+  create?: string;
   send: string;
   toValues(bodies: string[]): unknown[];
   receive: string;
@@ -60,6 +61,13 @@ const statementsOf = {
       from pgmq.read('soak', ${visibilityTimeout}, ${batchSize})`,
     delete: `select * from pgmq.delete('soak', $1::bigint[])`,
   },
+  pgque: {
+    ...pgqueStatements,
+    // Its messages have no attributes, so those go into the body.
+    toValues: (bodies) => [
+      bodies.map((body) => `${body.slice(0, -1)},"headers":${JSON.stringify(nextValues())}}`),
+    ],
+  },
 } satisfies Record<string, Statements>;
 
 const event: object = JSON.parse(smallEvents.body);
@@ -81,8 +89,9 @@ export async function openQueue(kind: Kind, connectionString: string, meter: Met
     return await openGraphileWorker(producer, consumers, meter);
   }
   const statements: Statements = statementsOf[kind];
-  await producer.query(statements.create);
-  for (let number = 0; number < consumerConnections; number += 1) {
+  await (statements.create ? producer.query(statements.create) : startPgque(connectionString));
+  // A subscription of PgQue has one batch at a time, which a second connection would only get again.
+  for (let number = 0; number < (kind === 'pgque' ? 1 : consumerConnections); number += 1) {
     void consume(await consumers.connect(), statements, meter);
   }
   return (dueAtMs) => {

@@ -6,6 +6,7 @@ export const contenders = {
   fifo: 'Trunkline FIFO',
   pgmq: 'pgmq',
   'graphile-worker': 'Graphile Worker',
+  pgque: 'PgQue',
 };
 
 export type Kind = keyof typeof contenders;
