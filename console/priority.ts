@@ -12,7 +12,7 @@ export const priorityNames: Record<string, string> = {
 export function readPriority(
   attribute: { DataType: string; StringValue?: string } | undefined,
 ): number {
-  const level = attribute?.DataType.startsWith('Number') ? Number(attribute.StringValue) : 0;
+  const level = Number(attribute?.StringValue);
   return level === 1 || level === 2 ? level : 0;
 }
 

@@ -70,11 +70,7 @@ function isNumber(text: string): boolean {
 }
 
 function isPriority(attribute: MessageAttribute): boolean {
-  return (
-    attribute.DataType.startsWith('Number') &&
-    'StringValue' in attribute &&
-    /^\+?0*[012](\.0*)?$/.test(attribute.StringValue ?? '')
-  );
+  return 'StringValue' in attribute && /^\+?0*[012](\.0*)?$/.test(attribute.StringValue ?? '');
 }
 
 const base64Characters = /^[A-Za-z0-9+/]*={0,2}$/;
@@ -161,7 +157,7 @@ export function requireMessageAttributes(
       const attribute = requireValue(name, value, '(user)');
       if (name === 'Trunkline.Priority' && !isPriority(attribute)) {
         throw invalid(
-          `The message (user) attribute '${name}' must be a Number with the value 0, 1 or 2.`,
+          `The message (user) attribute '${name}' must be a Number or String with the value 0, 1 or 2.`,
         );
       }
       return [name, attribute];

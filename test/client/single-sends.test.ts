@@ -107,6 +107,7 @@ describe('priority', () => {
       queueName,
       entries: [
         { messageBody: 'batch', priority: 1, messageAttributes: numbered(9) },
+        { messageBody: 'string', messageAttributes: { 'Trunkline.Priority': '1' } },
         { messageBody: 'both', priority: 2, messageAttributes: { 'Trunkline.Priority': 2 } },
       ],
     });
@@ -131,7 +132,7 @@ describe('priority', () => {
 
     const messages = await trunkline.receiveMessages({ queueName, maxNumberOfMessages: 10 });
     expect(messages.map(({ body }) => body).join(' ')).toBe(
-      'both 7 scheduled batch keyed published low',
+      'both 7 scheduled batch string keyed published low',
     );
   });
 

@@ -1,4 +1,5 @@
--- Returns the level that a Trunkline.Priority attribute stands for, or null if it is invalid.
+-- Returns the level that a Trunkline.Priority attribute stands for, or null if it is invalid. It may be a String,
+-- because some frameworks send no other type.
 --
 -- src/sqs/message-attribute-checks.ts has the same rule for requests over HTTP.
 create or replace function trunkline._read_priority(p_attribute jsonb)
@@ -8,7 +9,7 @@ immutable
 set search_path = pg_catalog, pg_temp
 as $$
 begin
-  return case when split_part(p_attribute ->> 'DataType', '.', 1) = 'Number'
+  return case when split_part(p_attribute ->> 'DataType', '.', 1) in ('Number', 'String')
     then substring(p_attribute ->> 'StringValue' from '^[+]?0*([012])(?:[.]0*)?$')::smallint
   end;
 end

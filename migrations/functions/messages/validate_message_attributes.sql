@@ -118,7 +118,7 @@ begin
       when v_prefix = 'Number' and not trunkline._is_attribute_number(v_value)
         then format('Can''t cast the value of message (user) attribute ''%s'' to a number.', v_name)
       when v_name = 'Trunkline.Priority' and trunkline._read_priority(v_attribute) is null
-        then 'The message (user) attribute ''Trunkline.Priority'' must be a Number with the value 0, 1 or 2.'
+        then 'The message (user) attribute ''Trunkline.Priority'' must be a Number or String with the value 0, 1 or 2.'
     end;
     if v_reason is not null then
       raise exception using errcode = 'TQ012', message = v_reason;
@@ -169,7 +169,7 @@ begin
   ) or v_text ~* $re$"(?:aws|amazon)[.]|\u0002[^"]{39}$re$ then
     return false;
   end if;
-  if strpos(v_text, '"Trunkline.Priority') > 0 and v_text ~ $re$"Trunkline[.]Priority(?!\u0002[012]")$re$ then
+  if strpos(v_text, '"Trunkline.Priority') > 0 and v_text ~ $re$"Trunkline[.]Priority(?![\u0001\u0002][012]")$re$ then
     return false;
   end if;
   foreach v_attributes in array p_attributes loop

@@ -61,6 +61,13 @@ it.skipIf(!hasBrowser)('limits each group, and sends a message with a priority',
     .getByText('fraud alert')
     .click();
   await page.getByRole('article').getByText('Priority', { exact: true }).waitFor();
+
+  await pool.query(
+    `select trunkline.send_message('hooks', 'reset', message_attributes => $1::jsonb)`,
+    [{ 'Trunkline.Priority': { DataType: 'String', StringValue: '1' } }],
+  );
+  await page.reload();
+  await page.getByRole('rowheader').filter({ hasText: 'priority 1' }).getByText('reset').waitFor();
 });
 
 it.skipIf(!hasBrowser)("shows another user's change, and keeps what is being typed", async () => {

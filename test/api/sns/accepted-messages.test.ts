@@ -104,6 +104,12 @@ describe.each(Object.entries(publishers))('publishing through %s', (name, publis
     expect(raw.MessageAttributes ?? {}).toEqual(typed(others));
   });
 
+  it('delivers a priority that is a String as it was sent', async () => {
+    const attributes = { 'Trunkline.Priority': '2' };
+    const { raw } = await deliver('x', { attributes });
+    expect(raw.MessageAttributes).toEqual(typed(attributes));
+  });
+
   it('rejects an invalid priority', async () => {
     const delivery = deliver('x', { attributes: { 'Trunkline.Priority': 'high' } });
     await expect(delivery).rejects.toThrow('0, 1 or 2');

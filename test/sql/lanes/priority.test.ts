@@ -135,7 +135,7 @@ describe.each([null, 100])('With a limit per group of %s', (limit) => {
         `select trunkline.send_keyed_message(
           $1, 'key', $2, on_conflict => 'replace', message_group_id => $3, message_attributes => $4::jsonb
         )`,
-        [queue.name, body, group, priorityOf(level)],
+        [queue.name, body, group, priorityOf(level, 'String')],
       );
     await queue.fill(50, `'a'`);
     await replace('first', 'a', 0);
@@ -154,7 +154,7 @@ describe.each([null, 100])('With a limit per group of %s', (limit) => {
     ]);
     await pool.query(`select trunkline.publish($1, 'reset', message_attributes => $2::jsonb)`, [
       queue.name,
-      priorityOf(1),
+      priorityOf(1, 'String'),
     ]);
     expect(await queue.bodies(1)).toEqual([expect.stringContaining('reset')]);
   });
@@ -194,11 +194,17 @@ describe('The value', () => {
     `send_message_batch($1, array['x'], message_attributes => array[$2::jsonb])`,
   ];
 
-  it.each(['2', '2.0', '+02'])('%s is level 2', async (value) => {
+  it.each([
+    ['2', 'Number.int'],
+    ['2.0', 'Number.int'],
+    ['+02', 'Number.int'],
+    ['2', 'String'],
+    ['2.0', 'String.level'],
+  ])('%s as a %s is level 2', async (value, type) => {
     const queue = await TenantQueue.create(pool, null);
     await queue.send('lower', { priority: 1 });
     for (const send of sends) {
-      await pool.query(`select trunkline.${send}`, [queue.name, priorityOf(value, 'Number.int')]);
+      await pool.query(`select trunkline.${send}`, [queue.name, priorityOf(value, type)]);
     }
     expect(await queue.bodies()).toEqual(['x', 'x', 'lower']);
   });
@@ -208,7 +214,9 @@ describe('The value', () => {
     priorityOf(-1),
     priorityOf(1.5),
     priorityOf(10),
-    priorityOf(1, 'String'),
+    priorityOf(3, 'String'),
+    priorityOf('high', 'String'),
+    { 'Trunkline.Priority': { DataType: 'Binary', BinaryValue: 'Mg==' } },
   ])('%j is refused', async (attributes) => {
     const queue = await TenantQueue.create(pool, null);
     for (const send of sends) {
