@@ -2,6 +2,7 @@ import { fstatSync } from 'node:fs';
 import { addAbortSignal, type Readable } from 'node:stream';
 import type { Argv } from 'yargs';
 import { type ErrorCode, TrunklineError } from '../client/error.ts';
+import { priorityCaseWarning } from '../client/priority.ts';
 import type { MessageToSend } from '../client/requests.ts';
 import { Trunkline } from '../client/trunkline.ts';
 import { InputError, standardInput } from '../config/input/input-error.ts';
@@ -12,7 +13,7 @@ import { CommandError, explain } from './command-error.ts';
 import { host } from './host.ts';
 import { locationIn, messagesIn } from './import-formats.ts';
 import { queueName, wholeNumber } from './options.ts';
-import { clearProgress, report, showProgress } from './output.ts';
+import { clearProgress, remark, report, showProgress } from './output.ts';
 import { untilStopped } from './stopping.ts';
 
 /** The command that sends what `export` has written. */
@@ -31,7 +32,9 @@ export function importCommand(parser: Argv<{ json: boolean }>) {
         const size = sizeOfInput();
         let sent = 0;
         let linesSent = skip;
+        let hasWarned = false;
         const send = async ({ lastLine, entries }: Batch) => {
+          hasWarned = hasWarned || warnOfPriorityCase(entries);
           try {
             await trunkline.sendMessageBatch({
               queueName: queue,
@@ -72,6 +75,19 @@ export function importCommand(parser: Argv<{ json: boolean }>) {
         report(json, { sent }, `Messages sent: ${sent}.`);
       }),
   );
+}
+
+/** Warns of the first such message only, since one producer has usually written them all. Returns whether it did. */
+function warnOfPriorityCase(entries: readonly ImportedMessage[]): boolean {
+  for (const { location, message } of entries) {
+    const warning = priorityCaseWarning(message.messageAttributes);
+    if (warning !== undefined) {
+      clearProgress();
+      remark(`${location}: ${warning}`);
+      return true;
+    }
+  }
+  return false;
 }
 
 const messageErrors: readonly ErrorCode[] = [

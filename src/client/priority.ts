@@ -35,6 +35,17 @@ export function withPriority(
   return { ...attributes, [priorityAttribute]: { dataType: 'Number', stringValue: `${priority}` } };
 }
 
+/** Returns a warning if one of the attributes would be the priority, but for the case of its name. */
+export function priorityCaseWarning(attributes: object | undefined): string | undefined {
+  const name = Object.keys(attributes ?? {}).find(
+    (key) => key !== priorityAttribute && key.toLowerCase() === priorityAttribute.toLowerCase(),
+  );
+  return (
+    name &&
+    `The attribute ${name} sets no priority, because names are case-sensitive. Write ${priorityAttribute}.`
+  );
+}
+
 function invalid(message: string): TrunklineError {
   return new TrunklineError('InvalidParameterValue', message);
 }

@@ -61,6 +61,21 @@ it('moves all messages of a standard queue to another, with attributes, groups a
   );
 });
 
+it('imports a priority that is a String, and warns once of a name in the wrong case', async () => {
+  await trunkline.createQueue({ queueName: 'cases' });
+  const line = (name: string): string =>
+    `{"MessageBody":"${name}","MessageAttributes":{"${name}":{"DataType":"String","StringValue":"2"}}}\n`;
+  const input = line('other') + line('trunkline.priority').repeat(501) + line('Trunkline.Priority');
+  expect(await run(['import', 'cases'], input)).toEqual({
+    exitCode: 0,
+    errors: expect.stringMatching(/^Line 2: .* trunkline\.priority .* Trunkline\.Priority\.\n$/),
+    output: 'Messages sent: 503.\n',
+  });
+  expect(await trunkline.receiveMessages({ queueName: 'cases' })).toMatchObject([
+    { body: 'Trunkline.Priority' },
+  ]);
+});
+
 it.each([
   [
     'Line 317',

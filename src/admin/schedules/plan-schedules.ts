@@ -1,4 +1,5 @@
 import { Trunkline, TrunklineError } from '../../client/index.ts';
+import { priorityCaseWarning } from '../../client/priority.ts';
 import type { CreateScheduleRequest, Schedule } from '../../client/schedules/requests.ts';
 import { InputError } from '../../config/input/input-error.ts';
 import { isUnavailable } from '../../engine/routing/database-set.ts';
@@ -28,6 +29,10 @@ export async function planSchedules(
   for (const schedule of declared) {
     const name = schedule.request.scheduleName;
     const entry = { name, place: schedule.place, attributePlaces: {} };
+    const warning = priorityCaseWarning(schedule.request.messageAttributes);
+    if (warning !== undefined) {
+      context.log(`${schedule.place}: ${name}: ${warning}`);
+    }
     try {
       steps.push(...(await at(entry, planSchedule(schedule, context, takeWarnings))));
     } catch (error) {

@@ -54,6 +54,18 @@ it('gives a schedule a priority, and takes it away', async () => {
   expect(await apply(file('priority: 0'))).toEqual([`${change} 2 → `]);
 });
 
+it('takes a priority from the attributes, and warns of a name in the wrong case', async () => {
+  await apply(file('messageAttributes: { Trunkline.Priority: 2 }'));
+  await trunkline.sendMessage({ queueName: 'jobs', messageBody: 'ordinary' });
+  await trunkline.sendScheduleNow({ scheduleName: 'nightly' });
+  expect(await trunkline.receiveMessages({ queueName: 'jobs' })).toMatchObject([
+    { body: expect.stringContaining('sales') },
+  ]);
+  expect(await apply(file('messageAttributes: { trunkline.priority: 2 }'), true)).toContainEqual(
+    expect.stringMatching(/:5: nightly: .* trunkline\.priority .* Write Trunkline\.Priority/),
+  );
+});
+
 it('skips a schedule whose last year is over, and applies the rest', async () => {
   const ended = '{ queueName: rest, messageBody: x, cron: "cron(0 0 1 1 ? 2020)" }';
   expect(await apply(`queues: { rest: {} }\nschedules:\n  ended: ${ended}`)).toContainEqual(
