@@ -38,7 +38,7 @@ export function startProgram(
   options: {
     cwd?: string;
     databaseUrl?: string;
-    environment?: Record<string, string>;
+    environment?: NodeJS.ProcessEnv;
     hasInput?: boolean;
   } = {},
 ): Program {
@@ -66,7 +66,7 @@ export function isRunnable(program: string, ...arguments_: string[]): boolean {
 }
 
 /** Credentials and region of AWS tools, and nothing of the machine's own configuration. */
-function awsEnvironment(endpoint: string): NodeJS.ProcessEnv {
+export function awsEnvironment(endpoint: string): NodeJS.ProcessEnv {
   return {
     PATH: process.env.PATH,
     HOME: process.env.HOME,
