@@ -158,7 +158,10 @@ function rethrow(error: unknown): never {
   throw error;
 }
 
-async function readSettings(): Promise<{ given: GivenConfig; all: PerDatabase<DatabaseSettings> }> {
+export async function readSettings(): Promise<{
+  given: GivenConfig;
+  all: PerDatabase<DatabaseSettings>;
+}> {
   const config = readConfig(host().env);
   const url = config.databaseUrl ?? (await readConnectionString(config.dataDirectory));
   if (url === undefined) {
@@ -210,7 +213,7 @@ async function open<Result>(
 }
 
 /** A copied data directory has the port and password of the original, whose server may be the one running. */
-async function requireOwnCluster(pool: Pool, dataDirectory: string): Promise<void> {
+export async function requireOwnCluster(pool: Pool, dataDirectory: string): Promise<void> {
   const { rows } = await pool.query('show data_directory');
   const running: string = rows[0].data_directory;
   if (await isOtherCluster(dataDirectory, running)) {

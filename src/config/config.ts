@@ -20,6 +20,7 @@ import {
   operatorLimits,
   postgresUrl,
   purgeCooldown,
+  pushSecret,
   region,
   requestLimit,
   secretAccessKey,
@@ -68,6 +69,8 @@ interface ProcessConfig extends DatabaseConfig {
   certificateFiles: CertificateFiles | undefined;
   /** Queues to create and change at the start. */
   queuesFile: string | undefined;
+  /** The key with which `trunkline push` signs its requests. */
+  pushSecret: Buffer | undefined;
   logLevel: string;
   /** The share of the requests that have a line in the log. */
   requestLogShare: number;
@@ -182,6 +185,7 @@ export function readConfig(environment: NodeJS.ProcessEnv): GivenConfig {
       TRUNKLINE_MESSAGE_SIZE_LIMIT_BYTES: operatorLimits.messageSizeBytes,
       TRUNKLINE_RETENTION_LIMIT_SECONDS: operatorLimits.retentionSeconds,
       TRUNKLINE_QUEUES_FILE: str({ default: undefined }),
+      TRUNKLINE_PUSH_SECRET: pushSecret({ default: undefined }),
       LOG_LEVEL: oneOf(logLevels)({ default: 'info' }),
       TRUNKLINE_REQUEST_LOG: share({ default: 0 }),
     },
@@ -189,7 +193,7 @@ export function readConfig(environment: NodeJS.ProcessEnv): GivenConfig {
       reporter: ({ errors }) => {
         const wrong = Object.entries(errors).map(([name, error]) => {
           // A URL may hold a password.
-          const setting = /URL$|KEY/.test(name) ? name : `${name}=${given[name]}`;
+          const setting = /URL$|KEY|SECRET/.test(name) ? name : `${name}=${given[name]}`;
           return `${setting}: ${error?.message}`;
         });
         if (wrong.length > 0) {
@@ -251,6 +255,7 @@ export function readConfig(environment: NodeJS.ProcessEnv): GivenConfig {
     console: settings.TRUNKLINE_CONSOLE,
     certificateFiles: certificate && { certFile: certificate[0], keyFile: certificate[1] },
     queuesFile: settings.TRUNKLINE_QUEUES_FILE,
+    pushSecret: settings.TRUNKLINE_PUSH_SECRET,
     logLevel: settings.LOG_LEVEL,
     requestLogShare: settings.TRUNKLINE_REQUEST_LOG,
     unknownSettings: Object.keys(set).filter(

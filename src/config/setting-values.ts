@@ -108,6 +108,17 @@ export const encryptionKey = makeValidator<Buffer>((input) => {
   }
   return key;
 });
+/** Standard Webhooks prescribes the size. Its libraries also accept a secret without the prefix. */
+export const pushSecret = makeValidator<Buffer>((input) => {
+  const encoded = input.replace(/^whsec_/, '');
+  const key = Buffer.from(encoded, 'base64');
+  if (key.length < 24 || key.length > 64 || key.toString('base64') !== encoded) {
+    throw new EnvError(
+      'must be whsec_ followed by 24 to 64 bytes in base64, as printed by `openssl rand -base64 32`',
+    );
+  }
+  return key;
+});
 export const addressRanges = makeValidator<string[]>((input) => {
   const ranges = input.split(',').map((range) => range.trim());
   if (!ranges.every(isAddressRange)) {

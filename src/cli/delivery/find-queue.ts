@@ -1,0 +1,61 @@
+import type { Pool } from 'pg';
+import { DatabaseSource, Trunkline, TrunklineError } from '../../client/index.ts';
+import { abortable, TimeoutError } from '../../client/waits.ts';
+import { type DatabaseWait, withDatabase } from '../../postgres/connections/connect.ts';
+import { CommandError } from '../command-error.ts';
+
+const deadlineMs = 10_000;
+
+export interface SourceDatabase {
+  pool: Pool;
+  wait: DatabaseWait;
+}
+
+export interface SourceQueue {
+  name: string;
+  arn: string;
+  trunkline: Trunkline<Pool>;
+}
+
+/** Finds the database where the role can receive from a queue. It reads no table, so a queue grant is enough. */
+export async function findQueue(
+  databases: readonly SourceDatabase[],
+  name: string,
+): Promise<SourceQueue> {
+  const failures: unknown[] = [];
+  for (const { pool, wait } of databases) {
+    try {
+      return await withDatabase(wait, () => inspect(new Trunkline(pool), name));
+    } catch (error) {
+      failures.push(error);
+    }
+  }
+  const isMissing = (error: unknown): boolean =>
+    error instanceof TrunklineError && error.code === 'QueueDoesNotExist';
+  throw (
+    failures.find((error) => !isMissing(error)) ??
+    new CommandError(`The queue ${name} does not exist.`)
+  );
+}
+
+async function inspect(trunkline: Trunkline<Pool>, name: string): Promise<SourceQueue> {
+  const signal = AbortSignal.timeout(deadlineMs);
+  // A look takes no message, but fails as a receive would: without the privilege, or if the queue is only forwarded.
+  const look = new DatabaseSource(trunkline, name).receive(
+    {
+      maxNumberOfMessages: 1,
+      visibilityTimeout: 0,
+      waitTimeSeconds: 0,
+      signal,
+      exchange: { mode: 'look', finished: [], freeSlots: 0, onReport() {} },
+    },
+    { signal },
+  );
+  const attributes = look.then(() => trunkline.getQueueAttributes({ queueName: name }));
+  const { QueueArn: arn = '' } = await abortable(attributes, signal).catch((error: unknown) => {
+    throw signal.aborted
+      ? new CommandError(`Cannot read the queue ${name}. ${new TimeoutError(deadlineMs).message}`)
+      : error;
+  });
+  return { name, arn, trunkline };
+}

@@ -1,0 +1,153 @@
+import { createHmac } from 'node:crypto';
+import http, { type IncomingHttpHeaders, type IncomingMessage } from 'node:http';
+import https from 'node:https';
+import { unescape as percentDecode } from 'node:querystring';
+import { describeError } from '../../client/describe-error.ts';
+import { version } from '../../config/package.ts';
+import { escapeControls } from '../../config/terminal-text.ts';
+import { limits } from '../../sqs/limits.ts';
+import { OutageError, postponed } from './target.ts';
+
+const maxResponseBytes = 1024 * 1024;
+const excerptLength = 500;
+/** Gunicorn closes an idle connection after two seconds. A request that crossed such a close would lose an attempt. */
+const idleConnectionMs = 1_000;
+/** A shorter part of a URL would match unrelated parts of a response. */
+const minSecretLength = 8;
+
+export interface Post {
+  /** The `webhook-id` of a signed request. */
+  id: string;
+  headers: Record<string, string>;
+  body: string;
+  signal: AbortSignal;
+}
+
+interface Response {
+  status: number;
+  headers: IncomingHttpHeaders;
+  text: string;
+}
+
+/** It uses `node:http`, because `fetch` does not tell whether a request that timed out had a connection. */
+export class HttpEndpoint {
+  /** The only part of the URL that is safe to print. */
+  readonly origin: string;
+  readonly #url: URL;
+  readonly #signingKey: Buffer | undefined;
+  readonly #client: typeof http | typeof https;
+  readonly #agent: http.Agent;
+  readonly #headers: Record<string, string> = { 'User-Agent': `Trunkline/${version}` };
+  readonly #secrets: string[];
+
+  constructor(url: URL, signingKey: Buffer | undefined) {
+    const { origin, username, password, pathname, search } = url;
+    this.origin = origin;
+    this.#url = new URL(origin + pathname + search);
+    this.#signingKey = signingKey;
+    this.#client = url.protocol === 'https:' ? https : http;
+    this.#agent = new this.#client.Agent({ keepAlive: true, timeout: idleConnectionMs });
+    const parts = [pathname, ...search.split(/[?&][^?&=]*=|[?&]/), username];
+    this.#secrets = [...parts.filter(({ length }) => length >= minSecretLength), password]
+      .flatMap((part) => [part, percentDecode(part)])
+      .filter((part) => part !== '');
+    if (username !== '' || password !== '') {
+      const login = Buffer.from(percentDecode(`${username}:${password}`)).toString('base64');
+      this.#headers.Authorization = `Basic ${login}`;
+      this.#secrets.unshift(login);
+    }
+  }
+
+  /** Resolves to a 2xx response. Anything else becomes the error that gives the messages their outcome. */
+  async post(post: Post): Promise<Response> {
+    const response = await this.#exchange(post);
+    const { status, headers } = response;
+    if (status >= 200 && status < 300) {
+      return response;
+    }
+    const reason = this.describe(response);
+    const delaySeconds = readRetryAfter(headers['retry-after']);
+    if ((status === 429 || status === 503) && delaySeconds !== undefined) {
+      throw postponed(reason, delaySeconds);
+    }
+    throw status >= 502 && status <= 504 ? new OutageError(reason) : new Error(reason);
+  }
+
+  /** Returns the status and the start of the body as one line. Error pages often quote the URL, with its secrets. */
+  describe({ status, text }: Response): string {
+    const redacted = this.#secrets.reduce((rest, secret) => rest.replaceAll(secret, '***'), text);
+    const excerpt = escapeControls(redacted.replace(/\s+/g, ' ').trim().slice(0, excerptLength));
+    return `The endpoint responded with ${status}${excerpt === '' ? '.' : `: ${excerpt}`}`;
+  }
+
+  async #exchange({ id, headers, body, signal }: Post): Promise<Response> {
+    let isConnected = false;
+    const request = this.#client.request(this.#url, {
+      method: 'POST',
+      agent: this.#agent,
+      headers: { ...this.#headers, ...headers, ...this.#sign(id, body) },
+    });
+    signal.addEventListener('abort', () => request.destroy(signal.reason));
+    request.once('socket', (socket) => {
+      isConnected = request.reusedSocket;
+      if (!isConnected) {
+        socket.once(this.#client === https ? 'secureConnect' : 'connect', () => {
+          isConnected = true;
+        });
+      }
+    });
+    try {
+      const response = await new Promise<IncomingMessage>((resolve, reject) => {
+        request.on('response', resolve).on('error', reject).end(body);
+        // After a 101 response, Node.js closes the request without either event.
+        request.on('close', () => reject('The connection was closed.'));
+      });
+      const text = await readStart(response);
+      // A body without a length seems complete when the deadline closes its connection.
+      signal.throwIfAborted();
+      return { status: response.statusCode ?? 0, headers: response.headers, text };
+    } catch (error) {
+      const reason = escapeControls(describeError(signal.aborted ? signal.reason : error).trim());
+      // With TLS 1.3, a server refuses a client only after the client has completed the handshake.
+      throw isConnected && !String(Object(error).code).startsWith('ERR_SSL_')
+        ? new OutageError(`The endpoint sent no complete response: ${reason}`)
+        : postponed(`Cannot connect to ${this.origin}: ${reason}`);
+    }
+  }
+
+  /** Returns the headers of the symmetric scheme in Standard Webhooks 1.0. */
+  #sign(id: string, body: string): Record<string, string> {
+    if (this.#signingKey === undefined) {
+      return {};
+    }
+    const timestamp = String(Math.floor(Date.now() / 1000));
+    const hmac = createHmac('sha256', this.#signingKey).update(`${id}.${timestamp}.`).update(body);
+    return {
+      'webhook-id': id,
+      'webhook-timestamp': timestamp,
+      'webhook-signature': `v1,${hmac.digest('base64')}`,
+    };
+  }
+}
+
+async function readStart(response: IncomingMessage): Promise<string> {
+  const chunks: Buffer[] = [];
+  let sizeBytes = 0;
+  for await (const chunk of response) {
+    chunks.push(chunk);
+    sizeBytes += chunk.length;
+    if (sizeBytes > maxResponseBytes) {
+      break;
+    }
+  }
+  return Buffer.concat(chunks).toString('utf8', 0, maxResponseBytes);
+}
+
+/** Returns the seconds until the time in the header, which is a number of seconds or an HTTP date. */
+function readRetryAfter(header = ''): number | undefined {
+  const untilDate = header.endsWith('GMT') ? (Date.parse(header) - Date.now()) / 1000 : Number.NaN;
+  const seconds = /^\d+(\.\d+)?$/.test(header) ? Number(header) : untilDate;
+  return Number.isNaN(seconds)
+    ? undefined
+    : Math.min(Math.max(seconds, 1), limits.visibilityTimeoutSeconds);
+}

@@ -1,0 +1,39 @@
+import { CommandError } from '../command-error.ts';
+import { wholeNumber } from '../options.ts';
+
+/** The options that `push` and `relay` share. */
+
+function between(name: string, maximum: number, describe: string) {
+  return {
+    ...wholeNumber(describe),
+    coerce(value: number): number {
+      if (!Number.isInteger(value) || value < 1 || value > maximum) {
+        throw new CommandError(`--${name} must be a whole number from 1 to ${maximum}.`);
+      }
+      return value;
+    },
+  } as const;
+}
+
+export const concurrencyOption = between('concurrency', 1_000, 'The most requests at once');
+
+export const timeoutOption = {
+  ...between('timeout', 3_600, 'Seconds that each request may take'),
+  default: 30,
+} as const;
+
+export function urlOption(name: string, describe: string) {
+  return {
+    type: 'string',
+    demandOption: true,
+    requiresArg: true,
+    describe,
+    coerce(value: unknown): URL {
+      // The error leaves out the value, which may hold a password or a token.
+      if (typeof value !== 'string' || !/^https?:\/\//i.test(value) || !URL.canParse(value)) {
+        throw new CommandError(`--${name} must be one URL that begins with http:// or https://.`);
+      }
+      return new URL(value);
+    },
+  } as const;
+}

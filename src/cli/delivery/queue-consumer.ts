@@ -1,0 +1,153 @@
+import type { FastifyBaseLogger } from 'fastify';
+import type { Pool } from 'pg';
+import { LimitedLog, reasonOf } from '../../client/consumer/log.ts';
+import type { Semaphore } from '../../client/consumer/semaphore.ts';
+import {
+  type CallOptions,
+  Consumer,
+  DatabaseSource,
+  DeadLetterError,
+  type Message,
+  type ReceiveRequest,
+  RetryLaterError,
+} from '../../client/index.ts';
+import { Breaker } from './breaker.ts';
+import type { SourceQueue } from './find-queue.ts';
+import { type Delivery, OutageError, type Target } from './target.ts';
+
+/** What the queues of a process share. */
+export interface Shared {
+  target: Target;
+  concurrency: number;
+  timeoutSeconds: number;
+  /** Has `concurrency` permits, because that limit protects the target. */
+  requests: Semaphore;
+  stopping: AbortSignal;
+  log: FastifyBaseLogger;
+}
+
+/** How long a stop waits for the database after the last request has timed out. */
+const lastDeleteMs = 2_000;
+
+/** Leaves messages in the queue during a pause, where a crash costs them nothing. */
+class PausingSource extends DatabaseSource<Pool> {
+  readonly breaker = new Breaker();
+
+  override async receive(request: ReceiveRequest, options?: CallOptions): Promise<Message[]> {
+    if (this.breaker.isPaused) {
+      await this.breaker.wait(request.signal);
+      return [];
+    }
+    const maxNumberOfMessages = this.breaker.isOpen ? 1 : request.maxNumberOfMessages;
+    return await super.receive({ ...request, maxNumberOfMessages }, options);
+  }
+}
+
+/** Delivers the messages of one queue until the process stops. Its failures pause no other queue. */
+export async function consumeQueue(queue: SourceQueue, shared: Shared): Promise<void> {
+  const { target, concurrency, timeoutSeconds, requests, stopping } = shared;
+  const log = shared.log.child({ queue: queue.name });
+  const source = new PausingSource(queue.trunkline, queue.name);
+  const { breaker } = source;
+  const limited = (what: string): LimitedLog =>
+    new LimitedLog(
+      () => what,
+      (line) => log.warn(line),
+    );
+  const failures = limited('failed or postponed messages');
+  const errors = limited('errors');
+
+  async function request(delivery: Delivery): Promise<void> {
+    const controller = new AbortController();
+    const timer = setTimeout(() => {
+      controller.abort(new Error(`The request timed out after ${timeoutSeconds} s (--timeout).`));
+    }, timeoutSeconds * 1_000);
+    delivery.signal.addEventListener('abort', () => controller.abort(delivery.signal.reason));
+    try {
+      await target.deliver({ ...delivery, signal: controller.signal });
+    } finally {
+      clearTimeout(timer);
+    }
+  }
+
+  function onFailure(error: unknown, message: Message, isProbe: boolean): void {
+    if (error instanceof RetryLaterError) {
+      failures.write(() => `Message ${message.messageId} was postponed: ${error.message}`);
+    }
+    if (breaker.fail({ isProbe, isOutage: error instanceof OutageError })) {
+      log.warn(`Delivery is paused until a probe succeeds: ${reasonOf(error, message)}`);
+    }
+  }
+
+  function onResponse(): void {
+    if (breaker.succeed()) {
+      log.info('Delivery has resumed.');
+    }
+  }
+
+  async function handle(
+    [first, ...rest]: readonly Message[],
+    { signal, fail }: Pick<Delivery, 'signal' | 'fail'>,
+  ): Promise<void> {
+    // These messages were received before the pause or the stop, or were lost while they waited for a permit.
+    if (first === undefined || breaker.isPaused || stopping.aborted || signal.aborted) {
+      throw new RetryLaterError(0);
+    }
+    const isProbe = breaker.isOpen;
+    if (isProbe) {
+      breaker.startProbe();
+      for (const message of rest.splice(0)) {
+        fail(message, new RetryLaterError(0));
+      }
+    }
+    try {
+      await request({ queue, messages: [first, ...rest], signal, fail });
+      onResponse();
+    } catch (error) {
+      if (error instanceof DeadLetterError) {
+        onResponse();
+      } else if (!signal.aborted) {
+        onFailure(error, first, isProbe);
+      }
+      throw error;
+    }
+  }
+
+  const handleInTurn: typeof handle = async (messages, context) => {
+    await requests.acquire();
+    try {
+      await handle(messages, context);
+    } finally {
+      requests.release();
+    }
+  };
+
+  // A request that a stop cut short would go on at the target, beside its own retry.
+  const settings = { source, concurrency, stopTimeoutMs: timeoutSeconds * 1_000 + lastDeleteMs };
+  const consumer = new Consumer(
+    target.isBatched
+      ? { ...settings, batchHandler: handleInTurn }
+      : { ...settings, handler: (one, { signal }) => handleInTurn([one], { signal, fail() {} }) },
+  );
+  consumer
+    .on('failed', (message, error) => {
+      const { messageId, receiveCount } = message;
+      failures.write(
+        () => `Message ${messageId} failed on receive ${receiveCount}: ${reasonOf(error, message)}`,
+      );
+    })
+    .on('deadLettered', (message, error) => {
+      log.warn(`Message ${message.messageId} was dead-lettered: ${reasonOf(error, message)}`);
+    })
+    .on('stale', ({ messageId }) => {
+      errors.write(() => `Message ${messageId} is no longer held, and may be delivered again.`);
+    })
+    .on('error', (error, { during }) => {
+      errors.write(() => `The database failed a call (${during}): ${reasonOf(error)}`);
+    });
+  stopping.addEventListener('abort', () => void consumer.stop());
+  log.info(`Delivering messages to ${target.name}.`);
+  await consumer.run();
+  failures.flush();
+  errors.flush();
+}

@@ -1,0 +1,86 @@
+import { setMaxListeners } from 'node:events';
+import { Semaphore } from '../../client/consumer/semaphore.ts';
+import { endsWithin } from '../../client/waits.ts';
+import type { GivenConfig } from '../../config/config.ts';
+import { urlSettingOf } from '../../config/database-settings.ts';
+import { PostgresPool } from '../../postgres/connections/postgres-client.ts';
+import { createLog } from '../../server/log.ts';
+import { followLoginFile } from '../../server/login-file.ts';
+import { readSettings, requireOwnCluster } from '../command-database.ts';
+import { findQueue, type SourceDatabase, type SourceQueue } from './find-queue.ts';
+import { consumeQueue } from './queue-consumer.ts';
+import type { Target } from './target.ts';
+
+const stopSignals = ['SIGHUP', 'SIGINT', 'SIGTERM'] as const;
+/** A connection to a host that has vanished never finishes closing. */
+const closeLimitMs = 1_000;
+
+export interface Run {
+  queueNames: readonly string[];
+  concurrency: number;
+  timeoutSeconds: number;
+  openTarget(config: GivenConfig): Target;
+}
+
+/** Delivers the messages of these queues to a target, until a signal stops it. */
+export async function runDeliveries({ queueNames, openTarget, ...limits }: Run): Promise<void> {
+  const { given: config, all } = await readSettings();
+  const target = openTarget(config);
+  const log = createLog(config.logLevel);
+  for (const name of config.unknownSettings) {
+    log.warn(`${name} is not a known setting and has no effect.`);
+  }
+  followLoginFile(config, { log });
+
+  const controller = new AbortController();
+  const stopping = controller.signal;
+  setMaxListeners(0, stopping);
+  stopping.addEventListener('abort', () => log.info('Stopping after the running requests.'));
+  // Repeated signals are ignored, because Ctrl-C comes from both the terminal and npm.
+  const stop = (): void => controller.abort();
+  for (const signal of stopSignals) {
+    process.on(signal, stop);
+  }
+
+  const databases = all.map(({ url: connectionString }): SourceDatabase => {
+    const pool = new PostgresPool({
+      connectionString,
+      max: config.poolSize,
+      connectionTimeoutMillis: 5_000,
+      application_name: 'trunkline delivery',
+    });
+    // Without a listener, the loss of an idle connection would end the process.
+    pool.on('error', () => {});
+    const wait = {
+      connectionString,
+      urlSetting: urlSettingOf(config),
+      waitMs: config.databaseWaitMs,
+      log: (line: string) => log.warn(line),
+      signal: stopping,
+    };
+    return { pool, wait };
+  });
+  try {
+    const queues: SourceQueue[] = [];
+    for (const name of new Set(queueNames)) {
+      queues.push(await findQueue(databases, name));
+    }
+    for (const { pool } of config.databaseUrl === undefined ? databases : []) {
+      await requireOwnCluster(pool, config.dataDirectory);
+    }
+    stopping.throwIfAborted();
+    const requests = new Semaphore(limits.concurrency);
+    const shared = { ...limits, target, requests, stopping, log };
+    await Promise.all(queues.map((queue) => consumeQueue(queue, shared)));
+  } catch (error) {
+    if (!stopping.aborted) {
+      throw error;
+    }
+  } finally {
+    for (const signal of stopSignals) {
+      process.off(signal, stop);
+    }
+    await endsWithin(Promise.all(databases.map(({ pool }) => pool.end())), closeLimitMs);
+  }
+  setTimeout(() => process.exit(), closeLimitMs).unref();
+}

@@ -1,0 +1,75 @@
+import type { SendMessageRequest } from '@aws-sdk/client-sqs';
+import { DeadLetterError, type Message } from '../../client/index.ts';
+import { abortable } from '../../client/waits.ts';
+import { escapeControls } from '../../config/terminal-text.ts';
+import { CommandError } from '../command-error.ts';
+import { openEndpoint } from '../copy/endpoint.ts';
+import { postponed, type Target } from './target.ts';
+
+const maxReasonLength = 500;
+
+/** Sends each message in a call of its own, because the entries of a batch can fail out of order. */
+export function openSqsTarget(sourceName: string, url: URL, timeoutSeconds: number): Target {
+  const queueUrl = url.origin + url.pathname.replace(/\/+$/, '');
+  const { sqs, queueName } = openEndpoint(queueUrl, undefined, timeoutSeconds);
+  if (queueName === undefined) {
+    throw new CommandError('--to must be a queue URL, which ends with an account ID and a name.');
+  }
+  const isFifo = queueName.endsWith('.fifo');
+  if (isFifo && !sourceName.endsWith('.fifo')) {
+    throw new CommandError(
+      `The FIFO queue ${queueName} needs a FIFO source, but ${sourceName} is a standard queue.`,
+    );
+  }
+  return {
+    name: queueUrl,
+    isBatched: false,
+    async deliver({ messages: [message], signal }) {
+      try {
+        // The SDK's own deadline does not cover its search for credentials.
+        await abortable(sqs.sendMessage(toRequest(message, queueUrl, isFifo)), signal);
+      } catch (error) {
+        const { message: text, cause } = Object(error);
+        // After its first line, an error about a signature quotes the request with its session token.
+        const [line = ''] = String(text).split('\n');
+        const reason = escapeControls(line.slice(0, maxReasonLength));
+        throw isFaultOfMessage(cause) ? new DeadLetterError(reason) : postponed(reason);
+      }
+    },
+  };
+}
+
+function toRequest(message: Message, queueUrl: string, isFifo: boolean): SendMessageRequest {
+  const attributes = Object.entries(message.messageAttributes).map(([name, value]) => [
+    name,
+    { DataType: value.dataType, StringValue: value.stringValue, BinaryValue: value.binaryValue },
+  ]);
+  return {
+    QueueUrl: queueUrl,
+    MessageBody: message.body,
+    MessageGroupId: message.messageGroupId,
+    // Two messages that were sent more than five minutes apart may have the same deduplication ID.
+    ...(isFifo && { MessageDeduplicationId: message.messageId }),
+    ...(attributes.length > 0 && { MessageAttributes: Object.fromEntries(attributes) }),
+    ...(message.traceHeader !== undefined && {
+      MessageSystemAttributes: {
+        AWSTraceHeader: { DataType: 'String', StringValue: message.traceHeader },
+      },
+    }),
+  };
+}
+
+/**
+ * Whether the target refused the size, characters or attributes of this message. `InvalidParameterValue` is also the
+ * code for a wrong URL or queue type, which would dead-letter every message, so there the text decides.
+ */
+function isFaultOfMessage(error: unknown): boolean {
+  const { name, message, $metadata } = Object(error);
+  const aboutMessage =
+    /must be shorter than|invalid (binary )?character|message (\(user\) |system )?attribute|parameter MessageAttribute/i;
+  return (
+    $metadata?.httpStatusCode === 413 ||
+    name === 'InvalidMessageContents' ||
+    (/^InvalidParameterValue/.test(name) && aboutMessage.test(message))
+  );
+}

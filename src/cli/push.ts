@@ -1,0 +1,51 @@
+import type { Argv } from 'yargs';
+import { concurrencyOption, timeoutOption, urlOption } from './delivery/options.ts';
+
+export function pushCommand(parser: Argv<{ json: boolean }>) {
+  return parser.command(
+    'push <queue..>',
+    'Deliver the messages of queues to an HTTP endpoint, until stopped',
+    (options) =>
+      options
+        .positional('queue', {
+          type: 'string',
+          array: true,
+          demandOption: true,
+          describe: 'The names of the queues',
+        })
+        .options({
+          url: urlOption('url', 'Where to post the messages'),
+          format: {
+            choices: ['message', 'lambda'] as const,
+            default: 'message',
+            requiresArg: true,
+            describe: "One message in each request, or a batch in Lambda's SQS event",
+          },
+          concurrency: { ...concurrencyOption, defaultDescription: '10, or 1 for lambda' },
+          timeout: timeoutOption,
+        })
+        .example('$0 push emails --url http://127.0.0.1:8000/jobs', ''),
+    async ({ queue: queueNames, url, format, concurrency, timeout: timeoutSeconds }) => {
+      // The runner loads Fastify for its log, which would slow down every other command.
+      const { runDeliveries } = await import('./delivery/runner.ts');
+      const { HttpEndpoint } = await import('./delivery/http-endpoint.ts');
+      const { postLambdaEvent, postMessage } = await import('./delivery/formats.ts');
+      const isLambda = format === 'lambda';
+      const post = isLambda ? postLambdaEvent : postMessage;
+      await runDeliveries({
+        queueNames,
+        // Lambda's runtime emulator cannot take concurrent calls.
+        concurrency: concurrency ?? (isLambda ? 1 : 10),
+        timeoutSeconds,
+        openTarget({ pushSecret }) {
+          const endpoint = new HttpEndpoint(url, pushSecret);
+          return {
+            name: endpoint.origin,
+            isBatched: isLambda,
+            deliver: (delivery) => post(endpoint, delivery),
+          };
+        },
+      });
+    },
+  );
+}
