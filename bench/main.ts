@@ -18,6 +18,7 @@ import { latency } from './latency.ts';
 import { library } from './library/benchmark.ts';
 import { limits } from './limits.ts';
 import { manyQueues } from './many-queues.ts';
+import { push } from './push.ts';
 import { scale } from './scale.ts';
 import { schedules } from './schedules.ts';
 import { search } from './search.ts';
@@ -40,6 +41,7 @@ const benchmarks: Record<string, Benchmark> = {
   wal,
   library,
   batches,
+  push,
   topics,
   schedules,
   latency,

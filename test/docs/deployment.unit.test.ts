@@ -4,7 +4,9 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { parse, parseAllDocuments } from 'yaml';
+import { timeoutOption } from '../../src/cli/delivery/options.ts';
 import { readConfig } from '../../src/config/config.ts';
+import { runCli } from '../support/command.ts';
 import { prerequisite } from '../support/prerequisites.ts';
 import { isRunnable } from '../support/programs.ts';
 
@@ -153,4 +155,21 @@ it.skipIf(!hasSystemd)('The systemd unit', () => {
   const unit = join(root, 'deploy/systemd/trunkline.service');
   const { status, stderr } = spawnSync('systemd-analyze', ['verify', unit], { encoding: 'utf8' });
   expect({ status, stderr }).toEqual({ status: 0, stderr: '' });
+});
+
+it('The examples of push and relay use options that exist, and outlast a request', async () => {
+  const read = (file: string): string => readFileSync(join(root, 'deploy/workers', file), 'utf8');
+  const { push, relay } = parse(read('compose.yaml'), { merge: true }).services;
+  const pods = parseAllDocuments(read('kubernetes.yaml')).map((one) => one.toJS().spec.template);
+  const examples = [
+    ...[push, relay].map((service) => [service.command, service.stop_grace_period]),
+    ...pods.map(({ spec }) => [spec.containers[0].command, spec.terminationGracePeriodSeconds]),
+  ];
+  expect(examples).toHaveLength(4);
+  for (const [command, grace] of examples) {
+    // The settings are read after the options, and before anything is contacted.
+    const { errors } = await runCli(command.slice(1), { DATABASE_URL: 'invalid' });
+    expect(errors).toContain('Invalid settings');
+    expect(Number.parseInt(grace, 10)).toBeGreaterThanOrEqual(timeoutOption.default + 5);
+  }
 });

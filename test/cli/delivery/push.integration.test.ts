@@ -1,0 +1,296 @@
+import { createHmac, randomUUID } from 'node:crypto';
+import type { ServerResponse } from 'node:http';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { expect, it, onTestFinished } from 'vitest';
+import { createCertificate, writeCertificate } from '../../support/certificates.ts';
+import { runCli } from '../../support/command.ts';
+import { useDatabase } from '../../support/database.ts';
+import { numbers, queuesOf, startEndpoint, useDeliveries } from './deliveries.ts';
+
+const { database, trunkline, fill, stored, emptied, start } = useDeliveries();
+const second = useDatabase();
+
+it('posts each message as it was sent, with its headers and a signature', async () => {
+  await fill('plain', ['grüße 🙂']);
+  const { messageId } = await trunkline.sendMessage({
+    queueName: 'plain',
+    messageBody: '{ "id": 1.0 }',
+    messageGroupId: '"a",%0d%0a:\\',
+    messageAttributes: { note: { dataType: 'String', stringValue: 'ü\r\nX-Other: 1' } },
+  });
+  const { url, requests } = await startEndpoint();
+  const key = Buffer.alloc(32, 7);
+  start(['push', 'plain', '--url', `${url.replace('//', '//shop:p%40ss@')}/jobs?a=1`], {
+    TRUNKLINE_PUSH_SECRET: `whsec_${key.toString('base64')}`,
+  });
+  await emptied('plain');
+
+  const [text, json] = requests.toSorted((a, b) => (a.body < b.body ? -1 : 1));
+  expect(text).toMatchObject({
+    body: 'grüße 🙂',
+    headers: { 'content-type': 'text/plain; charset=utf-8' },
+  });
+  expect(text?.headers).not.toHaveProperty('trunkline-group-id');
+  const signed = `${messageId}.${json?.headers['webhook-timestamp']}.{ "id": 1.0 }`;
+  expect(json).toMatchObject({
+    url: '/jobs?a=1',
+    body: '{ "id": 1.0 }',
+    headers: {
+      authorization: `Basic ${btoa('shop:p@ss')}`,
+      'content-type': 'application/json',
+      'trunkline-queue': 'plain',
+      'trunkline-message-id': messageId,
+      'trunkline-receive-count': '1',
+      'trunkline-group-id': '"a",%0d%0a:\\',
+      'webhook-id': messageId,
+      'webhook-signature': `v1,${createHmac('sha256', key).update(signed).digest('base64')}`,
+    },
+  });
+  const attributes = Buffer.from(String(json?.headers['trunkline-attributes']), 'base64');
+  expect(JSON.parse(attributes.toString())).toEqual({
+    note: { DataType: 'String', StringValue: 'ü\r\nX-Other: 1' },
+  });
+});
+
+it('stores why a request failed, as text and without the secrets of the URL', async () => {
+  const path = '/hooks/token-in-path?key=token%2Bin-query';
+  const responses: Record<string, (response: ServerResponse) => unknown> = {
+    busy: (response) => response.writeHead(429, { 'Retry-After': 'soon' }).end(),
+    control: (response) => response.writeHead(500).end('a\r\nb\x1b[2J\0\u202e'),
+    echo: (response) => response.writeHead(404).end(`No ${path}, token+in-query or hunter2`),
+    endless: (response) => response.writeHead(500).write('x'.repeat(2_000_000)),
+    redirect: (response) => response.writeHead(307, { Location: '/elsewhere' }).end(),
+    reset: (response) => response.destroy(),
+    silent: () => {},
+    unfinished: (response) => response.write('so far'),
+  };
+  const names = Object.keys(responses);
+  await fill('failing', names, { maxReceiveCount: 1 });
+  // The failures must not pause the queue before every request has started.
+  const { url, requests } = await startEndpoint(async ({ body }, response) => {
+    await expect.poll(() => requests.length).toBe(names.length);
+    responses[body]?.(response);
+  });
+  const secretUrl = url.replace('//', '//shop:hunter2@') + path;
+  const { output } = start(['push', 'failing', '--url', secretUrl, '--timeout', '2']);
+  await emptied('failing');
+
+  const timedOut =
+    'The endpoint sent no complete response: The request timed out after 2 s (--timeout).';
+  expect((await stored('dead-failing')).map(({ error }) => error)).toEqual([
+    'The endpoint responded with 429.',
+    'The endpoint responded with 500: a b\\u001b[2J\\u0000\\u202e',
+    'The endpoint responded with 404: No ***?key=***, *** or ***',
+    `The endpoint responded with 500: ${'x'.repeat(500)}`,
+    'The endpoint responded with 307.',
+    'The endpoint sent no complete response: socket hang up',
+    timedOut,
+    timedOut,
+  ]);
+  expect(requests).toHaveLength(names.length);
+  expect(output()).not.toMatch(/token|hunter2/);
+  expect(JSON.parse(output().split('\n')[0] ?? '')).toMatchObject({
+    level: 30,
+    queue: 'failing',
+    msg: `Delivering messages to ${url}.`,
+  });
+});
+
+it('postpones a message for at least a second after Retry-After, without using an attempt', async () => {
+  const bodies = ['429 0', '503 Thu, 01 Jan 2015 00:00:00 GMT'];
+  await fill('throttled', bodies, { maxReceiveCount: 1 });
+  const postsOf = (wanted: string) => requests.filter(({ body }) => body === wanted);
+  const { url, requests } = await startEndpoint(({ body }, response) => {
+    const status = postsOf(body).length === 1 ? Number(body.slice(0, 3)) : 204;
+    response.writeHead(status, { 'Retry-After': body.slice(4) }).end();
+  });
+  start(['push', 'throttled', '--url', url]);
+  await emptied('throttled');
+  for (const [first, retry] of bodies.map(postsOf)) {
+    expect(retry?.headers['trunkline-receive-count']).toBe('1');
+    expect(Number(retry?.atMs) - Number(first?.atMs)).toBeGreaterThan(990);
+  }
+});
+
+it('uses no attempt while it cannot connect, or does not trust the certificate', async () => {
+  await fill('unreachable', numbers(20), { maxReceiveCount: 1 });
+  const certificate = await createCertificate();
+  const endpoint = await startEndpoint(undefined, certificate);
+  const words = ['push', 'unreachable', '--url', endpoint.url];
+  const distrustful = start(words);
+  await expect.poll(distrustful.output).toMatch(/paused.*Cannot connect.*self.signed/);
+  distrustful.child.kill('SIGTERM');
+  expect(await distrustful.ended).toBe(0);
+
+  await endpoint.close();
+  const { certFile } = await writeCertificate(certificate);
+  const { output } = start(words, { NODE_EXTRA_CA_CERTS: certFile });
+  await expect.poll(output).toMatch(/paused.*Cannot connect.*ECONNREFUSED/);
+  await endpoint.reopen();
+  await emptied('unreachable');
+  expect(endpoint.requests).toHaveLength(20);
+  expect(output()).toContain('Delivery has resumed.');
+});
+
+it('probes with one message while a gateway fails, and leaves the backlog its attempts', async () => {
+  await fill('deploy', numbers(200), { maxReceiveCount: 1 });
+  let recoversAtMs: number | undefined;
+  const { url } = await startEndpoint(({ atMs }, response) => {
+    recoversAtMs ??= atMs + 1_500;
+    response.writeHead(atMs < recoversAtMs ? 502 : 200).end();
+  });
+  start(['push', 'deploy', '--url', url]);
+  await emptied('deploy');
+  // Nine other requests can be running at the fifth failure.
+  expect((await stored('dead-deploy')).length).toBeLessThanOrEqual(14);
+});
+
+it('gets past bad messages at the head of a queue', async () => {
+  await fill('poisoned', [...Array(7).fill('bad'), ...numbers(20)], { maxReceiveCount: 1 });
+  const { url, requests } = await startEndpoint(({ body }, response) =>
+    response.writeHead(body === 'bad' ? 500 : 200).end(),
+  );
+  start(['push', 'poisoned', '--url', url, '--concurrency', '1']);
+  await emptied('poisoned');
+  expect(requests).toHaveLength(27);
+  expect(await stored('dead-poisoned')).toHaveLength(7);
+});
+
+it('shares --concurrency among queues, even of several databases', async () => {
+  const other = queuesOf(second);
+  await fill('here', numbers(15));
+  await other.fill('there', numbers(15));
+  const endpoint = await startEndpoint((_, response) => sleep(30).then(() => response.end()));
+  start(['push', 'here', 'there', '--url', endpoint.url, '--concurrency', '3'], {
+    DATABASE_URL: '',
+    TRUNKLINE_DATABASES: `main=${database.url} second=${second.url}`,
+  });
+  await emptied('here');
+  await other.emptied('there');
+  expect(endpoint.peak).toBe(3);
+});
+
+it('finishes the running requests on SIGTERM, and starts no others', async () => {
+  await fill('stopped', numbers(5));
+  const held: ServerResponse[] = [];
+  const { url } = await startEndpoint((_, response) => held.push(response));
+  const { child, output, ended } = start(['push', 'stopped', '--url', url, '--concurrency', '2']);
+  await expect.poll(() => held.length).toBe(2);
+  child.kill('SIGTERM');
+  await expect.poll(output).toContain('Stopping');
+  child.kill('SIGTERM');
+  for (const response of held) {
+    response.end();
+  }
+  expect(await ended).toBe(0);
+  expect((await stored('stopped')).map(({ receives }) => receives)).toEqual([0, 0, 0]);
+});
+
+it('needs only the grant to receive, and says when that is missing', async () => {
+  await fill('granted', ['1']);
+  await fill('send-only', []);
+  const role = `push_${randomUUID().slice(0, 8)}`;
+  await database.pool.query(`create role ${role} login password 'secret';
+    select trunkline.grant_queues('${role}', 'granted', '{receive}');
+    select trunkline.grant_queues('${role}', 'send-only', '{send}')`);
+  onTestFinished(async () => {
+    await database.pool.query(`drop owned by ${role}; drop role ${role}`);
+  });
+  const login = Object.assign(new URL(database.url), { username: role, password: 'secret' });
+  const environment = { DATABASE_URL: login.href };
+  const { url } = await startEndpoint();
+  const { output } = start(['push', 'granted', '--url', url], environment);
+  await emptied('granted');
+  expect(output().trim().split('\n')).toHaveLength(1);
+
+  const { errors, exitCode } = await runCli(['push', 'send-only', '--url', url], environment);
+  expect(exitCode).toBe(1);
+  expect(errors).toMatch(/receive.*send-only/);
+  expect(errors).not.toContain('unexpected');
+});
+
+it("posts Lambda's event, one call at a time, and holds back the group of a failed item", async () => {
+  await fill('events.fifo', ['a:1', 'a:2', 'a:3', 'b:1']);
+  await fill('more-events', numbers(15));
+  const endpoint = await startEndpoint(async ({ body }, response) => {
+    const batchItemFailures = recordsOf(body)
+      .filter((each) => each.body === 'a:2' && each.attributes.ApproximateReceiveCount === '1')
+      .map(({ messageId }) => ({ itemIdentifier: messageId }));
+    await sleep(30);
+    response.end(JSON.stringify(batchItemFailures.length > 0 ? { batchItemFailures } : null));
+  });
+  start(['push', 'events.fifo', 'more-events', '--url', endpoint.url, '--format', 'lambda']);
+  await emptied('events.fifo');
+  await emptied('more-events');
+
+  const batchesOf = (queueName: string) =>
+    endpoint.requests
+      .map(({ body }) => recordsOf(body))
+      .filter(([first]) => first?.eventSourceARN.endsWith(`:000000000000:${queueName}`))
+      .map((records) => records.map(({ body }) => body));
+  expect(batchesOf('events.fifo')).toEqual([
+    ['a:1', 'a:2', 'a:3', 'b:1'],
+    ['a:2', 'a:3'],
+  ]);
+  expect(batchesOf('more-events').map(({ length }) => length)).toEqual([10, 5]);
+  expect(endpoint.peak).toBe(1);
+});
+
+it('fails the batch when a function reports an error with status 200', async () => {
+  const cases = [
+    ['header', 'null', 'The function failed.'],
+    ['type', '{"errorType":"KeyError"}', 'The function failed.'],
+    ['message', '{"errorMessage":"no"}', 'The function failed.'],
+    ['timeout', 'Task timed out after 3.00 seconds', 'is not JSON'],
+    ['unknown', '{"batchItemFailures":[{"itemIdentifier":"x"}]}', 'IDs of the batch'],
+  ] as const;
+  for (const [name, text] of cases) {
+    await fill(name, [text, text], { maxReceiveCount: 1 });
+  }
+  const { url } = await startEndpoint(({ headers, body }, response) => {
+    if (headers['trunkline-queue'] === 'header') {
+      response.setHeader('X-Amz-Function-Error', 'Unhandled');
+    }
+    response.end(recordsOf(body)[0]?.body);
+  });
+  start(['push', ...cases.map(([name]) => name), '--url', url, '--format', 'lambda']);
+  for (const [name, , problem] of cases) {
+    await emptied(name);
+    const failed = { error: expect.stringContaining(problem) };
+    expect(await stored(`dead-${name}`), name).toMatchObject([failed, failed]);
+  }
+});
+
+it("keeps an event within Lambda's 6 MB", async () => {
+  // JSON doubles the size of each quote.
+  await fill('large', Array(8).fill('"'.repeat(500_000)), { maxReceiveCount: 1 });
+  const { url, requests } = await startEndpoint((_, response) => response.end('null'));
+  start(['push', 'large', '--url', url, '--format', 'lambda']);
+  await emptied('large');
+  expect(requests.flatMap(({ body }) => recordsOf(body))).toHaveLength(8);
+  expect(Math.max(...requests.map(({ body }) => body.length))).toBeLessThan(6 * 1024 * 1024);
+});
+
+it.each([
+  ['missing --url http://127.0.0.1:9400', {}, 'The queue missing does not exist.'],
+  ['jobs --url shop:hunter2@127.0.0.1', {}, '--url must be one URL'],
+  ['jobs --url http://127.0.0.1:9400 --concurrency 0', {}, '--concurrency must be'],
+  ['jobs --url http://127.0.0.1:9400 --timeout 1.5', {}, '--timeout must be'],
+  ['jobs --url http://127.0.0.1:9400', { TRUNKLINE_PUSH_SECRET: 'hunter2' }, 'PUSH_SECRET: must'],
+])('refuses to push %s %o', async (words, settings, expected) => {
+  const environment = { DATABASE_URL: database.url, ...settings };
+  const { errors, exitCode } = await runCli(['push', ...words.split(' ')], environment);
+  expect({ errors, exitCode }).toEqual({ errors: expect.stringContaining(expected), exitCode: 1 });
+  expect(errors).not.toContain('hunter2');
+});
+
+interface LambdaRecord {
+  messageId: string;
+  body: string;
+  eventSourceARN: string;
+  attributes: Record<string, string>;
+}
+
+function recordsOf(event: string): LambdaRecord[] {
+  return JSON.parse(event).Records;
+}
