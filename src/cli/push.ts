@@ -1,4 +1,5 @@
 import type { Argv } from 'yargs';
+import { CommandError } from './command-error.ts';
 import { concurrencyOption, timeoutOption, urlOption } from './delivery/options.ts';
 
 export function pushCommand(parser: Argv<{ json: boolean }>) {
@@ -26,6 +27,9 @@ export function pushCommand(parser: Argv<{ json: boolean }>) {
         })
         .example('$0 push emails --url http://127.0.0.1:8000/jobs', ''),
     async ({ queue: queueNames, url, format, concurrency, timeout: timeoutSeconds }) => {
+      if (Array.isArray(format)) {
+        throw new CommandError('--format must be given only once.');
+      }
       // The runner loads Fastify for its log, which would slow down every other command.
       const { runDeliveries } = await import('./delivery/runner.ts');
       const { HttpEndpoint } = await import('./delivery/http-endpoint.ts');

@@ -5,7 +5,7 @@ const firstPauseMs = 250;
 /** Each bad message at the head of a queue delays the healthy ones by a pause, so it stays short. */
 const longestPauseMs = 2_000;
 /** A probe that finds no application behind a gateway wastes an attempt, so those are rarer. */
-const outageFactor = 8;
+const outageFactor = 4;
 /** A probe may be a long job, for which the rest of the queue must not wait. */
 const longestProbeMs = 10_000;
 const checkEveryMs = 100;

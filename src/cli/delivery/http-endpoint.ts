@@ -70,7 +70,7 @@ export class HttpEndpoint {
     if ((status === 429 || status === 503) && delaySeconds !== undefined) {
       throw postponed(reason, delaySeconds);
     }
-    throw status >= 502 && status <= 504 ? new OutageError(reason) : new Error(reason);
+    throw status === 502 || status === 503 ? new OutageError(reason) : new Error(reason);
   }
 
   /** Returns the status and the start of the body as one line. Error pages often quote the URL, with its secrets. */
@@ -109,9 +109,12 @@ export class HttpEndpoint {
     } catch (error) {
       const reason = escapeControls(describeError(signal.aborted ? signal.reason : error).trim());
       // With TLS 1.3, a server refuses a client only after the client has completed the handshake.
-      throw isConnected && !String(Object(error).code).startsWith('ERR_SSL_')
-        ? new OutageError(`The endpoint sent no complete response: ${reason}`)
-        : postponed(`Cannot connect to ${this.origin}: ${reason}`);
+      if (!isConnected || String(Object(error).code).startsWith('ERR_SSL_')) {
+        throw postponed(`Cannot connect to ${this.origin}: ${reason}`);
+      }
+      // Timeouts are slow by themselves, and a long pause after each would only delay the messages behind them.
+      const Failure = signal.aborted ? Error : OutageError;
+      throw new Failure(`The endpoint sent no complete response: ${reason}`);
     }
   }
 

@@ -28,7 +28,7 @@ it('opens only after five failures in a row', () => {
 
 it.each([
   { isOutage: false, expected: [250, 500, 1_000, 2_000, 2_000] },
-  { isOutage: true, expected: [2_000, 4_000, 8_000, 16_000, 16_000] },
+  { isOutage: true, expected: [1_000, 2_000, 4_000, 8_000, 8_000] },
 ])('doubles the pause with each failed probe: $expected', ({ isOutage, expected }) => {
   const breaker = failTimes(new Breaker(), 20, isOutage);
   const pauses = expected.map(() => {

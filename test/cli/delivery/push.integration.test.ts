@@ -133,16 +133,25 @@ it('uses no attempt while it cannot connect, or does not trust the certificate',
 });
 
 it('probes with one message while a gateway fails, and leaves the backlog its attempts', async () => {
-  await fill('deploy', numbers(200), { maxReceiveCount: 1 });
+  await fill('deploy', numbers(100), { maxReceiveCount: 1 });
   let recoversAtMs: number | undefined;
-  const { url } = await startEndpoint(({ atMs }, response) => {
-    recoversAtMs ??= atMs + 1_500;
-    response.writeHead(atMs < recoversAtMs ? 502 : 200).end();
+  let inFlightAtProbe: number | undefined;
+  const { url, requests } = await startEndpoint(async ({ atMs }, response) => {
+    // The pause begins with the fifth failure.
+    recoversAtMs ??= requests.length === 5 ? atMs + 900 : undefined;
+    const isUp = recoversAtMs !== undefined && atMs > recoversAtMs;
+    if (isUp && inFlightAtProbe === undefined) {
+      const { rowCount } = await database.pool.query(
+        `select from trunkline.queue_messages where queue_name = 'deploy' and state = 'in_flight'`,
+      );
+      inFlightAtProbe = rowCount ?? 0;
+    }
+    response.writeHead(isUp ? 200 : 502).end();
   });
-  start(['push', 'deploy', '--url', url]);
+  start(['push', 'deploy', '--url', url, '--concurrency', '1']);
   await emptied('deploy');
-  // Nine other requests can be running at the fifth failure.
-  expect((await stored('dead-deploy')).length).toBeLessThanOrEqual(14);
+  expect(await stored('dead-deploy')).toHaveLength(5);
+  expect(inFlightAtProbe).toBe(1);
 });
 
 it('gets past bad messages at the head of a queue', async () => {
