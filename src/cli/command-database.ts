@@ -172,11 +172,11 @@ export async function readSettings(): Promise<{
   return { given: config, all: databasesOf(config, url) };
 }
 
-/** Returns a pool of one connection. */
-function createPool(connectionString: string): Pool {
+/** Most commands need only one connection. */
+export function createPool(connectionString: string, max = 1): Pool {
   const pool = new PostgresPool({
     connectionString,
-    max: 1,
+    max,
     connectionTimeoutMillis: 5_000,
     application_name: 'trunkline command',
   });

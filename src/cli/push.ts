@@ -1,6 +1,9 @@
 import type { Argv } from 'yargs';
 import { CommandError } from './command-error.ts';
+import { postLambdaEvent, postMessage } from './delivery/formats.ts';
+import { HttpEndpoint } from './delivery/http-endpoint.ts';
 import { concurrencyOption, timeoutOption, urlOption } from './delivery/options.ts';
+import { queueName } from './options.ts';
 
 export function pushCommand(parser: Argv<{ json: boolean }>) {
   return parser.command(
@@ -8,12 +11,7 @@ export function pushCommand(parser: Argv<{ json: boolean }>) {
     'Deliver the messages of queues to an HTTP endpoint, until stopped',
     (options) =>
       options
-        .positional('queue', {
-          type: 'string',
-          array: true,
-          demandOption: true,
-          describe: 'The names of the queues',
-        })
+        .positional('queue', { ...queueName, array: true, describe: 'The names of the queues' })
         .options({
           url: urlOption('url', 'Where to post the messages'),
           format: {
@@ -32,22 +30,16 @@ export function pushCommand(parser: Argv<{ json: boolean }>) {
       }
       // The runner loads Fastify for its log, which would slow down every other command.
       const { runDeliveries } = await import('./delivery/runner.ts');
-      const { HttpEndpoint } = await import('./delivery/http-endpoint.ts');
-      const { postLambdaEvent, postMessage } = await import('./delivery/formats.ts');
-      const isLambda = format === 'lambda';
-      const post = isLambda ? postLambdaEvent : postMessage;
+      const isBatched = format === 'lambda';
+      const post = isBatched ? postLambdaEvent : postMessage;
       await runDeliveries({
         queueNames,
         // Lambda's runtime emulator cannot take concurrent calls.
-        concurrency: concurrency ?? (isLambda ? 1 : 10),
+        concurrency: concurrency ?? (isBatched ? 1 : 10),
         timeoutSeconds,
         openTarget({ pushSecret }) {
           const endpoint = new HttpEndpoint(url, pushSecret);
-          return {
-            name: endpoint.origin,
-            isBatched: isLambda,
-            deliver: (delivery) => post(endpoint, delivery),
-          };
+          return { name: endpoint.origin, isBatched, deliver: (batch) => post(endpoint, batch) };
         },
       });
     },

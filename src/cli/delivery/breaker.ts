@@ -1,5 +1,3 @@
-import { pause } from '../../client/waits.ts';
-
 const failuresBeforePause = 5;
 const firstPauseMs = 250;
 /** Each bad message at the head of a queue delays the healthy ones by a pause, so it stays short. */
@@ -8,7 +6,6 @@ const longestPauseMs = 2_000;
 const outageFactor = 4;
 /** A probe may be a long job, for which the rest of the queue must not wait. */
 const longestProbeMs = 10_000;
-const checkEveryMs = 100;
 
 /** Once several requests in a row have failed, it admits one message after each pause, until a request succeeds. */
 export class Breaker {
@@ -22,11 +19,6 @@ export class Breaker {
 
   get isPaused(): boolean {
     return this.isOpen && performance.now() < this.#probeAtMs;
-  }
-
-  /** Waits only briefly, because a request that is still running can end the pause. */
-  async wait(signal: AbortSignal): Promise<void> {
-    await pause(checkEveryMs, signal);
   }
 
   startProbe(): void {

@@ -1,6 +1,6 @@
 import type { Pool } from 'pg';
 import { DatabaseSource, Trunkline, TrunklineError } from '../../client/index.ts';
-import { abortable, TimeoutError } from '../../client/waits.ts';
+import { abortable } from '../../client/waits.ts';
 import { type DatabaseWait, withDatabase } from '../../postgres/connections/connect.ts';
 import { CommandError } from '../command-error.ts';
 
@@ -32,30 +32,19 @@ export async function findQueue(
   }
   const isMissing = (error: unknown): boolean =>
     error instanceof TrunklineError && error.code === 'QueueDoesNotExist';
-  throw (
-    failures.find((error) => !isMissing(error)) ??
-    new CommandError(`The queue ${name} does not exist.`)
-  );
+  const failure = failures.find((error) => !isMissing(error));
+  throw failure ?? new CommandError(`The queue ${name} does not exist.`);
 }
 
 async function inspect(trunkline: Trunkline<Pool>, name: string): Promise<SourceQueue> {
   const signal = AbortSignal.timeout(deadlineMs);
   // A look takes no message, but fails as a receive would: without the privilege, or if the queue is only forwarded.
-  const look = new DatabaseSource(trunkline, name).receive(
-    {
-      maxNumberOfMessages: 1,
-      visibilityTimeout: 0,
-      waitTimeSeconds: 0,
-      signal,
-      exchange: { mode: 'look', finished: [], freeSlots: 0, onReport() {} },
-    },
-    { signal },
-  );
+  const exchange = { mode: 'look', finished: [], freeSlots: 0, onReport() {} } as const;
+  const request = { maxNumberOfMessages: 1, visibilityTimeout: 0, waitTimeSeconds: 0, exchange };
+  const look = new DatabaseSource(trunkline, name).receive({ ...request, signal }, { signal });
   const attributes = look.then(() => trunkline.getQueueAttributes({ queueName: name }));
   const { QueueArn: arn = '' } = await abortable(attributes, signal).catch((error: unknown) => {
-    throw signal.aborted
-      ? new CommandError(`Cannot read the queue ${name}. ${new TimeoutError(deadlineMs).message}`)
-      : error;
+    throw signal.aborted ? new CommandError('The database did not respond in time.') : error;
   });
   return { name, arn, trunkline };
 }

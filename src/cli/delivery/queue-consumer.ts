@@ -11,6 +11,7 @@ import {
   type ReceiveRequest,
   RetryLaterError,
 } from '../../client/index.ts';
+import { pause } from '../../client/waits.ts';
 import { Breaker } from './breaker.ts';
 import type { SourceQueue } from './find-queue.ts';
 import { type Delivery, OutageError, type Target } from './target.ts';
@@ -28,6 +29,8 @@ export interface Shared {
 
 /** How long a stop waits for the database after the last request has timed out. */
 const lastDeleteMs = 2_000;
+/** A request that is still running can end a pause at any time. */
+const checkEveryMs = 100;
 
 /** Leaves messages in the queue during a pause, where a crash costs them nothing. */
 class PausingSource extends DatabaseSource<Pool> {
@@ -35,7 +38,7 @@ class PausingSource extends DatabaseSource<Pool> {
 
   override async receive(request: ReceiveRequest, options?: CallOptions): Promise<Message[]> {
     if (this.breaker.isPaused) {
-      await this.breaker.wait(request.signal);
+      await pause(checkEveryMs, request.signal);
       return [];
     }
     const maxNumberOfMessages = this.breaker.isOpen ? 1 : request.maxNumberOfMessages;
@@ -49,26 +52,10 @@ export async function consumeQueue(queue: SourceQueue, shared: Shared): Promise<
   const log = shared.log.child({ queue: queue.name });
   const source = new PausingSource(queue.trunkline, queue.name);
   const { breaker } = source;
-  const limited = (what: string): LimitedLog =>
-    new LimitedLog(
-      () => what,
-      (line) => log.warn(line),
-    );
-  const failures = limited('failed or postponed messages');
-  const errors = limited('errors');
-
-  async function request(delivery: Delivery): Promise<void> {
-    const controller = new AbortController();
-    const timer = setTimeout(() => {
-      controller.abort(new Error(`The request timed out after ${timeoutSeconds} s (--timeout).`));
-    }, timeoutSeconds * 1_000);
-    delivery.signal.addEventListener('abort', () => controller.abort(delivery.signal.reason));
-    try {
-      await target.deliver({ ...delivery, signal: controller.signal });
-    } finally {
-      clearTimeout(timer);
-    }
-  }
+  const timedOut = new Error(`The request timed out after ${timeoutSeconds} s (--timeout).`);
+  const warn = (line: string): void => log.warn(line);
+  const failures = new LimitedLog(() => 'failed or postponed messages', warn);
+  const errors = new LimitedLog(() => 'errors', warn);
 
   function onFailure(error: unknown, message: Message, isProbe: boolean): void {
     if (error instanceof RetryLaterError) {
@@ -100,8 +87,11 @@ export async function consumeQueue(queue: SourceQueue, shared: Shared): Promise<
         fail(message, new RetryLaterError(0));
       }
     }
+    const deadline = new AbortController();
+    const timer = setTimeout(() => deadline.abort(timedOut), timeoutSeconds * 1_000);
+    signal.addEventListener('abort', () => deadline.abort(signal.reason));
     try {
-      await request({ queue, messages: [first, ...rest], signal, fail });
+      await target.deliver({ queue, messages: [first, ...rest], signal: deadline.signal, fail });
       onResponse();
     } catch (error) {
       if (error instanceof DeadLetterError) {
@@ -110,16 +100,14 @@ export async function consumeQueue(queue: SourceQueue, shared: Shared): Promise<
         onFailure(error, first, isProbe);
       }
       throw error;
+    } finally {
+      clearTimeout(timer);
     }
   }
 
   const handleInTurn: typeof handle = async (messages, context) => {
     await requests.acquire();
-    try {
-      await handle(messages, context);
-    } finally {
-      requests.release();
-    }
+    await handle(messages, context).finally(() => requests.release());
   };
 
   // A request that a stop cut short would go on at the target, beside its own retry.

@@ -3,10 +3,9 @@ import { Semaphore } from '../../client/consumer/semaphore.ts';
 import { endsWithin } from '../../client/waits.ts';
 import type { GivenConfig } from '../../config/config.ts';
 import { urlSettingOf } from '../../config/database-settings.ts';
-import { PostgresPool } from '../../postgres/connections/postgres-client.ts';
 import { createLog } from '../../server/log.ts';
 import { followLoginFile } from '../../server/login-file.ts';
-import { readSettings, requireOwnCluster } from '../command-database.ts';
+import { createPool, readSettings, requireOwnCluster } from '../command-database.ts';
 import { findQueue, type SourceDatabase, type SourceQueue } from './find-queue.ts';
 import { consumeQueue } from './queue-consumer.ts';
 import type { Target } from './target.ts';
@@ -42,23 +41,11 @@ export async function runDeliveries({ queueNames, openTarget, ...limits }: Run):
     process.on(signal, stop);
   }
 
+  const { databaseWaitMs: waitMs } = config;
+  const waiting = { urlSetting: urlSettingOf(config), waitMs, signal: stopping };
   const databases = all.map(({ url: connectionString }): SourceDatabase => {
-    const pool = new PostgresPool({
-      connectionString,
-      max: config.poolSize,
-      connectionTimeoutMillis: 5_000,
-      application_name: 'trunkline delivery',
-    });
-    // Without a listener, the loss of an idle connection would end the process.
-    pool.on('error', () => {});
-    const wait = {
-      connectionString,
-      urlSetting: urlSettingOf(config),
-      waitMs: config.databaseWaitMs,
-      log: (line: string) => log.warn(line),
-      signal: stopping,
-    };
-    return { pool, wait };
+    const wait = { ...waiting, connectionString, log: (line: string) => log.warn(line) };
+    return { pool: createPool(connectionString, config.poolSize), wait };
   });
   try {
     const queues: SourceQueue[] = [];
