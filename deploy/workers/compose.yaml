@@ -31,7 +31,8 @@ services:
 
   relay:
     <<: *command
-    command: [trunkline, relay, outbox, --to, "https://sqs.eu-west-1.amazonaws.com/123456789012/orders"]
+    command:
+      [trunkline, relay, outbox, --to, "https://sqs.eu-west-1.amazonaws.com/123456789012/orders"]
     environment:
       <<: *database
       AWS_ACCESS_KEY_ID: ${AWS_ACCESS_KEY_ID:-}

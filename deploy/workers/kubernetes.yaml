@@ -50,7 +50,14 @@ spec:
       containers:
         - name: relay
           image: registry.example.com/trunkline
-          command: [trunkline, relay, outbox, --to, "https://sqs.eu-west-1.amazonaws.com/123456789012/orders"]
+          command:
+            [
+              trunkline,
+              relay,
+              outbox,
+              --to,
+              "https://sqs.eu-west-1.amazonaws.com/123456789012/orders",
+            ]
           envFrom:
             - secretRef: { name: relay-outbox }
           securityContext:
