@@ -112,7 +112,7 @@ export class HttpEndpoint {
       if (!isConnected || String(Object(error).code).startsWith('ERR_SSL_')) {
         throw postponed(`Cannot connect to ${this.origin}: ${reason}`);
       }
-      // Timeouts are slow by themselves, and a long pause after each would only delay the messages behind them.
+      // A job that is too slow must use up its attempts.
       const Failure = signal.aborted ? Error : OutageError;
       throw new Failure(`The endpoint sent no complete response: ${reason}`);
     }

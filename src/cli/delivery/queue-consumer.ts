@@ -14,7 +14,7 @@ import {
 import { pause } from '../../client/waits.ts';
 import { Breaker } from './breaker.ts';
 import type { SourceQueue } from './find-queue.ts';
-import { type Delivery, OutageError, type Target } from './target.ts';
+import { type Delivery, OutageError, postponed, type Target } from './target.ts';
 
 /** What the queues of a process share. */
 export interface Shared {
@@ -57,17 +57,23 @@ export async function consumeQueue(queue: SourceQueue, shared: Shared): Promise<
   const failures = new LimitedLog(() => 'failed or postponed messages', warn);
   const errors = new LimitedLog(() => 'errors', warn);
 
-  function onFailure(error: unknown, message: Message, isProbe: boolean): void {
-    if (error instanceof RetryLaterError) {
-      failures.write(() => `Message ${message.messageId} was postponed: ${error.message}`);
+  /** Returns the error that gives the messages of a failed request their outcome. */
+  function onFailure(error: unknown, message: Message, isProbe: boolean): unknown {
+    const { isBad = false, isRecent = false } =
+      error instanceof RetryLaterError ? {} : breaker.judge(message.messageId);
+    const isSpared = (isProbe || message.receiveCount > 1) && isRecent && !isBad;
+    const outcome = error instanceof OutageError && isSpared ? postponed(error.message) : error;
+    if (outcome instanceof RetryLaterError) {
+      failures.write(() => `Message ${message.messageId} was postponed: ${outcome.message}`);
     }
-    if (breaker.fail({ isProbe, isOutage: error instanceof OutageError })) {
+    if (breaker.fail({ isProbe, isBad })) {
       log.warn(`Delivery is paused until a probe succeeds: ${reasonOf(error, message)}`);
     }
+    return outcome;
   }
 
-  function onResponse(): void {
-    if (breaker.succeed()) {
+  function onResponse(startedAtMs: number): void {
+    if (breaker.succeed(startedAtMs)) {
       log.info('Delivery has resumed.');
     }
   }
@@ -83,21 +89,19 @@ export async function consumeQueue(queue: SourceQueue, shared: Shared): Promise<
     const isProbe = breaker.isOpen;
     if (isProbe) {
       breaker.startProbe();
-      for (const message of rest.splice(0)) {
-        fail(message, new RetryLaterError(0));
-      }
     }
+    const startedAtMs = performance.now();
     const deadline = new AbortController();
     const timer = setTimeout(() => deadline.abort(timedOut), timeoutSeconds * 1_000);
     signal.addEventListener('abort', () => deadline.abort(signal.reason));
     try {
       await target.deliver({ queue, messages: [first, ...rest], signal: deadline.signal, fail });
-      onResponse();
+      onResponse(startedAtMs);
     } catch (error) {
       if (error instanceof DeadLetterError) {
-        onResponse();
+        onResponse(startedAtMs);
       } else if (!signal.aborted) {
-        onFailure(error, first, isProbe);
+        throw onFailure(error, rest.find(({ receiveCount }) => receiveCount > 1) ?? first, isProbe);
       }
       throw error;
     } finally {
@@ -120,6 +124,8 @@ export async function consumeQueue(queue: SourceQueue, shared: Shared): Promise<
   consumer
     .on('failed', (message, error) => {
       const { messageId, receiveCount } = message;
+      // This includes the failures within a batch.
+      breaker.judge(messageId);
       failures.write(
         () => `Message ${messageId} failed on receive ${receiveCount}: ${reasonOf(error, message)}`,
       );

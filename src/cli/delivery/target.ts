@@ -18,7 +18,7 @@ export interface Target {
   deliver(delivery: Delivery): Promise<void>;
 }
 
-/** A failure that uses an attempt, although the application may never have seen the request. */
+/** A failure that may be due to a deploy, or to a message that crashes the application. */
 export class OutageError extends Error {}
 
 /** Returns the error for a failure that uses no attempt. */

@@ -4,9 +4,9 @@ import { Breaker } from '../../../src/cli/delivery/breaker.ts';
 beforeEach(() => void vi.useFakeTimers({ toFake: ['performance'] }));
 afterEach(() => void vi.useRealTimers());
 
-function failTimes(breaker: Breaker, count: number, isOutage = false): Breaker {
+function failTimes(breaker: Breaker, count: number): Breaker {
   for (let failures = 0; failures < count; failures += 1) {
-    breaker.fail({ isProbe: false, isOutage });
+    breaker.fail({ isProbe: false, isBad: false });
   }
   return breaker;
 }
@@ -21,25 +21,43 @@ function measurePause(breaker: Breaker): number {
 
 it('opens only after five failures in a row', () => {
   const breaker = failTimes(new Breaker(), 4);
-  breaker.succeed();
+  breaker.succeed(0);
   expect(failTimes(breaker, 4).isOpen).toBe(false);
   expect(failTimes(breaker, 1).isPaused).toBe(true);
 });
 
-it.each([
-  { isOutage: false, expected: [250, 500, 1_000, 2_000, 2_000] },
-  { isOutage: true, expected: [1_000, 2_000, 4_000, 8_000, 8_000] },
-])('doubles the pause with each failed probe: $expected', ({ isOutage, expected }) => {
-  const breaker = failTimes(new Breaker(), 20, isOutage);
+it('doubles the pause with each failed probe', () => {
+  const expected = [250, 500, 1_000, 2_000, 2_000];
+  const breaker = failTimes(new Breaker(), 20);
   const pauses = expected.map(() => {
     const pauseMs = measurePause(breaker);
     breaker.startProbe();
-    breaker.fail({ isProbe: true, isOutage });
+    breaker.fail({ isProbe: true, isBad: false });
     return pauseMs;
   });
   expect(pauses).toEqual(expected);
-  breaker.succeed();
-  expect(measurePause(failTimes(breaker, 5, isOutage))).toBe(expected[0]);
+  breaker.succeed(0);
+  expect(measurePause(failTimes(breaker, 5))).toBe(expected[0]);
+});
+
+it('blames a message only for a success that started after its failure', () => {
+  const breaker = new Breaker();
+  vi.advanceTimersByTime(10);
+  breaker.judge('a');
+  vi.advanceTimersByTime(10);
+  breaker.succeed(performance.now() - 15);
+  expect(breaker.judge('a')).toEqual({ isBad: false, isRecent: true });
+  vi.advanceTimersByTime(300_000);
+  expect(breaker.judge('a')).toEqual({ isBad: false, isRecent: false });
+  breaker.succeed(performance.now());
+  expect(breaker.judge('a').isBad).toBe(true);
+});
+
+it('does not pause after a probe with a bad message', () => {
+  const breaker = failTimes(new Breaker(), 5);
+  breaker.startProbe();
+  breaker.fail({ isProbe: true, isBad: true });
+  expect([breaker.isOpen, breaker.isPaused]).toEqual([true, false]);
 });
 
 it('does not wait for the end of a long probe', () => {

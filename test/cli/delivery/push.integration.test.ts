@@ -137,8 +137,8 @@ it('probes with one message while a gateway fails, and leaves the backlog its at
   let recoversAtMs: number | undefined;
   let inFlightAtProbe: number | undefined;
   const { url, requests } = await startEndpoint(async ({ atMs }, response) => {
-    // The pause begins with the fifth failure.
-    recoversAtMs ??= requests.length === 5 ? atMs + 900 : undefined;
+    // The sixth request is the first probe, and the pause after it lasts half a second.
+    recoversAtMs ??= requests.length === 6 ? atMs + 400 : undefined;
     const isUp = recoversAtMs !== undefined && atMs > recoversAtMs;
     if (isUp && inFlightAtProbe === undefined) {
       const { rowCount } = await database.pool.query(
@@ -152,6 +152,29 @@ it('probes with one message while a gateway fails, and leaves the backlog its at
   await emptied('deploy');
   expect(await stored('dead-deploy')).toHaveLength(5);
   expect(inFlightAtProbe).toBe(1);
+});
+
+it('takes one attempt from a message that meets a failing gateway, unless others succeed', async () => {
+  await fill('quiet', ['healthy', 'crash'], { maxReceiveCount: 2 });
+  const { url, requests } = await startEndpoint(({ body }, response) =>
+    response.writeHead(requests.length <= 4 || body === 'crash' ? 502 : 200).end(),
+  );
+  start(['push', 'quiet', '--url', url]);
+  await expect.poll(() => stored('quiet'), { timeout: 20_000 }).toHaveLength(1);
+  await trunkline.sendMessage({ queueName: 'quiet', messageBody: 'later' });
+  await emptied('quiet');
+  expect(await stored('dead-quiet')).toMatchObject([{ body: 'crash' }]);
+});
+
+it('does not pause for the retries of messages that failed among healthy ones', async () => {
+  const bodies = numbers(20).flatMap((number) => ['bad', number]);
+  await fill('mixed', [...bodies, 'last'], { maxReceiveCount: 2 });
+  const { url } = await startEndpoint(({ body }, response) =>
+    response.writeHead(body === 'bad' ? 500 : 200).end(),
+  );
+  const { output } = start(['push', 'mixed', '--url', url, '--concurrency', '1']);
+  await emptied('mixed');
+  expect(output()).not.toContain('paused');
 });
 
 it('gets past bad messages at the head of a queue', async () => {
