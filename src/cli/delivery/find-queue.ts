@@ -1,5 +1,5 @@
 import type { Pool } from 'pg';
-import { DatabaseSource, Trunkline, TrunklineError } from '../../client/index.ts';
+import { DatabaseSource, Trunkline } from '../../client/index.ts';
 import { abortable } from '../../client/waits.ts';
 import { type DatabaseWait, withDatabase } from '../../postgres/connections/connect.ts';
 import { CommandError } from '../command-error.ts';
@@ -22,17 +22,14 @@ export async function findQueue(
   databases: readonly SourceDatabase[],
   name: string,
 ): Promise<SourceQueue> {
-  const failures: unknown[] = [];
+  let failure: unknown;
   for (const { pool, wait } of databases) {
     try {
       return await withDatabase(wait, () => inspect(new Trunkline(pool), name));
     } catch (error) {
-      failures.push(error);
+      failure ??= Object(error).code === 'QueueDoesNotExist' ? undefined : error;
     }
   }
-  const isMissing = (error: unknown): boolean =>
-    error instanceof TrunklineError && error.code === 'QueueDoesNotExist';
-  const failure = failures.find((error) => !isMissing(error));
   throw failure ?? new CommandError(`The queue ${name} does not exist.`);
 }
 

@@ -50,8 +50,7 @@ export async function postLambdaEvent(
     body: `{"Records":[${records.join()}]}`,
     signal,
   });
-  const failure = (problem: string): Error =>
-    new Error(`${problem} ${endpoint.describe(response)}`);
+  const failure = (problem: string) => new Error(`${problem} ${endpoint.describe(response)}`);
 
   // The runtime emulator responds with 200 to a thrown error, and to a timeout, which it describes in plain text.
   const result = parse(response.text);

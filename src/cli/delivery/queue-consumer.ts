@@ -72,12 +72,6 @@ export async function consumeQueue(queue: SourceQueue, shared: Shared): Promise<
     return outcome;
   }
 
-  function onResponse(startedAtMs: number): void {
-    if (breaker.succeed(startedAtMs)) {
-      log.info('Delivery has resumed.');
-    }
-  }
-
   async function handle(
     [first, ...rest]: readonly Message[],
     { signal, fail }: Pick<Delivery, 'signal' | 'fail'>,
@@ -91,15 +85,16 @@ export async function consumeQueue(queue: SourceQueue, shared: Shared): Promise<
       breaker.startProbe();
     }
     const startedAtMs = performance.now();
+    const onResponse = () => breaker.succeed(startedAtMs) && log.info('Delivery has resumed.');
     const deadline = new AbortController();
     const timer = setTimeout(() => deadline.abort(timedOut), timeoutSeconds * 1_000);
     signal.addEventListener('abort', () => deadline.abort(signal.reason));
     try {
       await target.deliver({ queue, messages: [first, ...rest], signal: deadline.signal, fail });
-      onResponse(startedAtMs);
+      onResponse();
     } catch (error) {
       if (error instanceof DeadLetterError) {
-        onResponse(startedAtMs);
+        onResponse();
       } else if (!signal.aborted) {
         throw onFailure(error, rest.find(({ receiveCount }) => receiveCount > 1) ?? first, isProbe);
       }
