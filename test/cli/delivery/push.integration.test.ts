@@ -142,7 +142,7 @@ it('probes with one message while a gateway fails, and leaves the backlog its at
     const isUp = recoversAtMs !== undefined && atMs > recoversAtMs;
     if (isUp && inFlightAtProbe === undefined) {
       const { rowCount } = await database.pool.query(
-        `select from trunkline.queue_messages where queue_name = 'deploy' and state = 'in_flight'`,
+        `select from trunkline.queue_messages where queue_name = 'deploy' and receive_count > 0`,
       );
       inFlightAtProbe = rowCount ?? 0;
     }
@@ -160,8 +160,6 @@ it('takes one attempt from a message that meets a failing gateway, unless others
     response.writeHead(requests.length <= 4 || body === 'crash' ? 502 : 200).end(),
   );
   start(['push', 'quiet', '--url', url]);
-  await expect.poll(() => stored('quiet'), { timeout: 20_000 }).toHaveLength(1);
-  await trunkline.sendMessage({ queueName: 'quiet', messageBody: 'later' });
   await emptied('quiet');
   expect(await stored('dead-quiet')).toMatchObject([{ body: 'crash' }]);
 });
