@@ -50,14 +50,24 @@ export class Breaker {
   }
 
   /** Returns whether this opened it. Requests that were already running then do not lengthen the pause. */
-  fail({ isProbe, isBad }: { isProbe: boolean; isBad: boolean }): boolean {
+  fail({
+    isProbe,
+    isBad,
+    isOutage,
+  }: {
+    isProbe: boolean;
+    isBad: boolean;
+    isOutage?: boolean;
+  }): boolean {
     // Retries come in a row, but those of bad messages say nothing about the target.
     if (isBad) {
       this.#probeAtMs = isProbe ? 0 : this.#probeAtMs;
       return false;
     }
-    this.#failures += 1;
-    const hasOpened = this.#failures === failuresBeforePause;
+    const wasOpen = this.isOpen;
+    // Three failures of a gateway are enough, so that a lone message keeps some of its attempts.
+    this.#failures += isOutage ? 2 : 1;
+    const hasOpened = this.isOpen && !wasOpen;
     if (hasOpened || (isProbe && this.isOpen)) {
       this.#probeAtMs = performance.now() + this.#pauseMs;
       this.#pauseMs = Math.min(2 * this.#pauseMs, longestPauseMs);

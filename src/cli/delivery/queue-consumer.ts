@@ -61,12 +61,12 @@ export async function consumeQueue(queue: SourceQueue, shared: Shared): Promise<
   function onFailure(error: unknown, message: Message, isProbe: boolean): unknown {
     const { isBad = false, isRecent = false } =
       error instanceof RetryLaterError ? {} : breaker.judge(message.messageId);
-    const isSpared = (isProbe || message.receiveCount > 1) && isRecent && !isBad;
-    const outcome = error instanceof OutageError && isSpared ? postponed(error.message) : error;
+    const isOutage = error instanceof OutageError;
+    const outcome = isOutage && isProbe && isRecent && !isBad ? postponed(error.message) : error;
     if (outcome instanceof RetryLaterError) {
       failures.write(() => `Message ${message.messageId} was postponed: ${outcome.message}`);
     }
-    if (breaker.fail({ isProbe, isBad })) {
+    if (breaker.fail({ isProbe, isBad, isOutage })) {
       log.warn(`Delivery is paused until a probe succeeds: ${reasonOf(error, message)}`);
     }
     return outcome;

@@ -26,6 +26,12 @@ it('opens only after five failures in a row', () => {
   expect(failTimes(breaker, 1).isPaused).toBe(true);
 });
 
+it('opens after three failures of a gateway', () => {
+  const breaker = new Breaker();
+  const fail = () => breaker.fail({ isProbe: false, isBad: false, isOutage: true });
+  expect([fail(), fail(), fail(), fail()]).toEqual([false, false, true, false]);
+});
+
 it('doubles the pause with each failed probe', () => {
   const expected = [250, 500, 1_000, 2_000, 2_000];
   const breaker = failTimes(new Breaker(), 20);

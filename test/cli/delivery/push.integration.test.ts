@@ -137,8 +137,8 @@ it('probes with one message while a gateway fails, and leaves the backlog its at
   let recoversAtMs: number | undefined;
   let inFlightAtProbe: number | undefined;
   const { url, requests } = await startEndpoint(async ({ atMs }, response) => {
-    // The sixth request is the first probe, and the pause after it lasts half a second.
-    recoversAtMs ??= requests.length === 6 ? atMs + 400 : undefined;
+    // The fourth request is the first probe, and the pause after it lasts half a second.
+    recoversAtMs ??= requests.length === 4 ? atMs + 400 : undefined;
     const isUp = recoversAtMs !== undefined && atMs > recoversAtMs;
     if (isUp && inFlightAtProbe === undefined) {
       const { rowCount } = await database.pool.query(
@@ -150,16 +150,18 @@ it('probes with one message while a gateway fails, and leaves the backlog its at
   });
   start(['push', 'deploy', '--url', url, '--concurrency', '1']);
   await emptied('deploy');
-  expect(await stored('dead-deploy')).toHaveLength(5);
+  expect(await stored('dead-deploy')).toHaveLength(3);
   expect(inFlightAtProbe).toBe(1);
 });
 
-it('takes one attempt from a message that meets a failing gateway, unless others succeed', async () => {
-  await fill('quiet', ['healthy', 'crash'], { maxReceiveCount: 2 });
+it('spares the probes that meet a failing gateway, unless others succeed', async () => {
+  await fill('quiet', ['healthy', 'crash'], { maxReceiveCount: 3 });
   const { url, requests } = await startEndpoint(({ body }, response) =>
-    response.writeHead(requests.length <= 4 || body === 'crash' ? 502 : 200).end(),
+    response.writeHead(requests.length <= 6 || body === 'crash' ? 502 : 200).end(),
   );
-  start(['push', 'quiet', '--url', url]);
+  start(['push', 'quiet', '--url', url, '--concurrency', '1']);
+  await expect.poll(() => stored('quiet'), { timeout: 20_000 }).toHaveLength(1);
+  await trunkline.sendMessage({ queueName: 'quiet', messageBody: 'later' });
   await emptied('quiet');
   expect(await stored('dead-quiet')).toMatchObject([{ body: 'crash' }]);
 });
