@@ -40,10 +40,10 @@ export const defaultMaximumPauseMs = 500;
  * such as expiring delays and visibility timeouts, and everything else while the watcher is down. The pool's shared
  * checks take over when the backoff ends, or immediately if `skipsBackoff`.
  */
-export async function pollUntilFound<Item>(
-  look: Look<Item>,
+export async function pollUntilFound(
+  look: Look<Message>,
   { queueName, waiters, waitTimeSeconds, maximumPauseMs, signal }: LongPollOptions,
-): Promise<Item[]> {
+): Promise<Message[]> {
   const deadlineMs = performance.now() + waitTimeSeconds * 1000;
   let endPause = (): void => {};
   let isOverLimit = false;
@@ -64,13 +64,18 @@ export async function pollUntilFound<Item>(
         limitedForMs = waitMs;
       }, sinceMs).catch(ignoreOverLimit);
       isOverLimit = found === undefined;
+      if (found?.some(hasWaited)) {
+        waiters?.expectDueMessages(queueName);
+      }
       const leftMs = deadlineMs - performance.now();
       if (found?.length || leftMs <= 0 || signal?.aborted) {
         return found ?? [];
       }
       waiters?.watch();
       const leaveChecks =
-        limitedForMs > maximumPauseMs || pauseMs > maximumPauseMs || waiters?.skipsBackoff()
+        limitedForMs > maximumPauseMs ||
+        pauseMs > maximumPauseMs ||
+        waiters?.skipsBackoff(queueName)
           ? waiters?.idleChecks(Math.min(maximumPauseMs, longestWaitMs)).add(queueName, endPause)
           : undefined;
       const backoffMs = Math.min(pauseMs, maximumPauseMs) * (0.75 + Math.random() / 2);
@@ -92,6 +97,11 @@ export async function pollUntilFound<Item>(
     signal?.removeEventListener('abort', onAbort);
     leave?.();
   }
+}
+
+/** Whether a message may have become visible without a commit, at the end of a delay or a timeout. */
+function hasWaited({ receiveCount, sentAt, firstReceivedAt }: Message): boolean {
+  return receiveCount > 1 || firstReceivedAt.getTime() - sentAt.getTime() >= 1_000;
 }
 
 /** A long poll of a queue with too many messages in flight gets no error, as on AWS. */

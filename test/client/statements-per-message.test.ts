@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { Kysely, PostgresDialect } from 'kysely';
 import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { DatabaseSource, Trunkline } from '../../src/client/index.ts';
@@ -36,6 +37,13 @@ beforeEach(async () => {
 });
 
 const count = (name: string) => statements.filter((text) => text.includes(name)).length;
+
+/** A receive counts as recent only briefly, which a busy machine could exceed. */
+function slowDownClock(): void {
+  const now = performance.now.bind(performance);
+  const startMs = now();
+  vi.spyOn(performance, 'now').mockImplementation(() => startMs + (now() - startMs) / 20);
+}
 
 describe('A waiting receive', () => {
   const message = () => ({ queueName, messageBody: 'hello' });
@@ -77,6 +85,7 @@ describe('A waiting receive', () => {
 it.each([{ maxInFlightPerGroup: 1 }, { maxInFlight: 1 }])(
   'takes one statement per message under %o',
   async (limit) => {
+    slowDownClock();
     await trunkline.setQueueLimits({ queueName, ...limit });
     const entries = ['a', 'b', 'c'].map((messageBody) => ({ messageBody, messageGroupId: 'one' }));
     await trunkline.sendMessageBatch({ queueName, entries });
@@ -97,6 +106,7 @@ it.each([{ maxInFlightPerGroup: 1 }, { maxInFlight: 1 }])(
 );
 
 it('receives at once what was sent while no poll was waiting', async () => {
+  slowDownClock();
   const source = new DatabaseSource(trunkline, queueName);
   const receive = source.receive.bind(source);
   await trunkline.sendMessage({ queueName, messageBody: 'first' });
@@ -109,4 +119,33 @@ it('receives at once what was sent while no poll was waiting', async () => {
   await saw('handled second');
   expect(count('_receive_messages_for_consumer')).toBeLessThanOrEqual(3);
   expect(waits).toBeLessThanOrEqual(1);
+});
+
+describe('A message that becomes due without a commit', () => {
+  const sendDelayed = (messageBody: string) =>
+    pool.query('select trunkline.send_message($1, $2, delay_seconds => 1)', [
+      queueName,
+      messageBody,
+    ]);
+
+  it('is found by the backoff if it follows another', async () => {
+    await sendDelayed('first');
+    await sleep(300);
+    await sendDelayed('second');
+    await sleep(750);
+    const source = new DatabaseSource(trunkline, queueName);
+    const { saw } = startConsumer({ source, waitTimeSeconds: 20, handler: async () => {} });
+    await saw('handled second');
+  });
+
+  it('is found by the first poll after a pause', async () => {
+    const source = new DatabaseSource(trunkline, queueName);
+    const options = { source, waitTimeSeconds: 20, handler: async () => {} };
+    const { consumer } = startConsumer(options);
+    await until(() => waits === 1);
+    await consumer.stop();
+    await sendDelayed('late');
+    await sleep(1_050);
+    await startConsumer(options).saw('handled late');
+  });
 });

@@ -112,6 +112,15 @@ function readRequest(context: RequestContext, queue: LocatedQueue, input: Input)
   };
 }
 
+/**
+ * A receive can stop early at FIFO groups and at a limit per group. A delayed or retried message is often followed by
+ * others, which no commit announces.
+ */
+function suggestsMore(message: ReceivedMessage): boolean {
+  const waitedMs = Number(message.firstReceivedAtMs) - Number(message.sentAtMs);
+  return message.groupId !== null || message.receiveCount > 1 || waitedMs >= 1_000;
+}
+
 export const receiveMessage = defineQueueOperation({
   action: 'ReceiveMessage',
   shapes,
@@ -149,9 +158,7 @@ export const receiveMessage = defineQueueOperation({
           },
           deadlineMs,
           context.hangUpSignal(),
-          // A receive can stop early at FIFO groups and at a limit per group.
-          (messages) =>
-            messages.length < request.limit && messages.every(({ groupId }) => groupId === null),
+          (messages) => messages.length < request.limit && !messages.some(suggestsMore),
         );
       } finally {
         poll.leave();

@@ -10,11 +10,16 @@ import { watcherOf } from './watcher-of.ts';
 
 /** How long a queue stays watched after its last poll, since a consumer polls again when its handlers finish. */
 const rememberedForMs = 10_000;
+/** About as long as a poll's backoff lasts. */
+const expectsDueForMs = 1_000;
+/** How long an empty queue is taken to stay empty without a commit, although a delay may end at any time. */
+const staysEmptyForMs = 100;
 
 interface PolledQueue {
   wakes: Set<() => void>;
   /** When the last commit was reported, or else when the queue was first polled, by `performance.now()`. */
   changedAtMs: number;
+  expectsDueUntilMs: number;
   expiry?: NodeJS.Timeout;
 }
 
@@ -76,6 +81,7 @@ export class Waiters implements CommitListener {
     const queue = this.#queues.get(queueName) ?? {
       wakes: new Set(),
       changedAtMs: performance.now(),
+      expectsDueUntilMs: 0,
     };
     this.#queues.set(queueName, queue);
     clearTimeout(queue.expiry);
@@ -104,8 +110,16 @@ export class Waiters implements CommitListener {
   }
 
   /** Whether idle checks replace the backoff. They are cheaper for several queues, and enough beside a prompt watcher. */
-  skipsBackoff(): boolean {
-    return this.#queues.size > 1 || this.#watcher.isPrompt;
+  skipsBackoff(queueName: string): boolean {
+    return this.#queues.size > 1 || this.unchangedSinceMs(queueName) !== undefined;
+  }
+
+  /** Called when a poll got a delayed or retried message. More often follow, and no commit announces them. */
+  expectDueMessages(queueName: string): void {
+    const queue = this.#queues.get(queueName);
+    if (queue !== undefined) {
+      queue.expectsDueUntilMs = performance.now() + expectsDueForMs;
+    }
   }
 
   isWaiting(): boolean {
@@ -124,9 +138,13 @@ export class Waiters implements CommitListener {
     }
   }
 
-  /** Returns the time since which a queue has had no commit, if a later one would be reported promptly. */
+  /** Returns a recent time since which a queue has had no commit, if its next message should be reported promptly. */
   unchangedSinceMs(queueName: string): number | undefined {
-    return this.#watcher.isPrompt ? this.#queues.get(queueName)?.changedAtMs : undefined;
+    const queue = this.#queues.get(queueName);
+    const nowMs = performance.now();
+    return this.#watcher.isPrompt && queue !== undefined && nowMs >= queue.expectsDueUntilMs
+      ? Math.max(queue.changedAtMs, nowMs - staysEmptyForMs)
+      : undefined;
   }
 
   #forget(queueName: string): void {

@@ -2,6 +2,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { QueueMetrics } from '../../../src/admin/metrics/queue-metrics.ts';
 import { Trunkline } from '../../../src/client/index.ts';
 import { pollUntilFound } from '../../../src/client/long-poll.ts';
+import type { Message } from '../../../src/client/message.ts';
 import { useWaitingPolls } from '../../support/server-events.ts';
 import { useCluster } from '../routing/cluster.ts';
 
@@ -85,7 +86,7 @@ it('makes a long poll of the library pause for that long', async () => {
   await pollUntilFound(
     async (onLimited) => {
       onLimited?.(200);
-      return looksAtMs.push(performance.now()) > 1 ? ['message'] : [];
+      return looksAtMs.push(performance.now()) > 1 ? [{ receiveCount: 2 } as Message] : [];
     },
     {
       queueName: '',

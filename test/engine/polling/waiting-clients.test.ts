@@ -114,6 +114,21 @@ describe('Clients that wait for messages', () => {
     },
   );
 
+  it('wakes the next poll after a retried message, since others may become due', async () => {
+    const QueueUrl = await createQueue(server.url, randomUUID());
+    await call(server.url, 'SendMessage', { QueueUrl, MessageBody: 'x' });
+    await receive(server.url, QueueUrl, { VisibilityTimeout: 0 });
+    const wake = vi.spyOn(WaitingPolls.prototype, 'wake');
+    const commit = vi.spyOn(WaitingPolls.prototype, 'onCommit').mockReturnValue();
+    onTestFinished(() => {
+      wake.mockRestore();
+      commit.mockRestore();
+    });
+    const options = { WaitTimeSeconds: 20, MaxNumberOfMessages: 10 };
+    expect(await receive(server.url, QueueUrl, options)).toHaveLength(1);
+    expect(wake).toHaveBeenCalled();
+  });
+
   it('returns a message of an SQL transaction when it commits, not earlier', async () => {
     const queueUrl = await createQueue(server.url, randomUUID());
     const poll = receive(server.url, queueUrl, { WaitTimeSeconds: 20 });
