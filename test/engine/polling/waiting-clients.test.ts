@@ -104,7 +104,8 @@ describe('Clients that wait for messages', () => {
         }
       });
       const QueueUrl = await createQueue(own.url, randomUUID());
-      const poll = receive(own.url, QueueUrl, { WaitTimeSeconds: 20, MaxNumberOfMessages: limit });
+      const options = { WaitTimeSeconds: 20, MaxNumberOfMessages: limit };
+      const poll = receive(own.url, QueueUrl, options);
       await untilWaiting(QueueUrl);
       wake.mockClear();
       await call(own.url, 'SendMessage', { QueueUrl, MessageBody: 'x', MessageGroupId: group });
