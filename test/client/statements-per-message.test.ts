@@ -149,3 +149,17 @@ describe('A message that becomes due without a commit', () => {
     await startConsumer(options).saw('handled late');
   });
 });
+
+it('asks again after a short receive under a rate limit, to learn how long to wait', async () => {
+  slowDownClock();
+  await trunkline.setQueueLimits({ queueName, maxPerSecond: 100 });
+  await trunkline.sendMessage({ queueName, messageBody: 'a' });
+  const { saw } = startConsumer({
+    source: new DatabaseSource(trunkline, queueName),
+    waitTimeSeconds: 20,
+    maintenance: false,
+    handler: () => until(() => waits > 0),
+  });
+  await saw('handled a');
+  expect(count('_receive_messages_for_consumer')).toBe(2);
+});

@@ -95,6 +95,24 @@ describe('A wake', () => {
     expect(queue.attempts).toBe(2);
   });
 
+  it.each([
+    { hasRateLimit: false, wakes: 0 },
+    { hasRateLimit: true, wakes: 1 },
+  ])('follows a short receive only under a rate limit: %o', async ({ hasRateLimit, wakes }) => {
+    const { polls } = setUp();
+    const wake = vi.spyOn(polls, 'wake');
+    const poll = polls.join({ id: 'queue', version: '1', hasRateLimit });
+    const { signal } = new AbortController();
+    await poll.until(
+      async () => ['message'],
+      performance.now() + 1_000,
+      signal,
+      () => true,
+    );
+    poll.leave();
+    expect(wake).toHaveBeenCalledTimes(wakes);
+  });
+
   it('wakes no second poll when the first finds nothing', async () => {
     const { poll, polls, queue } = setUp();
     const answers = Array.from({ length: 500 }, () => track(poll()));
