@@ -74,7 +74,9 @@ it('skips the preferred backlog of a full group, beside a noisy one and under an
   }
   await queue.send('behind', { group: 'quiet' });
   expect(await worstPages(queue, await openSession(database))).toBeLessThan(150);
-  expect(await queue.bodies(1)).toEqual(['behind']);
+  // One receive in ten serves the noisy group. Its two messages, or two that they displaced above, may come first.
+  const next = [await queue.bodies(1), await queue.bodies(1), await queue.bodies(1)];
+  expect(next.flat()).toContain('behind');
 });
 
 it('reads as little with many groups, visible or delayed', async () => {
