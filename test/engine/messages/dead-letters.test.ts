@@ -79,7 +79,8 @@ it.each([false, true])(
       Array.from({ length: 30 }, (_, index) => `alive ${index}`).sort(),
     );
     expect(Math.max(...received.map((some) => some.length))).toBe(10);
-    expect(new Set(woken)).toEqual(new Set([target]));
+    // The source's polls are woken too, since a receive that moved messages returns fewer than there are.
+    expect(new Set(woken)).toEqual(new Set([source.id, target]));
     const { rows } = await pool.query('select from trunkline.messages where queue_id = $1', [
       requireDefined(target),
     ]);
