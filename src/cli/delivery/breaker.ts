@@ -8,6 +8,13 @@ const longestProbeMs = 10_000;
 const longestOutageMs = 300_000;
 const maxRemembered = 100_000;
 
+interface Failure {
+  isProbe: boolean;
+  /** Retries of bad messages and the 429s of one tenant come in a row, but say nothing about the target. */
+  isAboutMessage: boolean;
+  isOutage?: boolean;
+}
+
 /** Once several requests in a row have failed, it admits one message after each pause, until a request succeeds. */
 export class Breaker {
   #failures = 0;
@@ -50,17 +57,8 @@ export class Breaker {
   }
 
   /** Returns whether this opened it. Requests that were already running then do not lengthen the pause. */
-  fail({
-    isProbe,
-    isBad,
-    isOutage,
-  }: {
-    isProbe: boolean;
-    isBad: boolean;
-    isOutage?: boolean;
-  }): boolean {
-    // Retries come in a row, but those of bad messages say nothing about the target.
-    if (isBad) {
+  fail({ isProbe, isAboutMessage, isOutage }: Failure): boolean {
+    if (isAboutMessage) {
       this.#probeAtMs = isProbe ? 0 : this.#probeAtMs;
       return false;
     }

@@ -6,7 +6,7 @@ import { describeError } from '../../client/describe-error.ts';
 import { version } from '../../config/package.ts';
 import { escapeControls } from '../../config/terminal-text.ts';
 import { limits } from '../../sqs/limits.ts';
-import { OutageError, postponed } from './target.ts';
+import { OutageError, postponed, ThrottledError } from './target.ts';
 
 const maxResponseBytes = 1024 * 1024;
 const excerptLength = 500;
@@ -67,7 +67,10 @@ export class HttpEndpoint {
     }
     const reason = this.describe(response);
     const delaySeconds = readRetryAfter(headers['retry-after']);
-    if ((status === 429 || status === 503) && delaySeconds !== undefined) {
+    if (status === 429 && delaySeconds !== undefined) {
+      throw Object.assign(new ThrottledError(delaySeconds), { message: reason });
+    }
+    if (status === 503 && delaySeconds !== undefined) {
       throw postponed(reason, delaySeconds);
     }
     throw status === 502 || status === 503 ? new OutageError(reason) : new Error(reason);

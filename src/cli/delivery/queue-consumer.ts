@@ -14,7 +14,7 @@ import {
 import { pause } from '../../client/waits.ts';
 import { Breaker } from './breaker.ts';
 import type { SourceQueue } from './find-queue.ts';
-import { type Delivery, OutageError, postponed, type Target } from './target.ts';
+import { type Delivery, OutageError, postponed, type Target, ThrottledError } from './target.ts';
 
 /** What the queues of a process share. */
 export interface Shared {
@@ -31,6 +31,8 @@ export interface Shared {
 const lastDeleteMs = 2_000;
 /** A request that is still running can end a pause at any time. */
 const checkEveryMs = 100;
+/** Without it, a backlog would be posted at full speed to an endpoint that refuses everything. */
+const restAfterThrottlingMs = 100;
 
 /** Leaves messages in the queue during a pause, where a crash costs them nothing. */
 class PausingSource extends DatabaseSource<Pool> {
@@ -66,7 +68,8 @@ export async function consumeQueue(queue: SourceQueue, shared: Shared): Promise<
     if (outcome instanceof RetryLaterError) {
       failures.write(() => `Message ${message.messageId} was postponed: ${outcome.message}`);
     }
-    if (breaker.fail({ isProbe, isBad, isOutage })) {
+    const isAboutMessage = isBad || error instanceof ThrottledError;
+    if (breaker.fail({ isProbe, isAboutMessage, isOutage })) {
       log.warn(`Delivery is paused until a probe succeeds: ${reasonOf(error, message)}`);
     }
     return outcome;
@@ -106,7 +109,14 @@ export async function consumeQueue(queue: SourceQueue, shared: Shared): Promise<
 
   const handleInTurn: typeof handle = async (messages, context) => {
     await requests.acquire();
-    await handle(messages, context).finally(() => requests.release());
+    try {
+      await handle(messages, context).finally(() => requests.release());
+    } catch (error) {
+      if (error instanceof ThrottledError) {
+        await pause(restAfterThrottlingMs, stopping);
+      }
+      throw error;
+    }
   };
 
   // A request that a stop cut short would go on at the target, beside its own retry.

@@ -21,6 +21,9 @@ export interface Target {
 /** A failure that may be due to a deploy, or to a message that crashes the application. */
 export class OutageError extends Error {}
 
+/** The target is up, and wants this message later. */
+export class ThrottledError extends RetryLaterError {}
+
 /** Returns the error for a failure that uses no attempt. */
 export function postponed(reason: string, delaySeconds = 1): RetryLaterError {
   return Object.assign(new RetryLaterError(delaySeconds), { message: reason });

@@ -6,7 +6,7 @@ afterEach(() => void vi.useRealTimers());
 
 function failTimes(breaker: Breaker, count: number): Breaker {
   for (let failures = 0; failures < count; failures += 1) {
-    breaker.fail({ isProbe: false, isBad: false });
+    breaker.fail({ isProbe: false, isAboutMessage: false });
   }
   return breaker;
 }
@@ -28,7 +28,7 @@ it('opens only after five failures in a row', () => {
 
 it('opens after three failures of a gateway', () => {
   const breaker = new Breaker();
-  const fail = () => breaker.fail({ isProbe: false, isBad: false, isOutage: true });
+  const fail = () => breaker.fail({ isProbe: false, isAboutMessage: false, isOutage: true });
   expect([fail(), fail(), fail(), fail()]).toEqual([false, false, true, false]);
 });
 
@@ -38,7 +38,7 @@ it('doubles the pause with each failed probe', () => {
   const pauses = expected.map(() => {
     const pauseMs = measurePause(breaker);
     breaker.startProbe();
-    breaker.fail({ isProbe: true, isBad: false });
+    breaker.fail({ isProbe: true, isAboutMessage: false });
     return pauseMs;
   });
   expect(pauses).toEqual(expected);
@@ -62,7 +62,7 @@ it('blames a message only for a success that started after its failure', () => {
 it('does not pause after a probe with a bad message', () => {
   const breaker = failTimes(new Breaker(), 5);
   breaker.startProbe();
-  breaker.fail({ isProbe: true, isBad: true });
+  breaker.fail({ isProbe: true, isAboutMessage: true });
   expect([breaker.isOpen, breaker.isPaused]).toEqual([true, false]);
 });
 

@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -147,4 +148,21 @@ it.runIf(hasPython)("runs the guide's Flask endpoint, which checks the signature
   await expect.poll(() => stored('dead-forged')).toHaveLength(1);
   await emptied('emails');
   expect(flask.output().match(/(?<=Sending an email to )\S+/g)).toEqual(['zoë@example.com']);
+});
+
+it('pauses the relay while the target throttles, and uses no attempt', async () => {
+  await fill('throttled', numbers(30), { maxReceiveCount: 1 });
+  let isThrottling = true;
+  const { url } = await startEndpoint(({ body }, response) => {
+    const MD5OfMessageBody = createHash('md5').update(JSON.parse(body).MessageBody).digest('hex');
+    const refusal = { __type: 'com.amazonaws.sqs#RequestThrottled', message: 'Slow down.' };
+    response.writeHead(isThrottling ? 400 : 200);
+    response.end(JSON.stringify(isThrottling ? refusal : { MD5OfMessageBody }));
+  });
+  const { output } = start(['relay', 'throttled', '--to', `${url}/000000000000/jobs`]);
+  // The SDK first retries for up to 16 seconds.
+  await expect.poll(output, { timeout: 30_000 }).toMatch(/paused.*Slow down/);
+  isThrottling = false;
+  await emptied('throttled', 30_000);
+  expect(await stored('dead-throttled')).toEqual([]);
 });

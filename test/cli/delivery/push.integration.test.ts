@@ -112,6 +112,18 @@ it('postpones a message for at least a second after Retry-After, without using a
   }
 });
 
+it('slows down for a run of 429s, but does not pause the messages behind it', async () => {
+  await fill('tenants', [...Array(100).fill('throttled'), 'healthy']);
+  const { url, requests } = await startEndpoint(({ body }, response) =>
+    response.writeHead(body === 'healthy' ? 204 : 429, { 'Retry-After': '600' }).end(),
+  );
+  const { output } = start(['push', 'tenants', '--url', url]);
+  await expect.poll(() => requests.length).toBe(101);
+  expect(output()).not.toContain('paused');
+  // Each of the ten slots rests nine times.
+  expect(Number(requests.at(-1)?.atMs) - Number(requests[0]?.atMs)).toBeGreaterThan(850);
+});
+
 it('uses no attempt while it cannot connect, or does not trust the certificate', async () => {
   await fill('unreachable', numbers(20), { maxReceiveCount: 1 });
   const certificate = await createCertificate();
