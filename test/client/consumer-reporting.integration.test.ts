@@ -79,8 +79,8 @@ describe('Without listeners', () => {
     await expect.poll(() => lines).toHaveLength(2);
     expect(lines[0]?.split('\n')).toEqual([
       expect.stringMatching(/TypeError: Bad: <body>$/),
-      expect.stringMatching(/at chargeCustomer .*consumer-reporting.test.ts:\d+/),
-      expect.stringMatching(/at handler .*consumer-reporting.test.ts:\d+/),
+      expect.stringMatching(/at chargeCustomer .*consumer-reporting.integration.test.ts:\d+/),
+      expect.stringMatching(/at handler .*consumer-reporting.integration.test.ts:\d+/),
     ]);
   });
 
