@@ -163,3 +163,23 @@ it('asks again after a short receive under a rate limit, to learn how long to wa
   await saw('handled a');
   expect(count('_receive_messages_for_consumer')).toBe(2);
 });
+
+it('asks again after a receive that is short because it dead-lettered a message', async () => {
+  slowDownClock();
+  await trunkline.createQueue({ queueName: `dead-${queueName}` });
+  const deadLetterTargetArn = `arn:aws:sqs:us-east-1:000000000000:dead-${queueName}`;
+  const RedrivePolicy = { deadLetterTargetArn, maxReceiveCount: 2 };
+  await trunkline.setQueueAttributes({ queueName, attributes: { RedrivePolicy } });
+  await trunkline.sendMessage({ queueName, messageBody: 'dead' });
+  await trunkline.receiveMessages({ queueName, visibilityTimeout: 0 });
+  await trunkline.receiveMessages({ queueName, visibilityTimeout: 0 });
+  await trunkline.sendMessage({ queueName, messageBody: 'a' });
+  const { saw } = startConsumer({
+    source: new DatabaseSource(trunkline, queueName),
+    waitTimeSeconds: 20,
+    maintenance: false,
+    handler: () => until(() => waits > 0),
+  });
+  await saw('handled a');
+  expect(count('_receive_messages_for_consumer')).toBe(2);
+});
