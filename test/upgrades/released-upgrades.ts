@@ -31,6 +31,7 @@ export const releases: Released[] = [
   { version: '0.10.0', commit: '43b3f054cc7922a7ec8a4b88d82851b0e6f67a6e' },
   { version: '0.11.0', commit: '7420f89a5e3204e8da1d68d89976dfcb81783a91' },
   { version: '0.12.0', commit: '90be80f41a010f6aea185425fe56bfe0caa752ef' },
+  { version: '0.13.0', commit: '11d28e9be16c3485967384e1de4de0540f9bdd40' },
 ];
 
 /** Defines the tests of a rolling upgrade from a release, which is built from the git history. */
