@@ -73,7 +73,7 @@ export class HttpEndpoint {
     if (status === 503 && delaySeconds !== undefined) {
       throw postponed(reason, delaySeconds);
     }
-    throw status === 502 || status === 503 ? new OutageError(reason) : new Error(reason);
+    throw status >= 502 && status <= 504 ? new OutageError(reason) : new Error(reason);
   }
 
   /** Returns the status and the start of the body as one line. Error pages often quote the URL, with its secrets. */

@@ -178,6 +178,16 @@ it('spares the probes that meet a failing gateway, unless others succeed', async
   expect(await stored('dead-quiet')).toMatchObject([{ body: 'crash' }]);
 });
 
+it('keeps the head of a FIFO group while a gateway responds with 504', async () => {
+  await fill('gateway.fifo', ['a:1', 'a:2'], { maxReceiveCount: 4 });
+  const { url, requests } = await startEndpoint((_, response) =>
+    response.writeHead(requests.length <= 5 ? 504 : 200).end(),
+  );
+  start(['push', 'gateway.fifo', '--url', url]);
+  await emptied('gateway.fifo');
+  expect(requests.slice(5).map(({ body }) => body)).toEqual(['a:1', 'a:2']);
+});
+
 it('does not pause for the retries of messages that failed among healthy ones', async () => {
   const bodies = numbers(20).flatMap((number) => ['bad', number]);
   await fill('mixed', [...bodies, 'last'], { maxReceiveCount: 2 });
