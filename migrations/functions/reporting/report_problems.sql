@@ -171,6 +171,13 @@ begin
     where queue_id = p_queue.id and group_id = v_group_id
     order by changed_at desc
     limit 1
+  ) and (
+    -- A healthy queue has some failures too, but their retries come promptly and succeed.
+    head.receive_count - coalesce(head.receive_count_on_arrival, 0) >= 3
+    or head.last_error_at + interval '10 seconds' < case
+      when head.received_at > head.last_error_at then head.received_at
+      else greatest(head.visible_at, p_now)
+    end
   );
 end
 $$;

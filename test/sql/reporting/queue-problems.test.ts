@@ -203,6 +203,20 @@ it('blames a stuck group, and not the consumers, for the messages behind it', as
   expect(await rowsOf(queue)).toEqual([]);
 });
 
+it('does not call a group stuck while its failed message is retried promptly', async () => {
+  const queue = await createQueue(pool, { FifoQueue: true, ContentBasedDeduplication: true });
+  await fill(queue, 2, 'acme');
+  await handle(queue, 1, { fails: true, retryIn: 1 });
+  await pass(pool, 2);
+  expect(await problemsOf(queue)).toEqual([]);
+  await receive(pool, queue, { visibility_timeout: 60 });
+  await pass(pool, 50);
+  expect(await problemsOf(queue)).toEqual([]);
+  await pass(pool, 20);
+  await receive(pool, queue);
+  expect(await problemsOf(queue)).toEqual(['stuck_group']);
+});
+
 it('warns before messages expire, and for a while afterwards', async () => {
   const queue = await createQueue(pool, { MessageRetentionPeriod: 3_600 });
   await send(pool, queue, 'a');
