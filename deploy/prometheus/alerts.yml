@@ -115,7 +115,7 @@ groups:
           )
 
       # The share of attempts that fail or time out. A few failures say little, and neither does one message that is
-      # retried quickly.
+      # retried quickly. Behind a backlog, timeouts are counted late, so the verdict of queue_problems is used too.
       - alert: TrunklineMessagesKeepFailing
         expr: |
           (
@@ -126,12 +126,16 @@ groups:
           ) unless (
             sum by (account, queue) (max by (account, queue, state) (trunkline_queue_messages)) <= 1
               and max by (account, queue) (increase(trunkline_queue_messages_sent_total[5m])) == 0
+          ) or (
+            max by (account, queue) (trunkline_queue_problem{problem="failing"})
+              and max by (account, queue) (trunkline_queue_messages{state="visible"}) > 20
+              unless on (account, queue) trunkline_queue_paused_timestamp_seconds
           )
         for: 10m
         labels:
           severity: warning
         annotations:
-          summary: "{{ $value | humanizePercentage }} of the attempts in {{ $labels.queue }} fail or time out. The console groups its retries by reason."
+          summary: "{{ if lt $value 1.0 }}{{ $value | humanizePercentage }}{{ else }}Most or all{{ end }} of the attempts in {{ $labels.queue }} fail or time out. The console groups its retries by reason."
 
       # One alert per source queue. The second part covers dead-letter queues that have no counts by source.
       - alert: TrunklineHasDeadLetters

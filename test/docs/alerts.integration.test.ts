@@ -158,6 +158,20 @@ describe.runIf(hasPromtool)('TrunklineMessagesKeepFailing', () => {
     }
     await expectAlerts('TrunklineMessagesKeepFailing', series, Number(fires));
   });
+
+  it.each([
+    { situation: 'a backlog hides the timeouts', fires: true, stored: 5_000, isPaused: false },
+    { situation: 'the queue has few messages', fires: false, stored: 2, isPaused: false },
+    { situation: 'the queue was paused', fires: false, stored: 5_000, isPaused: true },
+  ])('fires: $fires, for a failing queue when $situation', async ({ fires, stored, isPaused }) => {
+    const labels = 'account="1",queue="orders"';
+    const series = {
+      [`trunkline_queue_problem{${labels},problem="failing"}`]: '1x30',
+      [`trunkline_queue_messages{${labels},state="visible"}`]: `${stored}x30`,
+      ...(isPaused && { [`trunkline_queue_paused_timestamp_seconds{${labels}}`]: '60x30' }),
+    };
+    await expectAlerts('TrunklineMessagesKeepFailing', series, Number(fires));
+  });
 });
 
 it.runIf(hasPromtool)('names the cause in TrunklineMessagesWait, if it is known', async () => {
