@@ -42,11 +42,13 @@ export const http: Benchmark = {
       TRUNKLINE_ROOT_ACCESS_KEY_ID: accessKey.accessKeyId,
       TRUNKLINE_ROOT_SECRET_ACCESS_KEY: accessKey.secretAccessKey,
     });
+    // The main server is warmer, which would count against the signatures.
+    const unsignedServer = await startTrunkline(databaseUrl, run.closeAtEnd);
     const clients: [Client, Client] = [
       await openClient(databaseUrl, run.closeAtEnd),
       await openClient(databaseUrl, run.closeAtEnd),
     ];
-    const bench = new HttpBench(run, { contenders, peers, signedServer, clients });
+    const bench = new HttpBench(run, { contenders, peers, signedServer, unsignedServer, clients });
     await rawStatements.empty(clients[0]);
     // Many connections come first, because they warm a new server up sooner.
     for (const connectionCount of run.isQuick ? [8] : [32, 1]) {
@@ -102,6 +104,7 @@ interface Servers {
   contenders: readonly Contender[];
   peers: Peers;
   signedServer: Program;
+  unsignedServer: Program;
   clients: readonly [Client, Client];
 }
 
@@ -124,7 +127,7 @@ class HttpBench {
   }
 
   async measure(connectionCount: number): Promise<void> {
-    const { contenders, signedServer } = this.#servers;
+    const { contenders, signedServer, unsignedServer } = this.#servers;
     const ours = contenders[0] as Contender;
     const queues = contenders.filter(({ name }) => !sendersOnly.includes(name));
     const cell = (task: string): string => `${task}, ${connectionCount} connections`;
@@ -147,7 +150,7 @@ class HttpBench {
     // Both servers get signed requests, as AWS SDKs send them to any server, so the difference is the check alone.
     await this.#compete(
       cell('Signatures'),
-      Object.entries({ [unsignedName]: ours.server, [signedName]: signedServer }).map(
+      Object.entries({ [unsignedName]: unsignedServer, [signedName]: signedServer }).map(
         ([column, server]) =>
           enter(
             { ...ours, server },
