@@ -3,6 +3,7 @@ import type { PgClient } from './executors/pg.ts';
 const ownerKey = Symbol.for('trunkline.pool');
 const driverPoolKey = Symbol.for('trunkline.driverPool');
 const sizeKey = Symbol.for('trunkline.poolSize');
+const transactionKey = Symbol.for('trunkline.transaction');
 
 const overflowOptions = {
   max: 1,
@@ -48,12 +49,29 @@ export function overflowFor(pool: Pool): Pool {
   return overflow;
 }
 
+interface AdapterDetails {
+  driverPool?: () => unknown;
+  size?: () => unknown;
+  /** Only needed if the transaction is not the wrapped object itself. */
+  transaction?: unknown;
+}
+
 /** Properties for an adapter that name the object it wraps, so that two adapters are known to share a pool. */
 export function pooledBy(
   owner: object,
-  { driverPool, size }: { driverPool?: () => unknown; size?: () => unknown } = {},
+  { driverPool, size, transaction }: AdapterDetails = {},
 ): object {
-  return { [ownerKey]: owner, [driverPoolKey]: driverPool, [sizeKey]: size };
+  return {
+    [ownerKey]: owner,
+    [driverPoolKey]: driverPool,
+    [sizeKey]: size,
+    [transactionKey]: transaction,
+  };
+}
+
+/** Returns the client's own object for a transaction that may be wrapped in an adapter. */
+export function nativeTransactionOf(transaction: object): object {
+  return Reflect.get(transaction, transactionKey) ?? ownerOf(transaction);
 }
 
 /** Returns the most connections that an adapter's pool opens, if its ORM reveals that. */

@@ -67,6 +67,8 @@ afterAll(async () => {
 interface TestExecutor {
   name: string;
   trunkline: Trunkline<DatabaseLike>;
+  /** Wraps a transaction of this client for the library. */
+  adapt(transaction: never): TransactionLike;
   /** Runs both in the caller's own transaction, and rolls it back if the work rejects. */
   inTransaction(
     work: (
@@ -80,6 +82,7 @@ const executors: TestExecutor[] = [
   {
     name: 'pg',
     trunkline: new Trunkline<DatabaseLike>(database.pool),
+    adapt: (transaction) => transaction,
     async inTransaction(work) {
       const client: PoolClient = await database.pool.connect();
       try {
@@ -97,6 +100,7 @@ const executors: TestExecutor[] = [
   {
     name: 'Kysely',
     trunkline: new Trunkline<DatabaseLike>(kysely),
+    adapt: (transaction) => transaction,
     inTransaction: (work) =>
       kysely
         .transaction()
@@ -107,6 +111,7 @@ const executors: TestExecutor[] = [
   {
     name: 'Drizzle on pg',
     trunkline: new Trunkline<DatabaseLike>(fromDrizzle(drizzlePg, sql)),
+    adapt: (transaction) => fromDrizzle(transaction, sql),
     inTransaction: (work) =>
       drizzlePg.transaction((transaction) =>
         work(fromDrizzle(transaction, sql), (name) =>
@@ -117,6 +122,7 @@ const executors: TestExecutor[] = [
   {
     name: 'Drizzle on postgres.js',
     trunkline: new Trunkline<DatabaseLike>(fromDrizzle(drizzlePostgresJs, sql)),
+    adapt: (transaction) => fromDrizzle(transaction, sql),
     inTransaction: (work) =>
       drizzlePostgresJs.transaction((transaction) =>
         work(fromDrizzle(transaction, sql), (name) =>
@@ -127,6 +133,7 @@ const executors: TestExecutor[] = [
   {
     name: 'postgres.js',
     trunkline: new Trunkline<DatabaseLike>(fromPostgresJs(postgresJs)),
+    adapt: fromPostgresJs,
     inTransaction: (work) =>
       postgresJs.begin((transaction) =>
         work(
@@ -138,6 +145,7 @@ const executors: TestExecutor[] = [
   {
     name: 'Knex',
     trunkline: new Trunkline<DatabaseLike>(fromKnex(knex)),
+    adapt: fromKnex,
     inTransaction: (work) =>
       knex.transaction((transaction) =>
         work(fromKnex(transaction), (name) => transaction('effects').insert({ name })),
@@ -146,6 +154,7 @@ const executors: TestExecutor[] = [
   {
     name: 'Prisma',
     trunkline: new Trunkline<DatabaseLike>(fromPrisma(prisma)),
+    adapt: fromPrisma,
     inTransaction: (work) =>
       prisma.$transaction(
         (transaction) =>
@@ -158,6 +167,7 @@ const executors: TestExecutor[] = [
   {
     name: 'Sequelize',
     trunkline: new Trunkline<DatabaseLike>(fromSequelize(sequelize)),
+    adapt: (transaction) => fromSequelize(sequelize, transaction),
     inTransaction: (work) =>
       sequelize.transaction((transaction) =>
         work(fromSequelize(sequelize, transaction), (name) =>
@@ -168,6 +178,7 @@ const executors: TestExecutor[] = [
   {
     name: 'TypeORM',
     trunkline: new Trunkline<DatabaseLike>(fromTypeOrm(typeOrm)),
+    adapt: fromTypeOrm,
     inTransaction: (work) =>
       typeOrm.transaction((manager) =>
         work(fromTypeOrm(manager), (name) =>
@@ -178,6 +189,7 @@ const executors: TestExecutor[] = [
   {
     name: 'MikroORM',
     trunkline: new Trunkline<DatabaseLike>(fromMikroOrm(mikroOrm.em)),
+    adapt: fromMikroOrm,
     inTransaction: (work) =>
       mikroOrm.em.transactional((manager) =>
         work(fromMikroOrm(manager), (name) =>
@@ -203,7 +215,7 @@ async function hasEffect(name: string): Promise<boolean> {
   return rows.length > 0;
 }
 
-describe.each(executors)('The executor $name', ({ name, trunkline, inTransaction }) => {
+describe.each(executors)('The executor $name', ({ name, trunkline, adapt, inTransaction }) => {
   const queueName = 'standard';
 
   it('is woken by a commit', async () => {
@@ -214,9 +226,22 @@ describe.each(executors)('The executor $name', ({ name, trunkline, inTransaction
     const leave = waiters?.join(watched, wake);
     onTestFinished(() => leave?.());
     waiters?.watch();
-    await trunkline.sendMessage({ queueName: watched, messageBody: 'hello' });
+    await database.pool.query(`select trunkline.send_message($1, 'hello')`, [watched]);
     await expect.poll(() => wake).toHaveBeenCalled();
     await trunkline.deleteQueue({ queueName: watched });
+  });
+
+  it("is woken at once after the library's own transaction", async () => {
+    const own = `own-${name.replaceAll(/\W/g, '')}`;
+    await trunkline.createQueue({ queueName: own });
+    const wake = vi.fn();
+    const leave = waitersOf(databaseOf(trunkline))?.join(own, wake);
+    onTestFinished(() => leave?.());
+    await trunkline.transaction((transaction) =>
+      trunkline.sendMessage({ queueName: own, messageBody: 'hello' }, adapt(transaction as never)),
+    );
+    expect(wake).toHaveBeenCalled();
+    await trunkline.deleteQueue({ queueName: own });
   });
 
   it('sends, receives, changes and deletes a message with all fields', async () => {

@@ -38,7 +38,7 @@ export function fromPostgresJs(
   sql: PostgresJsExecutor | PostgresJsDatabase,
 ): Executor | Connection<never> {
   if (!('begin' in sql)) {
-    return executor(sql);
+    return { ...pooledBy(sql), ...executor(sql) };
   }
   return {
     ...pooledBy(sql, { size: () => Object(sql).options?.max }),

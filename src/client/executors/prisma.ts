@@ -95,7 +95,7 @@ export function fromPrisma(
     } satisfies Connection<Prisma8Executor>;
   }
   if (!('$transaction' in prisma)) {
-    return executor(prisma);
+    return { ...pooledBy(prisma), ...executor(prisma) };
   }
   return {
     ...pooledBy(prisma),

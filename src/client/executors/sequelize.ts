@@ -30,7 +30,7 @@ export function fromSequelize<Transaction>(
     },
   });
   return {
-    ...pooledBy(sequelize, { size: () => Object(sequelize).config?.pool?.max }),
+    ...pooledBy(sequelize, { size: () => Object(sequelize).config?.pool?.max, transaction }),
     ...executor(transaction),
     transaction: (work) =>
       sequelize.transaction({ transaction }, (inner) => work(inner, executor(inner))),

@@ -26,7 +26,7 @@ export function fromTypeOrm<Manager extends TypeOrmExecutor>(
   given: TypeOrmExecutor | TypeOrmDataSource<Manager>,
 ): Executor | Connection<Manager> {
   if (!('manager' in given)) {
-    return executor(given);
+    return { ...pooledBy(given), ...executor(given) };
   }
   return {
     ...pooledBy(given, { driverPool: () => Object(given).driver?.master }),

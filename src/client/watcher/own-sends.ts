@@ -1,5 +1,6 @@
 import { databaseOf, type TransactionLike } from '../database.ts';
 import { isAutocommit } from '../executor.ts';
+import { nativeTransactionOf } from '../pools.ts';
 import type { MessageToSend } from '../requests.ts';
 import { wakePolls } from './waiters.ts';
 
@@ -21,7 +22,7 @@ export function noteSend(
   if (transaction === undefined || isAutocommit(transaction)) {
     wakePolls(databaseOf(trunkline), queueName);
   } else {
-    queuesOf.get(transaction)?.add(queueName);
+    queuesOf.get(nativeTransactionOf(transaction))?.add(queueName);
   }
 }
 
