@@ -33,6 +33,8 @@ const lastDeleteMs = 2_000;
 const checkEveryMs = 100;
 /** Without it, a backlog would be posted at full speed to an endpoint that refuses everything. */
 const restAfterThrottlingMs = 100;
+/** Each process fails three times before it pauses, and all of them may fail on the same message. */
+const maxOutageAttempts = 3;
 
 /** Leaves messages in the queue during a pause, where a crash costs them nothing. */
 class PausingSource extends DatabaseSource<Pool> {
@@ -64,7 +66,9 @@ export async function consumeQueue(queue: SourceQueue, shared: Shared): Promise<
     const { isBad = false, isRecent = false } =
       error instanceof RetryLaterError ? {} : breaker.judge(message.messageId);
     const isOutage = error instanceof OutageError;
-    const outcome = isOutage && isProbe && isRecent && !isBad ? postponed(error.message) : error;
+    const isSpared =
+      isOutage && isRecent && !isBad && (isProbe || message.receiveCount > maxOutageAttempts);
+    const outcome = isSpared ? postponed(error.message) : error;
     if (outcome instanceof RetryLaterError) {
       failures.write(() => `Message ${message.messageId} was postponed: ${outcome.message}`);
     }

@@ -188,6 +188,19 @@ it('keeps the head of a FIFO group while a gateway responds with 504', async () 
   expect(requests.slice(5).map(({ body }) => body)).toEqual(['a:1', 'a:2']);
 });
 
+it('spares a message whose first three attempts other processes have used', async () => {
+  await fill('replicas', ['healthy'], { maxReceiveCount: 4 });
+  for (let attempt = 0; attempt < 3; attempt += 1) {
+    await trunkline.receiveMessages({ queueName: 'replicas', visibilityTimeout: 0 });
+  }
+  const { url, requests } = await startEndpoint((_, response) =>
+    response.writeHead(requests.length === 1 ? 502 : 200).end(),
+  );
+  start(['push', 'replicas', '--url', url]);
+  await emptied('replicas');
+  expect(await stored('dead-replicas')).toEqual([]);
+});
+
 it('does not pause for the retries of messages that failed among healthy ones', async () => {
   const bodies = numbers(20).flatMap((number) => ['bad', number]);
   await fill('mixed', [...bodies, 'last'], { maxReceiveCount: 2 });
