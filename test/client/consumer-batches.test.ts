@@ -55,7 +55,9 @@ describe.each(sources)('A batch handler over $name', ({ open }) => {
     const { history } = startConsumer({
       source: open(queueName),
       backoff: anHour,
-      batchWaitMs: 50,
+      // A batch that waits for a timer is given back if the machine stalls, so this one starts when it is full.
+      batchSize: 3,
+      batchWaitMs: 300_000,
       async batchHandler(messages, { fail }) {
         for (const message of messages.filter(({ body }) => body !== 'good')) {
           fail(message, message.body === 'bad' ? new Error('no') : new RetryLaterError(600));
