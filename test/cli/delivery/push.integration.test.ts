@@ -201,6 +201,22 @@ it('spares a message whose first three attempts other processes have used', asyn
   expect(await stored('dead-replicas')).toEqual([]);
 });
 
+it('dead-letters a message that causes a 502 while others succeed', async () => {
+  const queueName = 'crashing';
+  await fill(queueName, ['bad'], { maxReceiveCount: 4 });
+  for (let attempt = 0; attempt < 2; attempt += 1) {
+    await trunkline.receiveMessages({ queueName, visibilityTimeout: 0 });
+  }
+  await trunkline.sendMessage({ queueName, messageBody: 'good' });
+  const { url, requests } = await startEndpoint(({ body }, response) =>
+    response.writeHead(body === 'bad' ? 502 : 200).end(),
+  );
+  start(['push', queueName, '--url', url, '--concurrency', '1']);
+  await emptied(queueName);
+  expect(requests.map(({ body }) => body)).toEqual(['bad', 'good', 'bad']);
+  expect(await stored('dead-crashing')).toHaveLength(1);
+});
+
 it('does not pause for the retries of messages that failed among healthy ones', async () => {
   const bodies = numbers(20).flatMap((number) => ['bad', number]);
   await fill('mixed', [...bodies, 'last'], { maxReceiveCount: 2 });
