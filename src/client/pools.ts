@@ -52,11 +52,11 @@ export function overflowFor(pool: Pool): Pool {
 interface AdapterDetails {
   driverPool?: () => unknown;
   size?: () => unknown;
-  /** Only needed if the transaction is not the wrapped object itself. */
+  /** Sequelize passes its transaction separately from the object that the adapter wraps. */
   transaction?: unknown;
 }
 
-/** Properties for an adapter that name the object it wraps, so that two adapters are known to share a pool. */
+/** Properties for an adapter that name the object it wraps, so that a shared pool or transaction is recognized. */
 export function pooledBy(
   owner: object,
   { driverPool, size, transaction }: AdapterDetails = {},
