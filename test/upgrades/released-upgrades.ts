@@ -32,6 +32,7 @@ export const releases: Released[] = [
   { version: '0.11.0', commit: '7420f89a5e3204e8da1d68d89976dfcb81783a91' },
   { version: '0.12.0', commit: '90be80f41a010f6aea185425fe56bfe0caa752ef' },
   { version: '0.13.0', commit: '11d28e9be16c3485967384e1de4de0540f9bdd40' },
+  { version: '0.13.1', commit: '6ac59751fec9dcc8fc456ed478bb863ab21ae775' },
 ];
 
 /** Defines the tests of a rolling upgrade from a release, which is built from the git history. */
