@@ -3,7 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { Trunkline } from '../../src/client/index.ts';
+import { z } from 'zod';
+import { defineQueue, defineTopic, Trunkline } from '../../src/client/index.ts';
 import { applyQueues, type Declarations, migrate } from '../../src/setup/migrate.ts';
 import { useDatabase } from '../support/database.ts';
 
@@ -62,6 +63,28 @@ describe('applyQueues', () => {
     });
     const [subscription] = await trunkline.listSubscriptions({ topicName: 'sales' });
     expect(subscription?.attributes['FilterPolicy']).toBe('{"total":[5,"6"]}');
+  });
+
+  it("takes a definition as a schedule's target, and validates the body with it", async () => {
+    const queueName = defineQueue('typed', { schema: z.object({ since: z.coerce.date() }) });
+    const topicName = defineTopic('typed', { schema: z.string() });
+    const declare = (since: unknown): Declarations => ({
+      queues: { typed: {} },
+      topics: { typed: {} },
+      schedules: {
+        report: { queueName, cron: '@daily', messageBody: { since } },
+        tick: { topicName, cron: '@daily', messageBody: 'now' },
+      },
+    });
+    await expect(applyQueues(url, declare('never'))).rejects.toThrow(
+      'declarations:schedules.report.messageBody: Invalid message for the queue typed: since:',
+    );
+    expect(await applyQueues(url, declare(new Date(0)))).toHaveLength(4);
+    expect(await applyQueues(url, declare(new Date(0)))).toEqual([]);
+    expect(await trunkline.listSchedules()).toMatchObject([
+      { queueName: 'typed', messageBody: '{"since":"1970-01-01T00:00:00.000Z"}' },
+      { topicName: 'typed', messageBody: '"now"' },
+    ]);
   });
 
   it('reads a file by path or URL', async () => {

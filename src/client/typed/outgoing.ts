@@ -59,7 +59,7 @@ export function nameOf(target: Target): string {
   return isDefinition(target) ? target.name : target;
 }
 
-function isDefinition(target: Target): target is Exclude<Target, string> {
+export function isDefinition(target: Target | undefined): target is Exclude<Target, string> {
   return typeof target === 'object' && typeof target?.serialize === 'function';
 }
 
