@@ -153,7 +153,17 @@ describe.each(onPg)('$name', ({ fail }) => {
       )
     ).rowCount;
 
-  it('cancels the statement that is running, and those behind it', async () => {
+  it('does not reject statements that nothing awaits any more', async () => {
+    let results: Promise<unknown> | undefined;
+    await fail(async (query) => {
+      results = Promise.allSettled([query('select pg_sleep(0.05)').then(() => query(take(1)))]);
+      await Promise.reject(new Error('Out of stock'));
+    });
+    expect(await results).toMatchObject([{ status: 'fulfilled' }]);
+    expect(await changedItems()).toEqual([]);
+  });
+
+  it('cancels a statement that keeps running, and those behind it', async () => {
     await fail(async (query) => {
       await query(take(1));
       await Promise.all([

@@ -1,9 +1,12 @@
 import { connect } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { endsWithin } from '../waits.ts';
 
 const cancelRequestCode = 80_877_102;
 /** How long the server has to confirm a cancel request or a disconnect. */
 const confirmationTimeoutMs = 500;
+const leftoverTimeoutMs = 1_000;
+const leftoverPollMs = 2;
 
 /** What a `pg` client has beyond the members that applications use. */
 interface Session {
@@ -13,6 +16,19 @@ interface Session {
   secretKey?: unknown;
   readyForQuery?: unknown;
   end?(): Promise<void>;
+}
+
+/**
+ * Gives the statements that failed work has left running some time to end, inside the transaction that is about to be
+ * rolled back. Canceling them rejects promises that nothing may await any more, which would end the process.
+ */
+export async function letStatementsEnd(client: object, mayWait: () => boolean): Promise<void> {
+  const session: Session = client;
+  const deadlineMs = performance.now() + leftoverTimeoutMs;
+  // Unlike the client's 'drain' event, a timer cannot fire between two consecutive statements.
+  while (session.readyForQuery === false && mayWait() && performance.now() < deadlineMs) {
+    await sleep(leftoverPollMs);
+  }
 }
 
 /**

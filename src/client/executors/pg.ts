@@ -1,7 +1,7 @@
 import type { Connection, Executor } from '../executor.ts';
 import { StatementNames } from '../statement-names.ts';
 import { abortable } from '../waits.ts';
-import { closeClient } from './pg-close.ts';
+import { closeClient, letStatementsEnd } from './pg-close.ts';
 
 type ErrorListener = (error: Error) => void;
 
@@ -85,7 +85,9 @@ export class Checkout<Client extends PgClient> {
       return await (signal === undefined ? run() : abortable(run(), signal));
     } catch (error) {
       this.mustClose = true;
-      await closeClient(this.client, this.#canCancel && !isCommitting && this.error === undefined);
+      const isOpen = (): boolean => !isCommitting && this.error === undefined;
+      await letStatementsEnd(this.client, () => isOpen() && !signal?.aborted);
+      await closeClient(this.client, this.#canCancel && isOpen());
       throw error;
     }
   }
