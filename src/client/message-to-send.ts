@@ -1,8 +1,8 @@
 import { hasOnlyXmlCharacters } from '../sqs/text.ts';
 import { TrunklineError } from './error.ts';
 import { toStoredAttributes } from './message-attributes.ts';
-import { requireFinite } from './number-range.ts';
 import type { MessageToSend, SentMessage } from './requests.ts';
+import { toDelay } from './send-at.ts';
 
 /** Neither a valid body nor JSON contains it. */
 const separator = '\u0001';
@@ -22,11 +22,7 @@ export function toSendParameters(messages: readonly MessageToSend[]): (string | 
   };
   return [
     messages.map(toBody).join(separator),
-    jsonList(({ delaySeconds }) =>
-      delaySeconds === undefined
-        ? undefined
-        : Math.ceil(requireFinite('delaySeconds', delaySeconds)),
-    ),
+    jsonList(toDelay),
     attributes.join(separator) || null,
     jsonList((message) => message.messageGroupId),
     jsonList((message) => message.messageDeduplicationId),

@@ -79,6 +79,13 @@ export class HandlerCall implements Gate {
     return this.#hasEnded && this.abortReason === undefined && this.#verdict === undefined;
   }
 
+  /** The messages whose cancel, purge or expiry has aborted the call. */
+  get removed(): Delivery[] {
+    return this.abortReason === 'message lost'
+      ? this.deliveries.filter((each) => each.isLost(performance.now()) && each.wasRemoved)
+      : [];
+  }
+
   get isRefused(): boolean {
     return this.#verdict instanceof NotStartedError;
   }
@@ -210,6 +217,10 @@ export class HandlerCall implements Gate {
     let failure: HandlerFailure | undefined;
     try {
       await handler();
+      // A batch handler that has its signal may have returned early, and skipped messages that were not canceled.
+      if (this.deliveries.length > 1 && this.removed.length > 0) {
+        this.#controller?.signal.throwIfAborted();
+      }
     } catch (error) {
       failure = new HandlerFailure(error);
     }

@@ -49,7 +49,8 @@ export abstract class KeyedMessages extends QueueAdministration {
     const results: SentKeyedMessage[] = [];
     const send = async ([traced = message]: readonly MessageToSend[]): Promise<SentMessage[]> => {
       const values = toKeyedSendParameters(key, traced);
-      results.push(await this.callForValue(keyStatements.send, values, transaction));
+      const statement = traced.sendAt ? keyStatements.sendAt : keyStatements.send;
+      results.push(await this.callForValue(statement, values, transaction));
       noteSend(this, queueName, [message], transaction);
       return results.map(({ messageId }) => ({ messageId, sequenceNumber: undefined }));
     };

@@ -3,23 +3,28 @@ import { TrunklineError } from '../error.ts';
 import { toSendParameters } from '../message-to-send.ts';
 import { requireFinite } from '../number-range.ts';
 import type { MessageToSend } from '../requests.ts';
+import { delaySql } from '../send-at.ts';
 import type { KeyedMessageRequest, SendKeyedMessageRequest } from './requests.ts';
 
-/** These follow the rules of the library's other statements, and take at most eight parameters. */
-export const keyStatements = {
-  send: `
+const send = (delay: string): string => `
 select json_build_object('messageId', message_id, 'outcome', outcome)::text as result
 from trunkline.send_keyed_message(
   queue_name => $1::text,
   message_key => $2::text,
   message_body => $3::text,
-  delay_seconds => ($4::text::json ->> 0)::numeric::bigint,
+  delay_seconds => ${delay},
   message_attributes => $5::text::jsonb,
   message_group_id => $6::text::json ->> 0,
   trace_header => $7::text::json ->> 0,
   on_conflict => $8::text::json ->> 0,
   max_delay_seconds => ceil(($8::text::json ->> 1)::numeric)::bigint
-)`,
+)`;
+
+/** These follow the rules of the library's other statements, and take at most eight parameters. */
+export const keyStatements = {
+  send: send('($4::text::json ->> 0)::numeric::bigint'),
+
+  sendAt: send(delaySql('($4::text::json -> 0)')),
 
   cancel: `
 select to_json(trunkline.cancel_keyed_message(queue_name => $1::text, message_key => $2::text))::text as result`,

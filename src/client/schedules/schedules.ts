@@ -190,7 +190,9 @@ function valuesOf(request: UpdateScheduleRequest): unknown[] {
   const fields = { queueName, topicName, cron, timeZone, missedRuns, messageGroupId, subject };
   const { messageBody, messageAttributes, owner } = request;
   storable({ owner });
-  const [body, , attributes] = toSendParameters([{ ...request, messageBody: messageBody ?? '' }]);
+  const [body, , attributes] = toSendParameters([
+    { ...request, messageBody: messageBody ?? '', sendAt: undefined },
+  ]);
   return [
     nameOf(request),
     storable(fields),

@@ -13,10 +13,10 @@ const queuesOf = new WeakMap<object, Set<string>>();
 export function noteSend(
   trunkline: object,
   queueName: string,
-  messages: readonly Pick<MessageToSend, 'delaySeconds'>[],
+  messages: readonly Pick<MessageToSend, 'delaySeconds' | 'sendAt'>[],
   transaction: TransactionLike | undefined,
 ): void {
-  if (messages.every(({ delaySeconds }) => delaySeconds)) {
+  if (messages.every(({ delaySeconds, sendAt }) => delaySeconds || Number(sendAt) > Date.now())) {
     return;
   }
   if (transaction === undefined || isAutocommit(transaction)) {

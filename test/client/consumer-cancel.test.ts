@@ -1,0 +1,136 @@
+import { once } from 'node:events';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { DatabaseSource, type Message, type TransactionLike } from '../../src/client/index.ts';
+import { gate, startConsumer } from '../support/consuming.ts';
+import { openParty } from '../support/sessions.ts';
+import { useConsumedQueues } from './consumed-queues.ts';
+
+const { database, trunkline, openWithAttempts, sendToGroups, counts } = useConsumedQueues();
+
+/** Each message has one attempt, so any failure dead-letters it. */
+async function openWith(bodies: string[], isFifo = false) {
+  const queueName = await openWithAttempts(1, isFifo ? { FifoQueue: true } : {});
+  await sendToGroups(queueName, bodies, bodies.length);
+  return {
+    queueName,
+    options: {
+      source: new DatabaseSource(trunkline, queueName),
+      heartbeatIntervalMs: 100,
+      maintenance: false,
+    },
+    // A heartbeat may hold the message for a moment.
+    cancel: ({ messageId }: Message, transaction?: TransactionLike) =>
+      expect
+        .poll(() => trunkline.cancelMessages({ queueName, messageIds: [messageId] }, transaction))
+        .toEqual([{ messageId, outcome: 'discarded' }]),
+  };
+}
+
+const aborted = async (signal: AbortSignal): Promise<unknown> =>
+  signal.aborted || once(signal, 'abort');
+
+it('aborts the handler of a canceled message, and neither retries nor logs it', async () => {
+  const { options, cancel } = await openWith(['a']);
+  const logs = [vi.spyOn(console, 'error'), vi.spyOn(console, 'warn')];
+  onTestFinished(() => void vi.restoreAllMocks());
+  const ended = gate();
+  const { consumer, history, errors } = startConsumer({
+    ...options,
+    stopTimeoutMs: 10_000,
+    async handler(message, { signal }) {
+      await cancel(message);
+      await aborted(signal);
+      ended.open();
+      throw new Error('Interrupted');
+    },
+  });
+  // A listener would replace the log.
+  consumer.removeAllListeners('stale');
+  await ended.opened;
+  await consumer.stop();
+  expect([...history, ...errors, ...logs.flatMap((log) => log.mock.calls)]).toEqual([]);
+});
+
+it('rolls back only the canceled message of a transactional batch that ignores its signal', async () => {
+  const { options, cancel } = await openWith(['a', 'b', 'c']);
+  await database.pool.query('create table effects (body text)');
+  const { saw, errors } = startConsumer({
+    ...options,
+    batchSize: 3,
+    async transactionalBatchHandler(messages, transaction) {
+      await transaction.query('insert into effects select unnest($1::text[])', [
+        messages.map(({ body }) => body),
+      ]);
+      if (messages.length === 3) {
+        await cancel(messages[1] as Message);
+      }
+    },
+  });
+  await saw('stale b');
+  const { rows } = await database.pool.query('select body from effects order by body');
+  expect(rows).toEqual([{ body: 'a' }, { body: 'c' }]);
+  expect(errors).toEqual([]);
+});
+
+it.each(['throws', 'returns'])(
+  'handles the rest of a batch whose handler %s on abort',
+  async (reaction) => {
+    const { options, cancel } = await openWith(['a', 'b', 'c']);
+    const handled: string[] = [];
+    const { saw, history } = startConsumer({
+      ...options,
+      batchSize: 3,
+      async batchHandler(messages, { signal }) {
+        if (messages.length < 3) {
+          handled.push(...messages.map(({ body }) => body));
+          return;
+        }
+        await cancel(messages[1] as Message);
+        await aborted(signal);
+        if (reaction === 'throws') {
+          throw signal.reason;
+        }
+      },
+    });
+    await saw('stale b');
+    expect(handled).toEqual(['a', 'c']);
+    expect(history).toEqual(['handled a', 'handled c', 'deleted a', 'deleted c', 'stale b']);
+  },
+);
+
+it.each([
+  { isFifo: false, end: 'commit', event: 'stale b' },
+  { isFifo: true, end: 'rollback', event: 'deleted b' },
+] as const)(
+  'extends and deletes other messages before the $end of a cancel (FIFO: $isFifo)',
+  async ({ isFifo, end, event }) => {
+    const { queueName, options, cancel } = await openWith(['a', 'b'], isFifo);
+    const party = await openParty(database);
+    await party.begin();
+    const [canceled, finish] = [gate(), gate()];
+    const { saw, errors } = startConsumer({
+      ...options,
+      batchSize: 2,
+      async batchHandler(messages) {
+        const message = messages.find(({ body }) => body === 'b') as Message;
+        await cancel(message, party.client);
+        canceled.open();
+        await finish.opened;
+      },
+    });
+    const hiddenUntil = async (): Promise<number> => {
+      const { rows } = await database.pool.query(
+        `select visible_at from trunkline.queue_messages where queue_name = $1 and body = 'a'`,
+        [queueName],
+      );
+      return Number(rows[0].visible_at);
+    };
+    await canceled.opened;
+    await expect.poll(hiddenUntil).toBeGreaterThan(await hiddenUntil());
+    finish.open();
+    await expect.poll(() => counts(queueName)).toEqual({ visible: 0, inFlight: 1 });
+    await party[end]();
+    await Promise.all([saw('deleted a'), saw(event)]);
+    expect(errors).toEqual([]);
+  },
+);
