@@ -81,7 +81,7 @@ export function poolSizeOf(database: object): number | undefined {
   return size >= 1 ? size : undefined;
 }
 
-function ownerOf(database: object): object {
+export function ownerOf(database: object): object {
   return Reflect.get(database, ownerKey) ?? database;
 }
 

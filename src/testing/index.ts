@@ -4,7 +4,13 @@ import { Consumer, DatabaseSource, Trunkline } from '../client/index.ts';
 import { start } from './start.ts';
 import type { TestDatabase, TestDatabaseOptions } from './types.ts';
 
-export type { LoggedMessage, Outcome, TestDatabase, TestDatabaseOptions } from './types.ts';
+export type {
+  JobOutcome,
+  LoggedMessage,
+  Outcome,
+  TestDatabase,
+  TestDatabaseOptions,
+} from './types.ts';
 
 /** Starts a new, migrated database. It never opens an existing one, and ignores DATABASE_URL. */
 export async function startTestDatabase(options: TestDatabaseOptions = {}): Promise<TestDatabase> {

@@ -22,6 +22,7 @@ import {
   type TransactionLike,
   Trunkline,
 } from '../../src/client/index.ts';
+import { nativeTransactionOf } from '../../src/client/pools.ts';
 import { waitersOf } from '../../src/client/watcher/waiters.ts';
 import { useDatabase } from '../support/database.ts';
 import { createPrismaClient } from './prisma-client.ts';
@@ -242,6 +243,49 @@ describe.each(executors)('The executor $name', ({ name, trunkline, adapt, inTran
     );
     expect(wake).toHaveBeenCalled();
     await trunkline.deleteQueue({ queueName: own });
+  });
+
+  it('sends and cancels a job in its own kind of transaction, without an adapter', async () => {
+    const job = trunkline.defineJob(`job-${name.replaceAll(/\W/g, '')}`, { handler() {} });
+    await trunkline.createQueue({ queueName: job });
+    let [kept, undone] = ['', ''];
+    await inTransaction(async (wrapped) => {
+      const raw = nativeTransactionOf(wrapped) as never;
+      kept = await job.send(1, raw);
+      expect((await job.status(kept, raw)).phase).toBe('queued');
+      for (const misplaced of [
+        [raw],
+        [{ raw }],
+        [1, { raw }],
+        [1, raw, {}],
+        [1, {}, undefined, raw],
+      ]) {
+        await expect(Reflect.apply(job.send, job, misplaced)).rejects.toThrow(
+          'is the last argument',
+        );
+      }
+    });
+    const rolledBack = inTransaction(async (wrapped) => {
+      const raw = nativeTransactionOf(wrapped) as never;
+      undone = await job.send(2, { priority: 1 }, raw);
+      expect(await job.cancel(kept, raw)).toBe(true);
+      throw new Error('Rolled back.');
+    });
+    await expect(rolledBack).rejects.toThrow('Rolled back.');
+    expect([(await job.status(kept)).state, (await job.status(undone)).state]).toEqual([
+      'visible',
+      'gone',
+    ]);
+
+    const wake = vi.fn();
+    const leave = waitersOf(databaseOf(trunkline))?.join(job.name, wake);
+    onTestFinished(() => leave?.());
+    await trunkline.transaction((transaction) => job.send(3, transaction));
+    expect(wake).toHaveBeenCalled();
+    await expect(job.send(4, (name === 'Knex' ? typeOrm : knex) as never)).rejects.toThrow(
+      'in its adapter',
+    );
+    await trunkline.deleteQueue({ queueName: job });
   });
 
   it('sends, receives, changes and deletes a message with all fields', async () => {

@@ -10,10 +10,12 @@ import {
   defineQueue,
   defineTopic,
   exponentialBackoff,
+  type JobOptions,
   type QueueDefinition,
   SqsSource,
   Trunkline,
   type TrunklineOptions,
+  type WorkerOptions,
 } from '../../src/client/index.ts';
 import { type optionMembers, requestMembers } from '../../src/client/mistakes/members.ts';
 import { applyQueues } from '../../src/setup/migrate.ts';
@@ -144,13 +146,15 @@ describe('An unknown option', () => {
     type Requests = typeof requestMembers;
     type Options = typeof optionMembers;
     expectTypeOf<Exclude<keyof Trunkline, keyof Requests>>().toEqualTypeOf<
-      'transaction' | 'listTopics'
+      'transaction' | 'listTopics' | 'defineJob'
     >();
     expectTypeOf<
       | {
           [Name in keyof Requests]: Unlisted<Parameters<Trunkline[Name]>[0], Requests[Name]>;
         }[keyof Requests]
       | Unlisted<ConsumerOptions, Options['Consumer']>
+      | Unlisted<JobOptions, Options['defineJob']>
+      | Unlisted<WorkerOptions, Options['Worker']>
       | Unlisted<TrunklineOptions, Options['Trunkline']>
       | Unlisted<DatabaseSourceOptions, Options['DatabaseSource']>
       | Unlisted<Parameters<typeof defineQueue>[1], Options['defineQueue']>

@@ -1,8 +1,10 @@
 import { Kysely, PostgresDialect, sql } from 'kysely';
+import { Pool } from 'pg';
 import { number, object } from 'valibot';
 import { afterAll, beforeAll, beforeEach, describe, expect, inject, it } from 'vitest';
 import { DatabaseSource, DeadLetterError, Trunkline } from '../../src/client/index.ts';
 import { defineQueue } from '../../src/client/typed/definitions.ts';
+import { applyQueues } from '../../src/setup/migrate.ts';
 import { type Outcome, startTestDatabase, type TestDatabase } from '../../src/testing/index.ts';
 import { createQueue, receive, send as sendOverHttp } from '../support/plain-requests.ts';
 
@@ -48,6 +50,50 @@ const brief = (outcomes: Outcome[]) =>
 const succeed = async () => {};
 const drained = async (queueName = 'orders') => brief(await database.drain(queueName, succeed));
 const fail = { handler: () => Promise.reject(new Error('down')), backoff: () => 600 };
+
+describe('jobs', () => {
+  it('drains jobs on an ORM, with those that they send', async () => {
+    const trunkline = new Trunkline(
+      new Kysely({ dialect: new PostgresDialect({ pool: database.pool }) }),
+    );
+    const jobs = {
+      remind: trunkline.defineJob('remind', { attempts: 1, handler: fail.handler }),
+      signUp: trunkline.defineJob('signUp', {
+        async transactionalHandler(_, transaction) {
+          await jobs.remind.send('now', transaction);
+          await jobs.remind.send('later', { delaySeconds: 365 * 86_400 }, transaction);
+        },
+      }),
+    };
+    await applyQueues(database.url, { jobs });
+    await jobs.signUp.send({});
+    expect(await database.drain(jobs)).toMatchObject([
+      { queueName: 'signUp', outcome: 'deleted' },
+      { queueName: 'remind', outcome: 'deadLettered' },
+    ]);
+    await database.advanceTime(365 * 86_400);
+    expect(brief(await database.drain(jobs))).toEqual(['"later" deadLettered']);
+    await database.advanceTime(89 * 86_400);
+    expect(await drained('failed-jobs')).toEqual(['"later" deleted']);
+  });
+
+  it('stops jobs that keep sending to each other', async () => {
+    const ping = database.trunkline.defineJob('orders', { handler: () => pong.send({}) });
+    const pong = database.trunkline.defineJob('failed', { handler: () => ping.send({}) });
+    await ping.send({});
+    await expect(database.drain([ping, pong], { maxDeliveries: 3 })).rejects.toThrow(
+      'maxDeliveries',
+    );
+  });
+
+  it('refuses a job on another database', async () => {
+    const pool = new Pool({ connectionString: inject('administrationUrl') });
+    const job = new Trunkline(pool).defineJob('orders', { handler: succeed });
+    await expect(database.drain([job]).finally(() => pool.end())).rejects.toThrow(
+      'not on the test database',
+    );
+  });
+});
 
 describe('reset', () => {
   it('returns queues, topics and settings to their declared state', async () => {

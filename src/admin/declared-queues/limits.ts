@@ -39,6 +39,7 @@ export function readLimits(node: YamlNode | undefined, path: string): Partial<Qu
 interface LimitedQueue {
   name: string;
   limits?: Partial<QueueLimits>;
+  retentionsToRecord?: object;
 }
 
 interface StoredLimits extends Partial<QueueLimits> {
@@ -63,10 +64,11 @@ export interface LimitPlan {
  */
 export async function planLimits(
   executor: Executor,
-  { name: queueName, limits = {} }: LimitedQueue,
+  { name: queueName, limits = {}, retentionsToRecord }: LimitedQueue,
   { accountId, overridesLimits }: { accountId: string; overridesLimits: boolean },
 ): Promise<LimitPlan> {
-  const plan: LimitPlan = { limits: {}, changes: [], needsRecord: false, notices: [] };
+  const needsRecord = retentionsToRecord !== undefined;
+  const plan: LimitPlan = { limits: {}, changes: [], needsRecord, notices: [] };
   let stored: StoredLimits | undefined;
   for (const name of names) {
     const wanted = limits[name];
@@ -119,13 +121,13 @@ async function readStoredLimits(
 /** An omitted limit keeps its record, since another program may declare the same queue without its limits. */
 export async function recordLimits(
   executor: Executor,
-  { name, limits = {} }: LimitedQueue,
+  { name, limits, retentionsToRecord }: LimitedQueue,
   accountId: string,
 ): Promise<void> {
   await executor.query(
     `update trunkline.queues
     set declared_limits = coalesce(declared_limits, '{}') || $3::jsonb
     where account_id = $1 and name = $2`,
-    [accountId, name, JSON.stringify(limits)],
+    [accountId, name, JSON.stringify({ ...limits, ...retentionsToRecord })],
   );
 }

@@ -39,6 +39,21 @@ export function testAsDatabase<Transaction>({ connection, insert, close }: Orm<T
     await trunkline.deleteMessage({ queueName, receiptHandle: message.receiptHandle });
   });
 
+  test("sends a job in the ORM's own transaction, and drains it", async () => {
+    const job = trunkline.defineJob<string>(queueName, {
+      transactionalHandler: ({ value }, transaction) => insert(transaction as Transaction, value),
+    });
+    const order = (customer: string) =>
+      trunkline.transaction(async (transaction) => {
+        await job.send(customer, {}, transaction);
+        assert.equal(customer, 'Ada');
+      });
+    await order('Ada');
+    await assert.rejects(order('Bob'), assert.AssertionError);
+    await database.drain([job]);
+    assert.deepEqual(await stored(), [['Ada'], ['"Ada"']]);
+  });
+
   test("reports Trunkline's errors", async () => {
     await assert.rejects(trunkline.sendMessage({ queueName: 'missing', messageBody: 'a' }), {
       name: 'TrunklineError',

@@ -1,0 +1,65 @@
+import type { DatabaseLike, TransactionLike } from '../database.ts';
+import { isConnection, libraryOf } from '../executors/require-executor.ts';
+import { entryMembers } from '../mistakes/members.ts';
+import { ownerOf, pooledBy } from '../pools.ts';
+import { requireKnownOptions } from './known-options.ts';
+import type { JobSendOptions } from './types.ts';
+
+// A transaction in the wrong place throws, because ignoring it would commit the job by itself.
+
+const usage = 'The transaction is the last argument: send(value, tx) or send(value, options, tx).';
+const sendOptions = entryMembers.sendMessageBatch.replace('messageBody, ', '').replaceAll('?', '');
+
+/** Tells the options of a send from its transaction. Either may be omitted. */
+export function readSendArguments(
+  values: readonly unknown[],
+  rest: readonly unknown[],
+): { options: JobSendOptions; transaction: unknown } {
+  const [options = {}, transaction, ...surplus] =
+    rest.length > 1 || isOptions(rest[0]) ? rest : [{}, ...rest];
+  if (
+    !isOptions(options) ||
+    surplus.some((each) => each !== undefined) ||
+    [options, ...values].some(holdsConnection)
+  ) {
+    throw new TypeError(usage);
+  }
+  requireKnownOptions("A job's send", options, sendOptions);
+  return { options, transaction };
+}
+
+/** It does not compare prototypes, because test runners create objects in other realms. */
+function isOptions(given: unknown): given is JobSendOptions {
+  return (
+    typeof given === 'object' &&
+    given !== null &&
+    Object.getPrototypeOf(Object.getPrototypeOf(given) ?? given) === null &&
+    !isConnection(given)
+  );
+}
+
+function holdsConnection(given: unknown): boolean {
+  return isConnection(given) || (isOptions(given) && Object.values(given).some(isConnection));
+}
+
+/** Wraps the transaction in the database's adapter if both come from the same library. */
+export function adaptTransaction(
+  database: DatabaseLike,
+  transaction: unknown,
+): TransactionLike | undefined {
+  if (transaction === undefined) {
+    return undefined;
+  }
+  const library = libraryOf(transaction);
+  const isExecutor = library === undefined && isConnection(transaction);
+  const { executorOf } = Object(database);
+  if (executorOf !== undefined && !isExecutor && library === libraryOf(ownerOf(database))) {
+    return Object.assign(executorOf.call(database, transaction), pooledBy(Object(transaction)));
+  }
+  if (library === undefined && !isExecutor) {
+    throw new TypeError(
+      "Expected a transaction as the last argument. A send's options come before it, in a plain object.",
+    );
+  }
+  return transaction as TransactionLike;
+}

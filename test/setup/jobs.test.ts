@@ -1,0 +1,122 @@
+import { beforeEach, expect, it } from 'vitest';
+import { z } from 'zod';
+import { Trunkline } from '../../src/client/index.ts';
+import { applyQueues, migrate } from '../../src/setup/migrate.ts';
+import { useDatabase } from '../support/database.ts';
+
+const { pool, url } = useDatabase();
+const trunkline = new Trunkline(pool);
+const day = 86_400;
+const cron = '0 3 * * *';
+const define = (name: string, options = {}) =>
+  trunkline.defineJob(name, { handler() {}, ...options });
+
+async function deploy(name: string, options = {}) {
+  const notices: string[] = [];
+  const log = (notice: string) => notices.push(notice);
+  const changes = await applyQueues(url, { jobs: [define(name, options)] }, { log });
+  return { changes, notices };
+}
+
+async function settingsOf(name: string) {
+  const { rows } = await pool.query(
+    `select message_retention_seconds / 86400 as days, archive_retention_seconds / 86400 as archive,
+      max_receive_count as attempts, max_in_flight as limit, paused_at is not null as paused
+    from trunkline.queues where name = $1`,
+    [name],
+  );
+  return rows[0];
+}
+
+beforeEach(async () => {
+  await pool.query('select trunkline.delete_schedule(name) from trunkline.schedules');
+});
+
+it('creates a job with its defaults from several processes, and then changes nothing', async () => {
+  const log: string[] = [];
+  const options = { jobs: [define('new', { cron })], log: (line: string) => log.push(line) };
+  await Promise.all([migrate(url, options), deploy('new', { cron }), deploy('new', { cron })]);
+  expect(await settingsOf('new')).toMatchObject({ days: 3_650, archive: 7, attempts: 20 });
+  expect(await settingsOf('failed-jobs')).toMatchObject({ days: 90, attempts: null });
+  expect(await deploy('new', { cron })).toEqual({ changes: [], notices: [] });
+  await migrate(url, { ...options, jobs: [define('new', { attempts: 3 })] });
+  expect(log.slice(-2)).toEqual([expect.stringContaining('RedrivePolicy'), '- schedule job:new']);
+});
+
+it.for([0, 2, 90])("keeps an operator's changes, with an archive of %i days", async (archive) => {
+  const queueName = `kept-${archive}`;
+  const scheduleName = `job:${queueName}`;
+  const options = { cron, limits: { maxInFlight: 5 } };
+  await deploy(queueName, options);
+  await trunkline.pauseQueue({ queueName });
+  await trunkline.pauseSchedule({ scheduleName });
+  await trunkline.setQueueLimits({ queueName, maxInFlight: 1 });
+  await trunkline.setArchiveRetention({ queueName, retentionSeconds: archive * day });
+  await trunkline.setQueueAttributes({
+    queueName,
+    attributes: { MessageRetentionPeriod: 30 * day },
+  });
+  await deploy(queueName, { ...options, attempts: 3, cron: '0 4 * * *' });
+  expect(await settingsOf(queueName)).toEqual({
+    days: 30,
+    archive: archive || null,
+    attempts: 3,
+    limit: 1,
+    paused: true,
+  });
+  expect(await trunkline.getSchedule({ scheduleName })).toMatchObject({
+    cron: '0 4 * * *',
+    status: 'paused',
+  });
+});
+
+it('shortens only an archive that the definition has set, and never by default', async () => {
+  const archiveAfter = async (days?: number) => {
+    await deploy('archived', { archiveRetentionSeconds: days && days * day });
+    return (await settingsOf('archived')).archive;
+  };
+  expect(await archiveAfter(0)).toBe(null);
+  expect(await archiveAfter(30)).toBe(30);
+  expect(await archiveAfter(20)).toBe(20);
+  expect(await archiveAfter()).toBe(20);
+  await trunkline.setArchiveRetention({ queueName: 'archived', retentionSeconds: 90 * day });
+  expect(await archiveAfter(10)).toBe(90);
+  expect((await deploy('archived', { archiveRetentionSeconds: 10 * day })).notices).toEqual([
+    expect.stringContaining('stays at 7776000'),
+  ]);
+});
+
+it('adopts existing queues without shortening anything', async () => {
+  const failed = { attributes: { MessageRetentionPeriod: 365 * day } };
+  await applyQueues(url, { queues: { old: { archiveRetentionSeconds: 30 * day }, failed } });
+  await deploy('old', { deadLetterQueueName: 'failed' });
+  expect(await settingsOf('old')).toMatchObject({ days: 3_650, archive: 30 });
+  expect(await settingsOf('failed')).toMatchObject({ days: 365 });
+});
+
+it("deletes a job's schedule only in a successful deploy of that job", async () => {
+  await deploy('nightly', { cron });
+  const jobs = [define('nightly')];
+  expect(await applyQueues(url, { jobs }, { dryRun: true })).toEqual(['- schedule job:nightly']);
+  await expect(deploy('nightly', { limits: { maxInFlight: 0 } })).rejects.toThrow('nightly');
+  expect((await deploy('other')).notices).toEqual([expect.stringContaining('job:nightly belongs')]);
+  await deploy('nightly');
+  expect(await trunkline.getSchedule({ scheduleName: 'job:nightly' })).toBeUndefined();
+});
+
+it('refuses a cron that the schema rejects, and a job that is also a queue', async () => {
+  await expect(deploy('a', { cron, schema: z.string() })).rejects.toThrow('cron sends {}');
+  await expect(applyQueues(url, { jobs: [define('a')], queues: { a: {} } })).rejects.toThrow(
+    'both',
+  );
+});
+
+it('stays within a lowered retention limit for as long as it applies', async () => {
+  const setLimit = 'update trunkline.settings set retention_limit_seconds = $1';
+  await pool.query(setLimit, [7 * day]);
+  await deploy('limited');
+  expect(await settingsOf('limited')).toMatchObject({ days: 7 });
+  await pool.query(setLimit, [14 * day]);
+  await deploy('limited');
+  expect(await settingsOf('limited')).toMatchObject({ days: 3_650 });
+});
