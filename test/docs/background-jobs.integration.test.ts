@@ -25,7 +25,7 @@ beforeAll(async () => {
   await mkdir(join(directory, 'node_modules'));
   await symlink(repository, join(directory, 'node_modules/trunkline'));
   await symlink(join(repository, 'library'), join(directory, 'node_modules/trunkline-library'));
-  for (const page of ['guides/background-jobs.md', 'getting-started.md']) {
+  for (const page of ['guides/background-jobs.md', 'getting-started.md', '../README.md']) {
     const text = await readFile(join(repository, 'docs', page), 'utf8');
     for (const [, name = '', code = ''] of text.matchAll(
       /^```\w+\n(?:\/\/|--) (\S+)\n(.*?)^```$/gms,
@@ -57,31 +57,36 @@ async function countMessages(view: string, queueName: string): Promise<number | 
   return (await database.pool.query(query, [queueName])).rowCount;
 }
 
-it('has an application of at most 70 lines', () => {
+it('has an application of at most 60 lines', () => {
   const names = [
     'jobs.mts',
     'schema.sql',
     'migrate.mts',
-    'database.mts',
     'request.mts',
     'worker.mts',
   ];
   const lines = names.flatMap((name) => files.get(name)?.trimEnd().split('\n'));
   expect(lines).not.toContain(undefined);
-  expect(lines.length).toBeLessThanOrEqual(70);
+  expect(lines.length).toBeLessThanOrEqual(60);
 });
 
-it('migrates, sends a job, handles it, reports its health and stops', async () => {
+it('cancels the reminder, finishes an import with a failing row, reports its health and stops', async () => {
+  const query = async (file: string) => (await database.pool.query(`${files.get(file)}`)).rows;
   await database.pool.query(`set search_path = public; ${files.get('schema.sql')}`);
-  await run('migrate.mts');
-  expect(await run('request.mts')).toEqual({ stdout: 'queued\n', stderr: '' });
+  await database.pool.query(`insert into public.contacts values ('Contact 7')`);
+  expect(await run('migrate.mts')).toEqual({ stdout: '', stderr: '' });
+  expect(await run('request.mts')).toEqual({ stdout: 'canceled\n', stderr: '' });
+  expect(await query('progress.sql')).toEqual([{ remaining: '200', failed: '0' }]);
   const worker = run('worker.mts');
   await expect
-    .poll(() => countMessages('archived_messages', 'exports'), { timeout: 60_000 })
+    .poll(() => countMessages('archived_messages', 'import-done'), { timeout: 60_000 })
     .toBe(1);
+  expect(await query('progress.sql')).toEqual([{ remaining: '0', failed: '1' }]);
+  expect(await countMessages('archived_messages', 'import-row')).toBe(199);
+  await expect.poll(() => query('alerts.sql')).toMatchObject([{ queue_name: 'import-row', problem: 'dead_letters' }]);
   await expect.poll(async () => (await fetch(`http://127.0.0.1:${healthPort}`)).status).toBe(200);
   worker.child.kill('SIGTERM');
-  expect(await worker).toEqual({ stdout: 'Exporting the orders of acme\n', stderr: '' });
+  expect((await worker).stdout).toContain('To Ada: Welcome\nFinished import-1\n');
 });
 
 it('has a test that passes', async () => {
@@ -96,4 +101,12 @@ it('ends Getting started with a running worker', async () => {
   await expect.poll(() => countMessages('queue_messages', 'emails'), { timeout: 60_000 }).toBe(0);
   worker.child.kill('SIGINT');
   expect(await worker).toEqual({ stdout: 'Welcome, ada@example.com\n', stderr: '' });
+});
+
+it("runs the README's job", async () => {
+  await database.pool.query('create table public.orders (id serial, customer text)');
+  const program = run('orders.mts');
+  await expect.poll(() => countMessages('archived_messages', 'ship'), { timeout: 60_000 }).toBe(1);
+  program.child.kill('SIGINT');
+  await expect(program).rejects.toMatchObject({ stdout: 'Shipping order 1\n' });
 });
