@@ -1,0 +1,18 @@
+import { it } from 'vitest';
+import { useDatabase } from '../../support/database.ts';
+import { prerequisite } from '../../support/prerequisites.ts';
+import { pythonWith } from '../../support/python.ts';
+import { requiresSignatures, useServer } from '../../support/server.ts';
+import { expectTransactionalSends } from './scenario.ts';
+
+const database = useDatabase();
+const server = useServer(database, requiresSignatures);
+const python = pythonWith('boto3, sqlalchemy.dialects.postgresql.psycopg, psycopg');
+const hasBoto3 = prerequisite('boto3 with SQLAlchemy', python !== undefined);
+
+it.runIf(hasBoto3)("boto3 sends in SQLAlchemy's transaction", () =>
+  expectTransactionalSends(database, server, 'python', [python ?? '', 'sender.py']),
+);
+
+it("the JavaScript SDK sends in node-postgres's transaction", () =>
+  expectTransactionalSends(database, server, 'node', [process.execPath, 'sender.mjs']));
