@@ -141,3 +141,21 @@ it('moves messages with all that they have, and leaves what nobody can receive',
   expect((await receive('moved.fifo')).map(({ body }) => body)).toEqual(['c', 'a', 'b']);
   expect((await bodiesIn(oldDatabase)).sort()).toEqual(['large'.repeat(1_000), 'later']);
 });
+
+it('copies the other attributes of a queue whose retention the target refuses', async () => {
+  const queueName = 'reminders';
+  const attributes = {
+    MessageRetentionPeriod: 315_360_000,
+    VisibilityTimeout: 77,
+    DelaySeconds: 5,
+  };
+  await new Trunkline(oldDatabase.pool).createQueue({ queueName, attributes });
+  const { output } = await copy(queueName);
+  expect(JSON.parse(output).refused).toEqual([
+    expect.stringMatching(/^reminders, MessageRetentionPeriod: /),
+  ]);
+  expect(await new Trunkline(newDatabase.pool).getQueueAttributes({ queueName })).toMatchObject({
+    VisibilityTimeout: '77',
+    DelaySeconds: '5',
+  });
+});

@@ -55,10 +55,10 @@ const attributeGroups: readonly QueueAttributeName[][] = [
   [
     'ContentBasedDeduplication',
     'DeduplicationScope',
-    'DelaySeconds',
     'FifoThroughputLimit',
     'MaximumMessageSize',
     'MessageRetentionPeriod',
+    'DelaySeconds',
     'ReceiveMessageWaitTimeSeconds',
     'VisibilityTimeout',
   ],
@@ -103,22 +103,41 @@ export async function copyQueues(
       await to.sqs.tagQueue({ QueueUrl: targetUrl, Tags });
     }
     for (const names of attributeGroups) {
-      const group = Object.fromEntries(
-        names.flatMap((name) => (rewritten[name] ? [[name, rewritten[name]]] : [])),
-      );
-      if (Object.keys(group).length > 0) {
-        await to.sqs
-          .setQueueAttributes({ QueueUrl: targetUrl, Attributes: group })
-          .catch((error: unknown) => {
-            if (!isRefusal(error)) {
-              throw error;
-            }
-            refused.push(`${queue.targetName}, ${Object.keys(group).join(', ')}: ${error.message}`);
-          });
-      }
+      const group = names.filter((name) => rewritten[name]);
+      const reasons = await setAttributes(to, targetUrl, group, rewritten);
+      refused.push(...reasons.map((reason) => `${queue.targetName}, ${reason}`));
     }
   });
   return refused;
+}
+
+/** Returns the refusals. One value beyond the target's limits, such as a long retention, does not keep out the rest. */
+async function setAttributes(
+  to: Endpoint,
+  url: string,
+  names: readonly QueueAttributeName[],
+  values: Partial<Record<string, string>>,
+): Promise<string[]> {
+  if (names.length === 0) {
+    return [];
+  }
+  try {
+    const Attributes = Object.fromEntries(names.map((name) => [name, values[name]]));
+    await to.sqs.setQueueAttributes({ QueueUrl: url, Attributes });
+    return [];
+  } catch (error) {
+    if (!isRefusal(error)) {
+      throw error;
+    }
+    if (names.length === 1 || !String(error.cause).includes('InvalidAttributeValue')) {
+      return [`${names.join(', ')}: ${error.message}`];
+    }
+  }
+  const refusals: string[] = [];
+  for (const name of names) {
+    refusals.push(...(await setAttributes(to, url, [name], values)));
+  }
+  return refusals;
 }
 
 /** Whether a policy denies the queue's own account something over plain HTTP that it does not deny over TLS. */
