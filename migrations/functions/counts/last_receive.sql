@@ -29,7 +29,8 @@ begin
     return v_known;
   end if;
   return (
-    select last_received_at from trunkline._count_hidden_messages(p_queue_id, p_now, v_known, v_progress.sampled_at, 100)
+    select last_received_at
+    from trunkline._count_hidden_messages(p_queue_id, p_now, v_known, v_progress.sampled_at, 100, false)
   );
 end
 $$;

@@ -65,6 +65,7 @@ begin
       select message.id, message.visible_at, message.xmin from trunkline.messages as message
       where p_room.is_settled is not true
         and message.queue_id = p_queue.id and message.visible_at > '-infinity' and message.visible_at > p_now
+        and message.visible_at <= (select trunkline._in_flight_until(p_now))
         and message.receipt_nonce is not null and not v_ids @> message.id
       order by message.visible_at
     )

@@ -64,6 +64,7 @@ begin
       select id from trunkline.messages
       where queue_id = p_queue.id and visible_at > '-infinity' and receipt_nonce is not null
         and visible_at >= least(p_now, (select horizon_at from trunkline.commit_horizon order by version desc limit 1))
+        and visible_at <= (select trunkline._in_flight_until(p_now))
       order by visible_at
     ) except select unnest(p_room.held_ids));
   end if;

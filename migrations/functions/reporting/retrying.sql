@@ -61,7 +61,8 @@ begin
     where queue.id = p_queue_id;
   end if;
   if v_retrying is null then
-    select counted.retrying into v_retrying from trunkline._count_hidden_messages(p_queue_id, p_now) as counted;
+    select counted.retrying into v_retrying
+    from trunkline._count_hidden_messages(p_queue_id, p_now, null, null, 0, false) as counted;
   end if;
   return least(v_retrying, p_in_flight);
 end
@@ -91,6 +92,7 @@ begin
           and message.sent_at > v_now - make_interval(secs => (p_queue).message_retention_seconds) as is_retrying
       from trunkline.messages as message
       where message.queue_id = (p_queue).id and message.visible_at > '-infinity' and message.visible_at > v_now
+        and message.visible_at <= (select trunkline._in_flight_until(v_now))
       order by message.visible_at
       limit v_max_hidden
     ) as hidden
