@@ -9,19 +9,19 @@ export async function setPaused(
   await connection.query(`select trunkline.${call}`, [queueId]);
 }
 
-/** Redrives or discards at a given time. Returns the outcomes in the order of the queue. */
+/** Redrives, discards or cancels at a given time. Returns the outcomes in the order of the queue. */
 export async function repair(
   connection: Connection,
-  action: 'redrive' | 'discard',
+  action: 'redrive' | 'discard' | 'cancel',
   queueId: string,
   messageIds: readonly string[],
   { now, isAutocommit }: { now: Date; isAutocommit: boolean },
 ): Promise<string[]> {
   const { rows } = await connection.query<{ outcome: string }>(
     `select outcome
-    from trunkline._${action}_selection(
+    from trunkline._${action === 'redrive' ? 'redrive' : 'discard'}_selection(
       trunkline._require_queue($1), trunkline._locate_messages($1, $2),
-      ${action === 'redrive' ? `null, '{}',` : ''} $3, $4
+      ${action === 'redrive' ? `null, '{}',` : ''} $3, $4 ${action === 'cancel' ? ', true' : ''}
     )
     order by id`,
     [queueId, messageIds, isAutocommit, now],

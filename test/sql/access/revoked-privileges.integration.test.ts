@@ -66,6 +66,20 @@ it('gives no role a way around a revoked function, and keeps views readable', as
   expect((await session.query('select * from trunkline.queue_backlog')).rows).toEqual([]);
 });
 
+it('lets exactly the roles that may discard cancel', async () => {
+  const [direct, revoked] = [await temporaryRole(pool), await temporaryRole(pool)];
+  await pool.query(`
+    grant execute on function trunkline.discard_messages to ${direct};
+    select trunkline.grant_queues('${revoked}', '*', '{receive}');
+    revoke execute on function trunkline.discard_messages from ${revoked};
+    drop function trunkline.cancel_messages;
+    delete from trunkline.installed_files;
+  `);
+  await migrate(database.url);
+  expect(await usableBy(direct)).toContain('cancel_messages');
+  expect(await usableBy(revoked)).not.toContain('cancel_messages');
+});
+
 it('lets the overloads for fractional seconds follow the privileges of their bigint functions', async () => {
   const [direct, revoked] = [await temporaryRole(pool), await temporaryRole(pool)];
   const original = 'function trunkline.receive_message(text, bigint, bigint, text)';

@@ -270,16 +270,18 @@ const expeditings = fc.nat(255).map((mask) =>
   }),
 );
 
-const discards = fc.tuple(fc.nat(255), fc.boolean()).map(([mask, isAutocommit]) =>
-  command({
-    text: `discard by mask ${mask}${isAutocommit ? '' : ', as an application'}`,
-    async run(model, real, now) {
-      const ids = pick([...(await storedMessages(real))], mask);
-      const outcomes = await repair(others, 'discard', real.queueId, ids, { now, isAutocommit });
-      expect(outcomes).toEqual(ids.map((id) => model.discard(id)));
-    },
-  }),
-);
+const discards = fc
+  .tuple(fc.nat(255), fc.boolean(), fc.constantFrom('discard', 'cancel'))
+  .map(([mask, isAutocommit, action]) =>
+    command({
+      text: `${action} by mask ${mask}${isAutocommit ? '' : ', as an application'}`,
+      async run(model, real, now) {
+        const ids = pick([...(await storedMessages(real))], mask);
+        const outcomes = await repair(others, action, real.queueId, ids, { now, isAutocommit });
+        expect(outcomes).toEqual(ids.map((id) => model.discard(id, action === 'cancel')));
+      },
+    }),
+  );
 
 const redrives = fc.nat(255).map((mask) =>
   command({

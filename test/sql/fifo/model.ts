@@ -495,12 +495,12 @@ export class FifoQueueModel {
     );
   }
 
-  discard(id: string): string {
+  discard(id: string, takesInFlight: boolean): string {
     const message = this.#messages.find((known) => known.id === id);
     if (message === undefined || this.#isExpired(message)) {
       return 'missing';
     }
-    if (message.receiptHandle !== undefined && message.visibleAtMs > this.nowMs) {
+    if (!takesInFlight && message.receiptHandle !== undefined && message.visibleAtMs > this.nowMs) {
       return 'in_flight';
     }
     this.#messages = this.#messages.filter((known) => known !== message);

@@ -59,6 +59,7 @@ const anyStep = fc.oneof(
   step(5, 'send keyed', content),
   step(24, 'receive', { wanted: oneOf(1, 1, 2, 10, 50), timeout: oneOf(0, 2, 2, 30, 600) }),
   step(7, 'delete', { count: oneOf(1, 1, 100) }),
+  step(2, 'cancel held', {}),
   step(3, 'heartbeat', { seconds: oneOf(0, 2, 30) }),
   step(3, 'fail', { seconds: oneOf(0, 2, 30) }),
   step(2, 'release', { seconds: oneOf(0, 2) }),
@@ -184,6 +185,7 @@ class Run {
       case 'receive':
         return this.#receive(step);
       case 'delete':
+      case 'cancel held':
       case 'heartbeat':
       case 'fail':
       case 'release':
@@ -377,7 +379,9 @@ class Run {
   }
 
   async #useHandle(
-    step: StepOf<'delete' | 'heartbeat' | 'fail' | 'release' | 'give back' | 'dead-letter'>,
+    step: StepOf<
+      'delete' | 'cancel held' | 'heartbeat' | 'fail' | 'release' | 'give back' | 'dead-letter'
+    >,
   ) {
     const { model } = this;
     const by = this.#transaction;
@@ -403,6 +407,18 @@ class Run {
       for (const each of messages) {
         model.write(by, each, null);
       }
+      return;
+    }
+    if (step.do === 'cancel held') {
+      const ids =
+        'array(select message_id from trunkline.messages where queue_id = $2 and body = $3)';
+      const rows = await this.#call(
+        `cancel_messages($1, ${ids})`,
+        await this.#queue.id(),
+        message.body,
+      );
+      expect(rows).toMatchObject([{ outcome: 'discarded' }]);
+      model.write(by, message, null);
       return;
     }
     if (step.do === 'heartbeat') {

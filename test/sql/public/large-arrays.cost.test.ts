@@ -138,6 +138,12 @@ function messages(isFifo: boolean, groupOf: (index: number) => string): Scenario
     await trial.measure('in flight', 'delete_message_batch($1, $2)', queue, handles);
     await trial.measure('deleted', 'delete_message_batch_or_ignore($1, $2)', queue, handles);
     await trial.measureOrReject('deleted', change, queue, handles, zeros);
+    const again = await trial.run('replay_messages($1, $2::uuid[])', source, ids);
+    const canceled = again.rows.map((row) => row.new_message_id);
+    expectAll(
+      await trial.measure('visible', 'cancel_messages($1, $2::uuid[])', source, canceled),
+      'discarded',
+    );
   };
 }
 

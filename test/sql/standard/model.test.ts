@@ -268,19 +268,21 @@ const expeditings = fc.tuple(anyClient, fc.nat(255)).map(([client, mask]) =>
   }),
 );
 
-const discards = fc.tuple(anyClient, fc.nat(255)).map(([client, mask]) =>
-  command({
-    client,
-    text: `${client} discards by mask ${mask}`,
-    async run(model, real, now) {
-      const stored = await storedIn(sessions[client], real.queueId);
-      const ids = pick(stored, mask).map(({ message_id }) => message_id);
-      const options = { now, isAutocommit: false };
-      const outcomes = await repair(sessions[client], 'discard', real.queueId, ids, options);
-      expect(outcomes).toEqual(ids.map((id) => model.discard(client, id)));
-    },
-  }),
-);
+const discards = fc
+  .tuple(anyClient, fc.nat(255), fc.constantFrom('discard', 'cancel'))
+  .map(([client, mask, action]) =>
+    command({
+      client,
+      text: `${client} ${action}s by mask ${mask}`,
+      async run(model, real, now) {
+        const stored = await storedIn(sessions[client], real.queueId);
+        const ids = pick(stored, mask).map(({ message_id }) => message_id);
+        const options = { now, isAutocommit: false };
+        const outcomes = await repair(sessions[client], action, real.queueId, ids, options);
+        expect(outcomes).toEqual(ids.map((id) => model.discard(client, id, action === 'cancel')));
+      },
+    }),
+  );
 
 const redrives = fc.nat(255).map((mask) =>
   command({

@@ -336,13 +336,13 @@ export class StandardQueueModel {
     );
   }
 
-  discard(client: string, id: string): string {
+  discard(client: string, id: string, takesInFlight: boolean): string {
     const message = this.#messages.get(id);
     const state = message && this.#state(client, message);
     if (!message || !state || this.#isExpired(state)) {
       return 'missing';
     }
-    if (state.receiptHandle !== undefined && state.visibleAtMs > this.nowMs) {
+    if (!takesInFlight && state.receiptHandle !== undefined && state.visibleAtMs > this.nowMs) {
       return 'in_flight';
     }
     if (message.pending !== undefined && message.pending.client !== client) {
