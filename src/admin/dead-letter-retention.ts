@@ -3,6 +3,7 @@ import type { Pool } from 'pg';
 import { keyOf } from '../engine/routing/places.ts';
 import { typedDatabase } from '../postgres/statements/typed-database.ts';
 import { addressFromArn, type QueueAddress } from '../sqs/queue-address.ts';
+import { canExpireOnArrival } from './expires-on-arrival.ts';
 
 export interface QueueRetention extends QueueAddress {
   retentionSeconds: number;
@@ -48,13 +49,14 @@ export async function readRetentions(pool: Pool): Promise<QueueRetention[]> {
   }));
 }
 
-/** Retention restarts in a FIFO dead-letter queue, so only standard queues can lose messages this way. */
 export function findShortRetentions(queues: readonly QueueRetention[]): ShortRetention[] {
   const byKey = new Map(queues.map((queue) => [keyOf(queue), queue]));
   return queues.flatMap((source) => {
     const target = source.deadLetterQueue && byKey.get(keyOf(source.deadLetterQueue));
     const isAtRisk = !source.isForwarding && !source.name.endsWith('.fifo');
-    return isAtRisk && target && target.retentionSeconds < source.retentionSeconds
+    return isAtRisk &&
+      target &&
+      canExpireOnArrival(source.retentionSeconds, target.retentionSeconds)
       ? [{ source, target }]
       : [];
   });

@@ -89,7 +89,7 @@ describe('An unknown option', () => {
     ['delay', () => call('sendMessage', { ...message, delay: 5 }), 'Did you mean delaySeconds?'],
     ['attempts', () => call('sendMessage', { ...message, attempts: 3 }), 'maxReceiveCount'],
     ['jobId', () => call('sendMessage', { ...message, jobId: 'a' }), 'sendKeyedMessage({'],
-    ['startAfter', () => call('sendMessage', { ...message, startAfter: 5 }), 'createSchedule({'],
+    ['startAfter', () => call('sendMessage', { ...message, startAfter: 5 }), 'sendAt'],
     [
       'group',
       () => call('sendMessageBatch', { queueName, entries: [{ messageBody, group: 'a' }] }),
@@ -174,7 +174,7 @@ it.each<[string, unknown[], string]>([
   ['sendMessage', [{ queueName, messageBody: Promise.resolve('a') }], 'messageBody: await'],
   ['sendMessage', [{ queueName: 'absent', messageBody }], 'no queue named absent'],
   ['sendMessage', [{ queueName: 'http://localhost/0/emails', messageBody }], 'only the queue name'],
-  ['sendMessage', [{ ...message, delaySeconds: 3_600 }], 'createSchedule({'],
+  ['sendMessage', [{ ...message, delaySeconds: 300_000 }], 'setQueueAttributes({'],
   ['sendMessage', [{ ...message, delaySeconds: '5' }], "is the string '5'"],
   ['sendMessage', [{ ...message, messageDeduplicationId: 'a' }], 'sendKeyedMessage({'],
   ['sendMessage', [{ ...message, messageAttributes: { a: undefined } }], 'Pass a string, a number'],

@@ -109,6 +109,12 @@ export function AttributesForm({ queue }: TabProps) {
             />
           )}
         </fieldset>
+        {Number(values['MessageRetentionPeriod']) < Number(saved['MessageRetentionPeriod']) && (
+          <p class="notice problem">
+            A shorter retention deletes all messages that are older, including delayed ones that are
+            not due yet.
+          </p>
+        )}
         {error && <Failure error={error} />}
         {canChange && (
           <button type="submit" class="primary" disabled={isRunning || changed.length === 0}>

@@ -1,8 +1,8 @@
 import type { QueueDetails } from '../../../src/admin/console/shapes.ts';
+import { canExpireOnArrival } from '../../../src/admin/expires-on-arrival.ts';
 import { queueAddress } from '../../addresses.ts';
 import { formatDuration } from '../../format.ts';
 
-/** Retention restarts in a FIFO dead-letter queue, so only standard queues can lose messages this way. */
 export function RetentionWarning({ queue }: { queue: QueueDetails }) {
   const { deadLetterQueue: target, deadLetterQueueDetails: details } = queue;
   const retentionSeconds = Number(queue.attributes['MessageRetentionPeriod']);
@@ -10,7 +10,7 @@ export function RetentionWarning({ queue }: { queue: QueueDetails }) {
     queue.type === 'fifo' ||
     target === null ||
     details === null ||
-    details.retentionSeconds >= retentionSeconds
+    !canExpireOnArrival(retentionSeconds, details.retentionSeconds)
   ) {
     return null;
   }

@@ -22,7 +22,8 @@ begin
     ('DelaySeconds', 900,
       'seconds', 'depends on TRUNKLINE_DELAY_LIMIT_SECONDS and on the queue''s MessageRetentionPeriod, which must be longer than the delay'),
     ('VisibilityTimeout', 43200, 'seconds', 'is set by TRUNKLINE_VISIBILITY_TIMEOUT_LIMIT_SECONDS'),
-    ('MessageRetentionPeriod', 1209600, 'seconds', 'is set by TRUNKLINE_RETENTION_LIMIT_SECONDS'),
+    ('MessageRetentionPeriod', 1209600, 'seconds',
+      case when p_limit < 315360000 then 'is set by TRUNKLINE_RETENTION_LIMIT_SECONDS' else 'cannot be raised' end),
     ('MaximumMessageSize', 1048576, 'bytes', 'is set by TRUNKLINE_MESSAGE_SIZE_LIMIT_BYTES'),
     ('MessageBody', 1048576,
       'bytes', 'is the queue''s MaximumMessageSize, which can be raised up to TRUNKLINE_MESSAGE_SIZE_LIMIT_BYTES')

@@ -86,6 +86,21 @@ return (
   select greatest(900, least(settings.delay_limit_seconds, p_retention_seconds - 1)) from trunkline.settings
 );
 
+-- Returns that limit for every caller but the SQS API. A quarter of the retention is left for handling the message.
+create or replace function trunkline._extended_delay_limit(p_retention_seconds integer)
+returns integer
+language plpgsql
+stable
+set search_path = pg_catalog, pg_temp
+as $$
+begin
+  return greatest(
+    trunkline._delay_limit(p_retention_seconds),
+    (select floor(p_retention_seconds * 0.75) from trunkline.settings where delay_limit_seconds >= 900)
+  );
+end
+$$;
+
 -- Checks columns that are about to be set, together with those that a queue has. Raises TQ011 when a throughput limit
 -- for each message group comes without deduplication for each message group, or when the delay is too long for the
 -- retention, and what _check_dead_letter_queue raises.
@@ -97,7 +112,7 @@ set search_path = pg_catalog, pg_temp
 as $$
 declare
   v_all constant jsonb := to_jsonb(p_queue) || p_columns;
-  v_delay_limit constant integer := trunkline._delay_limit(
+  v_delay_limit constant integer := trunkline._extended_delay_limit(
     coalesce(v_all ->> 'message_retention_seconds', '345600')::integer
   );
 begin

@@ -3,8 +3,8 @@ const calls: readonly (readonly [error: RegExp, advice: string])[] = [
   [/There is no queue named/, 'To create a queue, call createQueue({ queueName }).'],
   [/^Topic does not exist/, 'To create a topic, call createTopic({ topicName }).'],
   [
-    /for parameter DelaySeconds .*TRUNKLINE_DELAY_LIMIT_SECONDS/,
-    'To send a message later than that, call createSchedule({ scheduleName, queueName, messageBody, sendAt }).',
+    /for parameter DelaySeconds .*three quarters/,
+    'To raise it, call setQueueAttributes({ queueName, attributes }).',
   ],
   [
     /MessageDeduplicationId .* not valid for this queue type/,

@@ -26,8 +26,9 @@ const advice: readonly (readonly [names: RegExp, advice: string])[] = [
     /^(jobId|jobKey|singletonKey|messageKey)$/,
     'To deduplicate by key, call sendKeyedMessage({ queueName, messageKey, messageBody }).',
   ],
+  [/^(startAfter|runAt)$/, 'To send later, call sendMessage({ queueName, messageBody, sendAt }).'],
   [
-    /^(startAfter|runAt|sendAt|repeat|cron)$/,
+    /^(sendAt|repeat|cron)$/,
     'To send later or repeatedly, call createSchedule({ scheduleName, queueName, messageBody }) with sendAt or cron.',
   ],
   [/^tz$/, 'Did you mean timeZone?'],

@@ -13,10 +13,10 @@ const queuesOf = new WeakMap<object, Set<string>>();
 export function noteSend(
   trunkline: object,
   queueName: string,
-  messages: readonly Pick<MessageToSend, 'delaySeconds' | 'sendAt'>[],
+  messages: readonly Pick<MessageToSend, 'delaySeconds'>[],
   transaction: TransactionLike | undefined,
 ): void {
-  if (messages.every(({ delaySeconds, sendAt }) => delaySeconds || Number(sendAt) > Date.now())) {
+  if (messages.every(({ delaySeconds }) => delaySeconds)) {
     return;
   }
   if (transaction === undefined || isAutocommit(transaction)) {

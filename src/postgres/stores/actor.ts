@@ -8,6 +8,11 @@ export interface Actor {
   operationId?: string;
 }
 
+/** AWS's limits on retention and delay apply only to the SQS API, although the console runs the same actions. */
+export function hasExtendedLimits(actor: Actor | undefined): boolean {
+  return actor !== undefined && actor.source !== 'http';
+}
+
 /** Returns the operating system user who runs this process. */
 export function localActor(source: Actor['source'], env: NodeJS.ProcessEnv): Actor {
   return { name: `${env['USER'] ?? env['USERNAME'] ?? source}@${hostname()}`, source };

@@ -18,6 +18,8 @@ export interface Queue extends QueueAddress {
   tags: Record<string, string>;
   maximumMessageSizeBytes: number;
   delayLimitSeconds: number;
+  /** The delay limit of the console. */
+  extendedDelayLimitSeconds: number;
   visibilityTimeoutLimitSeconds: number;
   /** What it gets goes on to the queue of the same name in another database. */
   isForwarding: boolean;
@@ -43,6 +45,7 @@ interface QueueRow extends QueryResultRow {
   tags: Record<string, string>;
   maximum_message_size_bytes: number;
   delay_limit_seconds: number;
+  extended_delay_limit_seconds: number;
   visibility_timeout_limit_seconds: number;
   forwards_to: string | null;
   moves_from: string | null;
@@ -87,6 +90,7 @@ export class QueueLookups {
         queue.tags,
         queue.maximum_message_size_bytes,
         trunkline._delay_limit(queue.message_retention_seconds) as delay_limit_seconds,
+        trunkline._extended_delay_limit(queue.message_retention_seconds) as extended_delay_limit_seconds,
         settings.visibility_timeout_limit_seconds,
         queue.forwards_to,
         queue.moves_from,
@@ -124,6 +128,7 @@ function toQueue({ accountId, name }: QueueAddress, row: QueueRow): Queue {
     tags: row.tags,
     maximumMessageSizeBytes: row.maximum_message_size_bytes,
     delayLimitSeconds: row.delay_limit_seconds,
+    extendedDelayLimitSeconds: row.extended_delay_limit_seconds,
     visibilityTimeoutLimitSeconds: row.visibility_timeout_limit_seconds,
     isForwarding: row.forwards_to !== null,
     movesFrom: row.moves_from ?? undefined,

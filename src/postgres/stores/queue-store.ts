@@ -3,7 +3,7 @@ import { type SetQueueLimitsRequest, toLimitParameters } from '../../client/queu
 import type { QueueAddress } from '../../sqs/queue-address.ts';
 import type { StatementRunner } from '../statements/statement.ts';
 import type { TypedDatabase } from '../statements/typed-database.ts';
-import type { Actor } from './actor.ts';
+import { type Actor, hasExtendedLimits } from './actor.ts';
 import { QueueChanges } from './queue-changes.ts';
 import { type Queue, type QueueId, QueueLookups } from './queue-lookups.ts';
 
@@ -170,7 +170,7 @@ export class QueueStore {
     const { accountId, name } = address;
     await this.#changes.run(
       `${accountId}/${name}`,
-      '_create_queue($1, $2, $3, $4, $5, p_must_exist => $6)',
+      '_create_queue($1, $2, $3, $4, $5, p_must_exist => $6, p_is_extended => $7)',
       [
         accountId,
         name,
@@ -178,6 +178,7 @@ export class QueueStore {
         JSON.stringify(request.tags),
         request.cooldownSeconds,
         request.mustExist ?? false,
+        hasExtendedLimits(actor),
       ],
       actor,
     );
@@ -202,8 +203,8 @@ export class QueueStore {
   ): Promise<void> {
     await this.#changes.run(
       queueId,
-      '_set_queue_attributes($1, $2)',
-      [queueId, JSON.stringify(attributes)],
+      '_set_queue_attributes($1, $2, p_is_extended => $3)',
+      [queueId, JSON.stringify(attributes), hasExtendedLimits(actor)],
       actor,
     );
   }

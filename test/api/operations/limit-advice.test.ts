@@ -27,20 +27,12 @@ const attribute = (name: string, value: number) =>
 
 it.each([
   [
-    'DELAY_LIMIT_SECONDS',
-    'SendMessage',
-    { MessageBody: 'x', DelaySeconds: 3 * day },
-    () => trunkline.sendMessage({ queueName, messageBody: 'x', delaySeconds: 3 * day }),
-  ],
-  [
     'VISIBILITY_TIMEOUT_LIMIT_SECONDS',
     'ReceiveMessage',
     { VisibilityTimeout: day },
     () => trunkline.receiveMessages({ queueName, visibilityTimeout: day }),
   ],
-  ['DELAY_LIMIT_SECONDS', ...attribute('DelaySeconds', 3 * day)],
   ['VISIBILITY_TIMEOUT_LIMIT_SECONDS', ...attribute('VisibilityTimeout', day)],
-  ['RETENTION_LIMIT_SECONDS', ...attribute('MessageRetentionPeriod', 30 * day)],
   ['MESSAGE_SIZE_LIMIT_BYTES', ...attribute('MaximumMessageSize', large.length)],
 ] as const)('names TRUNKLINE_%s when %s exceeds it', async (setting, action, input, inLibrary) => {
   const response = await call(server.url, action, { QueueUrl, ...input });
@@ -52,23 +44,38 @@ it.each([
   });
 });
 
-it("keeps AWS's exact message just past its limit, and names the setting in the hint", async () => {
+it.each([
+  [
+    'DELAY_LIMIT_SECONDS',
+    'SendMessage',
+    { MessageBody: 'x', DelaySeconds: 3 * day },
+    () => trunkline.sendMessage({ queueName, messageBody: 'x', delaySeconds: 3 * day }),
+  ],
+  ['DELAY_LIMIT_SECONDS', ...attribute('DelaySeconds', 3 * day)],
+  ['RETENTION_LIMIT_SECONDS', ...attribute('MessageRetentionPeriod', 30 * day)],
+] as const)(
+  'applies TRUNKLINE_%s to %s only over HTTP',
+  async (setting, action, input, inLibrary) => {
+    const response = await call(server.url, action, { QueueUrl, ...input });
+    expect(response.output['message']).toContain(`TRUNKLINE_${setting}`);
+    await inLibrary();
+  },
+);
+
+it("keeps AWS's exact message just past its limit", async () => {
   const message =
     'Value 901 for parameter DelaySeconds is invalid. Reason: DelaySeconds must be >= 0 and <= 900.';
   expect(
     await call(server.url, 'SendMessage', { QueueUrl, MessageBody: 'x', DelaySeconds: 901 }),
   ).toMatchObject({ output: { message } });
+});
 
+it('names the retention in the library and the CLI when a delay is too long', async () => {
   const error = await trunkline
-    .sendMessage({ queueName, messageBody: 'x', delaySeconds: 901 })
+    .sendMessage({ queueName, messageBody: 'x', delaySeconds: 90 * day })
     .catch((thrown) => thrown);
-  expect(error.cause).toMatchObject({
-    message,
-    hint: expect.stringContaining('TRUNKLINE_DELAY_LIMIT_SECONDS'),
-  });
-  const reason = `${message} ${error.cause.hint}`;
-  expect(error.message.split('\n')).toEqual([reason, expect.stringContaining('createSchedule')]);
-  expect(explain(error)).toBe(reason);
+  expect(error.message).toMatch(/MessageRetentionPeriod.*setQueueAttributes/);
+  expect(explain(error)).toMatch(/MessageRetentionPeriod\.$/);
 });
 
 it('names the size limit in the library when a message is too large', async () => {

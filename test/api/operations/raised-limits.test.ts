@@ -60,6 +60,10 @@ describeOverBothProtocols(
           ),
         };
         expect(await refusal(sqs.createQueue(wrong))).toMatchObject(refused);
+        // SQL has higher limits for these.
+        if (name === 'DelaySeconds' || name === 'MessageRetentionPeriod') {
+          continue;
+        }
         await expect(
           callSql(sqs.database.pool, 'set_queue_attributes', {
             queue_name: queueName(url),
@@ -71,7 +75,7 @@ describeOverBothProtocols(
 
     it('hold for delays', async () => {
       const { pool } = sqs.database;
-      const url = await sqs.createQueue({ MessageRetentionPeriod: String(60 * day) });
+      const url = await sqs.createQueue({ MessageRetentionPeriod: String(35 * day) });
       await sqs.send(url, 'x', { DelaySeconds: 30 * day });
       expect(await sqs.hiddenForSeconds(url)).toBeGreaterThan(30 * day - 10);
       await send(pool, queueName(url), 'x', { delay_seconds: 30 * day });

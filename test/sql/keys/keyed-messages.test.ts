@@ -134,7 +134,7 @@ it.each<[string, KeyedOptions, RegExp]>([
   ['TQ012', { on_conflict: 'merge' }, /keep or replace/],
   ['TQ012', { max_delay_seconds: -1 }, /MaxDelaySeconds/],
   ['TQ012', { max_delay_seconds: 2 ** 31 }, /MaxDelaySeconds/],
-  ['TQ012', { delay_seconds: 901, max_delay_seconds: 1 }, /DelaySeconds must be/],
+  ['TQ012', { delay_seconds: 259_201, max_delay_seconds: 1 }, /DelaySeconds must be/],
   ['TQ012', { message_group_id: ' ' }, /MessageGroupId/],
 ])(
   'raises %s for wrong call %#, even if it would keep the message',

@@ -38,7 +38,7 @@ const wrongMessages: WrongCall[] = [
   ['TQ013', { ...standard, message_body: null }],
   ['TQ014', { ...standard, message_body: `${secret}\u{1}` }],
   ['TQ012', { ...standard, message_body: secret.padEnd(1_048_577) }],
-  ['TQ012', { ...standard, delay_seconds: 901 }],
+  ['TQ012', { ...standard, delay_seconds: 259_201 }],
   ['TQ012', { ...standard, message_deduplication_id: 'd' }],
   ['TQ012', { ...standard, message_group_id: 'a b' }],
   ['TQ012', { ...standard, trace_header: '' }],
@@ -140,8 +140,12 @@ const wrongCalls: Record<string, WrongCall[]> = {
   send_message: [...wrongQueues({ message_body: secret }), ...wrongMessages].concat([
     ['TQ012', { ...standard, message_attributes: `{${secret}` }],
   ]),
-  'send_message of json': wrongQueues().concat([['TQ012', { ...standard, delay_seconds: 901 }]]),
-  'send_message of jsonb': wrongQueues().concat([['TQ012', { ...standard, delay_seconds: 901 }]]),
+  'send_message of json': wrongQueues().concat([
+    ['TQ012', { ...standard, delay_seconds: 259_201 }],
+  ]),
+  'send_message of jsonb': wrongQueues().concat([
+    ['TQ012', { ...standard, delay_seconds: 259_201 }],
+  ]),
   send_message_batch: [...wrongQueues({ message_body: secret }), ...wrongMessages]
     .map(asBatch)
     .concat([['TQ012', { ...standard, message_bodies: ['x', 'y'], delay_seconds: [1] }]]),
@@ -281,6 +285,11 @@ const wrongCalls: Record<string, WrongCall[]> = {
   ],
   pause_queue: wrongQueues(),
   resume_queue: wrongQueues(),
+  cancel_messages: [
+    ...wrongQueues({ message_ids: [] }),
+    ['TQ013', { ...standard, message_ids: null }],
+    ['TQ012', { ...standard, message_ids: ['x'] }],
+  ],
   discard_messages: [
     ...wrongQueues({ message_ids: [] }),
     ['TQ013', { ...standard, message_ids: null }],

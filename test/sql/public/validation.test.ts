@@ -197,7 +197,8 @@ function brief(input: Input): string {
 }
 
 it.each([
-  ['on a standard queue', {}, forStandard],
+  // With this retention, both have the same delay limit.
+  ['on a standard queue', { MessageRetentionPeriod: 1_200 }, forStandard],
   ['on a FIFO queue', { FifoQueue: true }, forFifo],
   ['of attributes', {}, forAttributes],
 ])('gives the same answer over HTTP and SQL to every message %s', async (_what, queue, inputs) => {
