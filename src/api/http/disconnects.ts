@@ -21,7 +21,7 @@ export function onResponseLost(
   const finish = () => {
     hangUp.removeEventListener('abort', lose);
     // 'finish' also comes when the connection broke while the answer was written, and then before it is destroyed.
-    if (socket.destroyed || socket.errored !== null || response.statusCode !== 200) {
+    if (socket.destroyed || socket.errored || response.statusCode !== 200) {
       callBack();
     }
   };
