@@ -9,6 +9,7 @@ import { packageDirectory, version } from '../../../src/config/package.ts';
 import { useDatabase } from '../../support/database.ts';
 
 const { pool, url } = useDatabase({ isMigrated: false });
+const migrated = useDatabase();
 
 /** Bundles and runs an application that has a package.json and migrations of its own. */
 async function runBundle(contents: string, options: BuildOptions): Promise<void> {
@@ -26,6 +27,7 @@ async function runBundle(contents: string, options: BuildOptions): Promise<void>
   const outfile = join(directory, options.format === 'esm' ? 'main.mjs' : 'main.cjs');
   await build({
     stdin: { contents, resolveDir: directory },
+    nodePaths: [join(packageDirectory, 'node_modules')],
     bundle: true,
     platform: 'node',
     logLevel: 'silent',
@@ -55,3 +57,33 @@ it.each([
     ]);
   },
 );
+
+it.each([
+  ['cjs', ''],
+  // Fastify and pg need this in any bundle of ES modules.
+  [
+    'esm',
+    `import { createRequire } from 'node:module'; const require = createRequire(import.meta.url);`,
+  ],
+] as const)('serves SQS from a bundle with the Fastify plugin (%s)', async (format, js) => {
+  const program = `import assert from 'node:assert';
+    import fastify from 'fastify';
+    import pg from 'pg';
+    import plugin from 'trunkline/fastify';
+    (async () => {
+      const pool = new pg.Pool({ connectionString: '${migrated.url}' });
+      const app = await fastify().register(plugin, { pool });
+      await app.trunkline.createQueue({ queueName: '${format}' });
+      await app.trunkline.sendMessage({ queueName: '${format}', messageBody: 'hello' });
+      const { body } = await app.inject('/sqs/000000000000/${format}?Action=ReceiveMessage');
+      assert.match(body, /<Body>hello</);
+      await app.close();
+      await pool.end();
+    })();`;
+  await runBundle(program, { format, banner: { js } });
+  const { rows } = await migrated.pool.query(
+    'select in_flight::integer from trunkline.queue_backlog where queue_name = $1',
+    [format],
+  );
+  expect(rows).toEqual([{ in_flight: 1 }]);
+});
