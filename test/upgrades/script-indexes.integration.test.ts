@@ -70,6 +70,17 @@ it('leaves out the indexes that exist, and those of tables that do not exist yet
   expect(await printStep('0.9.1')).toMatch(/^-- .* builds no index on an existing table\.\n$/);
 });
 
+it("lifts the session's time limits, and resets them at the end", async () => {
+  const session = await openSession(fresh);
+  const limits = `from pg_settings where name in ('statement_timeout', 'lock_timeout', 'transaction_timeout')`;
+  const statements = (await printStep('0.5.1')).split(/(?<=;)\n\n/);
+  await session.query(`select set_config(name, '1h', false) ${limits}`);
+  await session.query(statements[0] ?? '');
+  expect((await session.query(`select name ${limits} and setting <> '0'`)).rows).toEqual([]);
+  await session.query(statements.at(-1) ?? '');
+  expect((await session.query(`select name ${limits} and source = 'session'`)).rows).toEqual([]);
+});
+
 it('needs the installed version', async () => {
   expect(await runCli(['sql', '--indexes'])).toMatchObject({
     exitCode: 1,
