@@ -1,6 +1,7 @@
 import pRetry, { AbortError } from 'p-retry';
 import { DatabaseError } from 'pg';
 import { ConnectionError } from '../../config/connection-string.ts';
+import { TransientMigrationError } from '../migrate/migration-error.ts';
 import { describePlace, fullDiskAdvice } from '../statements/database-fault.ts';
 import { isConnectionFailure } from '../statements/sqlstate.ts';
 import { attemptsBehind, NoPrimaryError } from './host-selection.ts';
@@ -94,7 +95,7 @@ async function connectOnce(
 
 /**
  * Waits at most `waitMs` until the database accepts connections, and does work that needs it. When the database goes
- * away during the work, waits again and begins the work anew.
+ * away during the work, or cannot be migrated yet, waits again and begins the work anew.
  *
  * @param work may be done several times
  * @throws {ConnectionError} when it stays unreachable or refuses the login; or the error of the work
@@ -110,7 +111,9 @@ export async function withDatabase<Result>(
 
   function sayOrGiveUp(error: unknown): void {
     if (performance.now() > deadlineMs) {
-      throw new ConnectionError(explainOutage(error, where, urlSetting));
+      throw error instanceof TransientMigrationError
+        ? error
+        : new ConnectionError(explainOutage(error, where, urlSetting));
     }
     if (!hasSaidSo && !signal?.aborted) {
       hasSaidSo = true;
@@ -128,6 +131,7 @@ export async function withDatabase<Result>(
       } catch (error) {
         // A ConnectionError is about another database, in the work on several.
         throw (isConnectionFailure(error) && !(error instanceof ConnectionError)) ||
+          error instanceof TransientMigrationError ||
           !(error instanceof Error)
           ? error
           : new AbortError(error);

@@ -23,6 +23,8 @@ export interface Compatibility {
   version: string;
   /** Why the schema cannot be in this database. Undefined when it can. */
   obstacle: string | undefined;
+  /** Whether the obstacle may go away by itself, as when a standby is promoted. */
+  isTransient: boolean;
   /** What would be better otherwise. */
   advice: string | undefined;
 }
@@ -43,11 +45,13 @@ export async function checkCompatibility(connection: ClientBase | Pool): Promise
   );
   const { number = 0, version = 'unknown', encoding, is_read_only: isReadOnly } = rows[0] ?? {};
   let obstacle: string | undefined;
+  let isTransient = false;
   if (number < oldestPostgres) {
     obstacle = describeOldPostgres(version);
   } else if (encoding !== 'UTF8' && encoding !== 'SQL_ASCII') {
     obstacle = describeEncoding(encoding);
   } else if (isReadOnly) {
+    isTransient = true;
     obstacle =
       'The database is read-only: it is a standby, or is configured to reject writes. Set its URL to the primary.';
   }
@@ -55,7 +59,7 @@ export async function checkCompatibility(connection: ClientBase | Pool): Promise
     encoding === 'SQL_ASCII'
       ? 'The database has the encoding SQL_ASCII. Use a UTF8 database if you can: the SQL functions cannot validate characters in this one.'
       : undefined;
-  return { version, obstacle, advice };
+  return { version, obstacle, isTransient, advice };
 }
 
 /**

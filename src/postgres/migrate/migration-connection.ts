@@ -2,6 +2,7 @@ import pTimeout from 'p-timeout';
 import { type Client, DatabaseError } from 'pg';
 import { PostgresClient } from '../connections/postgres-client.ts';
 import { isConnectionFailure } from '../statements/sqlstate.ts';
+import { TransientMigrationError } from './migration-error.ts';
 
 /** After this long without a response, a probe checks that the statement is still running. */
 const responseTimeoutMs = 10_000;
@@ -12,6 +13,7 @@ const graceMs = 500;
 const maxUnansweredProbes = 60;
 /** A connection that is lost cannot be ended either. */
 const endLimitMs = 1_000;
+const idleTimeoutSeconds = 15;
 
 /** The role or the database may have other defaults. PostgreSQL 17 and later have transaction_timeout. */
 const begin = `
@@ -19,7 +21,7 @@ const begin = `
   set local statement_timeout = 0;
   set local lock_timeout = 0;
   select set_config(name, '0', true) from pg_settings where name = 'transaction_timeout';
-  set local idle_in_transaction_session_timeout = '15s'`;
+  set local idle_in_transaction_session_timeout = '${idleTimeoutSeconds}s'`;
 
 function createClient(connectionString: string, timeoutMs: number, isProbe: boolean): Client {
   const client = new PostgresClient({
@@ -49,11 +51,14 @@ export class MigrationConnection {
   readonly #unwatched: Client;
   /** The backend of the current transaction. Behind a pooler, each transaction may have another. */
   #pid = 0;
+  /** When the last response arrived, unless a statement has been sent since. */
+  #idleSinceMs: number | undefined;
+  #hasIdledTooLong = false;
 
   constructor(connectionString: string) {
     const client = createClient(connectionString, responseTimeoutMs, false);
-    const query = (...parameters: unknown[]) =>
-      this.#watch(Reflect.apply(client.query, client, parameters));
+    client.on('error', (error) => this.#noteIdleTimeout(error));
+    const query = (...parameters: unknown[]) => this.#query(parameters);
     this.client = Object.create(client, { query: { value: query } });
     this.#connectionString = connectionString;
     this.#unwatched = client;
@@ -91,6 +96,7 @@ export class MigrationConnection {
     const ran = this.#unwatched.query(statement);
     const settled = Promise.allSettled([lifted, ran, this.#unwatched.query(restore)]);
     stream.uncork();
+    this.#idleSinceMs = undefined;
     this.#pid = (await this.#watch(lifted)).rows[0]?.pid ?? 0;
     await this.#watch(settled);
     await ran;
@@ -106,6 +112,38 @@ export class MigrationConnection {
       // The statement's own watch notices a database that is gone.
     } finally {
       await end(probe);
+    }
+  }
+
+  /** Replaces the error of a connection that the idle timeout has closed, which may be as little as "write EPIPE". */
+  explain(error: unknown): unknown {
+    return this.#hasIdledTooLong
+      ? new TransientMigrationError(
+          `The migration sent nothing for ${idleTimeoutSeconds} seconds, so PostgreSQL rolled its transaction back (idle_in_transaction_session_timeout). Check whether this process is short of CPU, blocked or suspended, and try again.`,
+          { cause: error },
+        )
+      : error;
+  }
+
+  #noteIdleTimeout(error: unknown, idleMs = 0): void {
+    // If a write fails first, the database's own error is never read.
+    this.#hasIdledTooLong ||=
+      Object(error).code === '25P03' ||
+      (idleMs >= idleTimeoutSeconds * 1000 && isConnectionFailure(error));
+  }
+
+  async #query(parameters: unknown[]): Promise<unknown> {
+    const idleMs = this.#idleSinceMs === undefined ? 0 : performance.now() - this.#idleSinceMs;
+    this.#idleSinceMs = undefined;
+    try {
+      const result = await this.#watch(
+        Reflect.apply(this.#unwatched.query, this.#unwatched, parameters),
+      );
+      this.#idleSinceMs = performance.now();
+      return result;
+    } catch (error) {
+      this.#noteIdleTimeout(error, idleMs);
+      throw error;
     }
   }
 

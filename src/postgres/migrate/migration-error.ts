@@ -6,6 +6,9 @@ export class MigrationError extends Error {
   override readonly name = 'MigrationError';
 }
 
+/** The obstacle may go away by itself, so a starting server tries again. */
+export class TransientMigrationError extends MigrationError {}
+
 /** Returns which right the role of the server needs, or undefined for an error that is about something else. */
 export function explainMissingPrivilege(error: unknown): string | undefined {
   if (!(error instanceof DatabaseError) || error.code !== '42501') {

@@ -15,7 +15,7 @@ import {
   type LogicalReplication,
   readLogicalReplication,
 } from './logical-replication.ts';
-import { MigrationError } from './migration-error.ts';
+import { MigrationError, TransientMigrationError } from './migration-error.ts';
 import { type IndexAhead, readMigrations } from './numbered-migrations.ts';
 import { type Release, thisRelease } from './release.ts';
 import { arePrivilegesOutdated } from './roles.ts';
@@ -122,9 +122,9 @@ export async function planMigration(
   client: ClientBase,
   { release = thisRelease, isRollingOnly = false, log }: PlanOptions,
 ): Promise<MigrationPlan | undefined> {
-  const { obstacle, advice } = await checkCompatibility(client);
+  const { obstacle, isTransient, advice } = await checkCompatibility(client);
   if (obstacle !== undefined) {
-    throw new MigrationError(obstacle);
+    throw isTransient ? new TransientMigrationError(obstacle) : new MigrationError(obstacle);
   }
   if (advice !== undefined) {
     log(advice);
