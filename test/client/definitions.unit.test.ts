@@ -63,6 +63,29 @@ it('validates a send as the handler will see it', async () => {
   expect(await anything.parse('{"Message": "1"}')).toEqual({ Message: '1' });
 });
 
+it.each<[string, z.ZodType, unknown]>([
+  ['due: Invalid Date', z.object({ due: z.coerce.date() }), { due: new Date('31/12/2026') }],
+  [
+    '1.total: NaN',
+    z.array(z.object({ total: z.coerce.number() })),
+    [{ total: 1 }, { total: Number.NaN }],
+  ],
+  ['a: Infinity', z.coerce.number(), Number.POSITIVE_INFINITY],
+])('refuses a value that would be coerced from null (%s)', async (reason, schema, value) => {
+  await expect(defineQueue('a', { schema }).serialize(value)).rejects.toMatchObject({
+    code: 'InvalidMessageContents',
+    message: expect.stringContaining(reason),
+  });
+});
+
+it('sends a null that was given, that stays null, or that the schema drops', async () => {
+  const schema = z.object({ given: z.coerce.number(), kept: z.coerce.date().nullable() });
+  const value = { given: null, kept: new Date(Number.NaN), dropped: [Number.NaN] };
+  expect(await defineQueue('a', { schema }).serialize(value)).toBe(
+    '{"given":null,"kept":null,"dropped":[null]}',
+  );
+});
+
 it('rejects what is not a Standard Schema', () => {
   expect(() => defineQueue('a', z.string() as never)).toThrow('needs a name and { schema }');
 });

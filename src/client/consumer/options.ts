@@ -1,9 +1,10 @@
 import { limits } from '../../sqs/limits.ts';
 import type { Message } from '../message.ts';
+import { checkQueueOf } from '../mistakes/handler-queues.ts';
 import { checkOptions } from '../mistakes/unknown-options.ts';
 import { requireBetween } from '../number-range.ts';
 import type { Tracing } from '../tracing.ts';
-import { type Backoff, exponentialBackoff } from './backoff.ts';
+import { type Backoff, toBackoff } from './backoff.ts';
 import type { MinimalSource, MinimalTransactionalSource, TransactionalSource } from './source.ts';
 
 export interface HandlerContext {
@@ -64,7 +65,7 @@ interface Settings {
   heartbeatIntervalMs?: number;
   /** How long one receive waits for messages, 1 to 20; 20 by default. */
   waitTimeSeconds?: number;
-  /** When a failed message is visible again; {@link exponentialBackoff} by default. */
+  /** When a failed message is visible again; `exponentialBackoff()` by default. */
   backoff?: Backoff;
   /** How long a handler may run before it is aborted and its message fails; unlimited by default. */
   handlerTimeoutMs?: number;
@@ -205,7 +206,7 @@ export function toSettings<Transaction>(options: ConsumerOptions<Transaction>): 
       1,
       limits.receiveWaitSeconds.maximum,
     ),
-    backoff: options.backoff ?? exponentialBackoff(),
+    backoff: toBackoff(options.backoff),
     stopTimeoutMs: requireBetween('stopTimeoutMs', options.stopTimeoutMs ?? 25_000, 0, dayMs),
     handlerTimeoutMs,
     requestTimeoutMs: requireBetween(
@@ -243,4 +244,5 @@ function requireHandler<Transaction>(options: ConsumerOptions<Transaction>): voi
   if (name.startsWith('transactional') && Reflect.get(options.source, method) === undefined) {
     throw new TypeError(`A ${name} needs a source with transactions, such as DatabaseSource.`);
   }
+  checkQueueOf(options[name], options.source.queueName);
 }

@@ -3,7 +3,9 @@ import { gateOf, markNeedsTurn, needsTurn } from '../consumer/gate.ts';
 import type { BatchContext } from '../consumer/options.ts';
 import { TrunklineError } from '../error.ts';
 import type { Message } from '../message.ts';
+import { markQueueOf } from '../mistakes/handler-queues.ts';
 import { checkOptions } from '../mistakes/unknown-options.ts';
+import { findLostValues, isReplacedIn } from './lost-values.ts';
 import {
   describeIssues,
   type StandardSchema,
@@ -121,8 +123,10 @@ function define<Kind extends 'queue' | 'topic', Input, Output>(
     if (body === undefined) {
       throw reject('The value has no JSON form.');
     }
-    const { issues } = await validate(body);
-    if (issues) {
+    const lost = body.includes('null') ? findLostValues(value) : [];
+    const result = await validate(body);
+    const issues = result.issues ?? lost.filter((each) => isReplacedIn(result.value, each));
+    if (result.issues || issues.length > 0) {
       throw reject(describeIssues(issues));
     }
     return body;
@@ -137,18 +141,24 @@ function define<Kind extends 'queue' | 'topic', Input, Output>(
     return { ...message, value: await parse(message.body, onInvalid === 'retry') };
   }
 
+  function marked<Handler extends object>(handler: Handler): Handler {
+    if (kind === 'queue') {
+      markQueueOf(handler, name);
+    }
+    return handler;
+  }
+
   return {
     kind,
     name,
     serialize,
     parse: (body) => parse(body, false),
-    handler:
-      (handle) =>
-      async (message, ...rest): Promise<Awaited<ReturnType<typeof handle>>> => {
+    handler: (handle) =>
+      marked(async (message, ...rest): Promise<Awaited<ReturnType<typeof handle>>> => {
         const typed = await withValue(message);
         gateOf(rest.at(-1))?.pass();
         return await handle(typed, ...rest);
-      },
+      }),
     batchHandler<Rest extends unknown[]>(
       handle: (messages: TypedMessage<Output>[], ...rest: Rest) => Promise<void>,
     ) {
@@ -174,7 +184,7 @@ function define<Kind extends 'queue' | 'topic', Input, Output>(
       if (needsTurn(handle)) {
         markNeedsTurn(handleValid);
       }
-      return Object.assign(handleValid, { maxConcurrency: Object(handle).maxConcurrency });
+      return Object.assign(marked(handleValid), { maxConcurrency: Object(handle).maxConcurrency });
     },
   };
 }
