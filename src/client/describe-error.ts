@@ -1,5 +1,6 @@
 import { inspect } from 'node:util';
 import { withoutForbiddenCharacters } from '../sqs/text.ts';
+import { isDrizzleWrapper, plainMessageOf, withoutParameters } from './orm-messages.ts';
 
 const maxCauses = 3;
 
@@ -18,13 +19,17 @@ function describe(thrown: unknown, depth: number): string {
     if (typeof message !== 'string') {
       // Nested values stay hidden: a thrown HTTP response has credentials in its headers.
       return (
-        (typeof thrown === 'string' && thrown) ||
+        (typeof thrown === 'string' && withoutParameters(thrown)) ||
         inspect(thrown, { depth: 0, breakLength: Infinity })
       );
     }
+    if (cause && depth < maxCauses && isDrizzleWrapper(message)) {
+      return describe(cause, depth + 1);
+    }
     const type = typeof name === 'string' && name.toLowerCase() !== 'error' ? name : '';
     // A failed connection is an AggregateError with a code and no message.
-    const summary = [type, message || code].filter(Boolean).join(': ') || 'Error';
+    const summary =
+      [type, plainMessageOf(Object(thrown)) || code].filter(Boolean).join(': ') || 'Error';
     return cause === undefined || depth === maxCauses
       ? summary
       : `${summary}\nCaused by: ${describe(cause, depth + 1)}`;

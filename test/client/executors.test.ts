@@ -10,6 +10,7 @@ import { QueryTypes, Sequelize } from 'sequelize';
 import { DataSource } from 'typeorm';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { databaseOf } from '../../src/client/database.ts';
+import { describeError } from '../../src/client/describe-error.ts';
 import {
   type DatabaseLike,
   fromDrizzle,
@@ -202,7 +203,11 @@ const executors: TestExecutor[] = [
 
 beforeAll(async () => {
   await database.pool.query(
-    'create table effects (name text primary key deferrable initially deferred)',
+    `create table effects (
+      name text primary key deferrable initially deferred,
+      constraint is_short check (length(name) < 1000)
+    );
+    create unique index one_address on effects (name) where name like '%@%'`,
   );
   await new Trunkline(database.pool).createQueue({ queueName: 'standard' });
   await new Trunkline(database.pool).createQueue({
@@ -218,6 +223,21 @@ async function hasEffect(name: string): Promise<boolean> {
 
 describe.each(executors)('The executor $name', ({ name, trunkline, adapt, inTransaction }) => {
   const queueName = 'standard';
+
+  it("has errors whose description begins with the database's, without the parameters", async () => {
+    const address = "O'Brien - someone@example.com";
+    for (const [value, constraint] of [
+      [address, 'one_address'],
+      [address.repeat(100), 'is_short'],
+    ] as const) {
+      const description = await inTransaction(async (_, insert) => {
+        await insert(value);
+        await insert(value);
+      }).catch(describeError);
+      expect(description).toMatch(new RegExp(`^.{0,190}${constraint}`));
+      expect(description).not.toMatch(/someone|insert into/);
+    }
+  });
 
   it('is woken by a commit', async () => {
     const watched = `watched-${name.replaceAll(/\W/g, '')}`;

@@ -86,6 +86,22 @@ it('describes anything that can be thrown', () => {
       new AggregateError([new Error('timeout')], 'Failed'),
       'AggregateError: Failed\nCaused by: timeout',
     ],
+    [new TypeError('\n  late start'), 'TypeError: late start'],
+    [
+      new Error('Not saved: Failed query: select $1\nparams: private', { cause: 'timeout' }),
+      'Not saved: Failed query: select $1\nCaused by: timeout',
+    ],
+    [
+      { severity: 'ERROR', message: 'select a - 1 - operator does not exist: text - integer' },
+      'operator does not exist: text - integer',
+    ],
+    [{ severity: 'ERROR', message: 'Update failed - no stock' }, 'Update failed - no stock'],
+    [
+      new Error(
+        '\nInvalid `prisma.user.create()` invocation in\n/app/a.js:2:7\n\n  1 \n→ 2 await prisma.user.create({\n      data: "private"\n    })\n\nArgument `name` is missing.',
+      ),
+      'Argument `name` is missing.\nIn prisma.user.create()',
+    ],
     [circular, `loop${'\nCaused by: loop'.repeat(3)}`],
     [proxy, 'The handler threw a value that cannot be read.'],
     ['a'.repeat(1_000_000), 'a'.repeat(2_048)],

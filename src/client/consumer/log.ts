@@ -44,16 +44,14 @@ export function print(line: string): void {
   console.error('Trunkline: %s', line);
 }
 
-/** Returns one line without the message's body, which `JSON.parse` quotes, as Drizzle does a statement's parameters. */
+/** Returns one line without the message's body, which `JSON.parse` quotes. */
 export function reasonOf(error: unknown, message?: Message): string {
   // A subclass of a source may return a parsed body.
   const body = typeof message?.body === 'string' ? message.body : '';
-  let text = describeError(error)
-    .replace(/(\.\.\.)?".*"(\.\.\.)? is not valid JSON/s, 'not valid JSON')
-    .replace(
-      /(?<=^|\nCaused by: )Failed query: .*?\nparams: .*?(?=\nCaused by: |$)/s,
-      'A query failed.',
-    );
+  let text = describeError(error).replace(
+    /(\.\.\.)?".*"(\.\.\.)? is not valid JSON/s,
+    'not valid JSON',
+  );
   if (body.length >= minRedactedLength) {
     // describeError may have cut a long body short.
     const start = text.indexOf(body.slice(0, maxReasonLength));
