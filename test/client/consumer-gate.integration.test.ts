@@ -212,23 +212,104 @@ it('takes a last attempt during a long poll that began beside a message from a c
   await expect.poll(() => history, { timeout: 15_000 }).toContain('deleted last');
 });
 
-it('starts no last attempt beside a message that came back after a crash', async () => {
-  const queueName = await openAfterCrash();
-  const steps: string[] = [];
-  const { saw } = startConsumer({
-    source: sourceOf(queueName),
-    concurrency: 2,
-    async handler({ body }) {
-      const startedAtMs = performance.now();
-      steps.push(`start ${body}`);
-      await expedite(queueName);
-      await sleep(body === 'suspect' ? 200 : 0);
-      // A busy machine can take the handler past the second for which it is isolated.
-      steps.splice(performance.now() - startedAtMs < 900 ? steps.length : 1, 0, `end ${body}`);
-    },
+describe('A last attempt after a crash', () => {
+  /** Longer than the consumer's pause between two receives that find a last attempt. */
+  const slowMs = 1_500;
+
+  /** Leaves a message whose receive is never answered. Returns what ends its visibility timeout. */
+  async function crashOn(queueName: string, body: string): Promise<() => Promise<unknown>> {
+    await send(queueName, [body]);
+    const [{ receiptHandle }] = (await trunkline.receiveMessages({ queueName })) as [Message];
+    return () =>
+      trunkline.changeMessageVisibility({ queueName, receiptHandle, visibilityTimeout: 0 });
+  }
+
+  function recordSteps(queueName: string, work: Record<string, () => Promise<unknown>>): string[] {
+    const steps: string[] = [];
+    startConsumer({
+      source: sourceOf(queueName),
+      visibilityTimeout: 3_600,
+      async handler({ body }) {
+        steps.push(`start ${body}`);
+        await work[body]?.();
+        steps.push(`end ${body}`);
+      },
+    });
+    return steps;
+  }
+
+  const inTurn = (...bodies: string[]) =>
+    bodies.flatMap((body) => [`start ${body}`, `end ${body}`]);
+
+  it('does not start beside a message that came back', async () => {
+    const queueName = await openAfterCrash();
+    const steps = recordSteps(queueName, {
+      suspect: () => expedite(queueName).then(() => sleep(slowMs)),
+    });
+    await untilEmpty(queueName);
+    expect(steps).toEqual(inTurn('suspect', 'last'));
   });
-  await Promise.all([saw('deleted last'), saw('deleted suspect')]);
-  expect(steps.slice(0, 2)).toEqual(['start suspect', expect.stringMatching(/^end/)]);
+
+  it('waits for the running handlers, and then runs alone', async () => {
+    const queueName = await openWithAttempts(2);
+    const bringBack = await crashOn(queueName, 'last');
+    await send(queueName, ['earlier']);
+    const steps = recordSteps(queueName, {
+      earlier: () => bringBack().then(() => sleep(slowMs)),
+      last: () => send(queueName, ['later']).then(() => sleep(slowMs)),
+    });
+    await untilEmpty(queueName);
+    expect(steps).toEqual(inTurn('earlier', 'last', 'later'));
+  });
+
+  it('runs alone for no more than five minutes', async () => {
+    const queueName = await openWithAttempts(2);
+    await (await crashOn(queueName, 'last'))();
+    await send(queueName, ['later']);
+    const finish = gate();
+    const steps = recordSteps(queueName, { last: () => finish.opened });
+    await expect.poll(() => steps).toEqual(['start last']);
+    skipAhead(300_000);
+    await expect.poll(() => steps).toContain('end later');
+    finish.open();
+  });
+
+  it('holds up no consumer once another has taken it', async () => {
+    const queueName = await openWithAttempts(2);
+    const bringBack = await crashOn(queueName, 'last');
+    await send(queueName, ['earlier']);
+    await bringBack();
+    const finish = gate();
+    const steps = recordSteps(queueName, { earlier: () => finish.opened });
+    await expect.poll(() => steps).toContain('start earlier');
+    const request = { queueName, visibilityTimeout: 600, waitTimeSeconds: 10 };
+    await expect
+      .poll(async () => bodiesOf(await trunkline.receiveMessages(request)))
+      .toEqual(['last']);
+    await send(queueName, ['later']);
+    await expect.poll(() => steps).toContain('end later');
+    finish.open();
+  });
+
+  it('is not starved by urgent messages that pass it', async () => {
+    const queueName = await openWithAttempts(2);
+    const bringBack = await crashOn(queueName, 'last');
+    await send(queueName, ['earlier']);
+    await bringBack();
+    const [passed, finish] = [gate(), gate()];
+    const steps = recordSteps(queueName, {
+      async earlier() {
+        await trunkline.sendMessage({ queueName, messageBody: 'urgent', priority: 2 });
+        await passed.opened;
+      },
+      urgent() {
+        passed.open();
+        return finish.opened;
+      },
+    });
+    await expect.poll(() => steps).toContain('end last');
+    finish.open();
+  });
 });
 
 describe('A transactional consumer that has no connection', () => {

@@ -5,11 +5,12 @@
 --   do the messages of a queue with limits, which count against them while they wait.
 -- - A message comes alone if its previous receive was never answered, since it may be the one that killed the process.
 --   Except for a batch handler, so does one that has only a single attempt.
--- - With p_is_isolating such a message is running, so no other gets its last retry.
+-- - With p_is_isolating such a message is running, so no other gets its last retry. Null means that only other messages
+--   are running, so only such a message has to wait with its last retry.
 -- - Except for a batch handler, the messages end with the one that reaches 2 MiB.
 --
 -- wait_until says what the next receive has to wait for: that these messages have 'started' if they came alone, or that
--- all such messages have 'ended' if one of those claimed is down to its last attempt.
+-- the running messages have 'ended' if one of those claimed is down to its last attempt.
 create or replace function trunkline._trim_claim(
   p_queue trunkline.queues,
   p_tids tid[],
@@ -36,7 +37,7 @@ begin
       judged.is_last,
       judged.is_last or judged.receive_count > 0 or v_is_limited as needs_slot,
       judged.is_unanswered or judged.is_last and judged.attempts = 0 and not p_is_batch as comes_alone,
-      judged.is_last and judged.attempts > 0 and (judged.is_unanswered or p_is_isolating) as is_endangered,
+      judged.is_last and judged.attempts > 0 and (judged.is_unanswered or p_is_isolating is true) as is_endangered,
       judged.bytes
     from unnest(p_tids) as claimed (tid)
     cross join lateral (
@@ -61,7 +62,7 @@ begin
   loop
     p_free_slots := p_free_slots - v_message.needs_slot::integer;
     if v_is_cut or p_free_slots < 0 or v_bytes >= 2097152 or count > 0 and v_message.comes_alone
-      or p_is_isolating and v_message.is_endangered
+      or p_is_isolating is not false and v_message.is_endangered
     then
       v_is_cut := true;
     else

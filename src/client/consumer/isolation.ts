@@ -1,68 +1,108 @@
 import { endsWithin } from '../waits.ts';
 import type { Delivery } from './delivery.ts';
-import type { ConsumerSettings } from './options.ts';
+import type { ExchangeReport } from './source.ts';
 
-/** How long one such handler is waited for, and in total as many as can have been running in a crash. */
-const limitsMs = { each: 1_000, total: 10_000 };
+/** How long after its receive a message can hold up others, so that a handler that hangs does not stop the queue. */
+const limitMs = 300_000;
+/** How soon a waiting consumer receives again, since another may have taken the last attempt. */
+const recheckMs = 1_000;
 
-/** Messages that came alone after a crash. They may kill the process, or be killed on their last attempt. */
-interface Suspect {
-  onStart(): void;
-  onEnd(): void;
-  /** Resolves at the end, or at the time limit, so that slow handlers regain their concurrency. */
-  ended: Promise<void>;
-}
-
-/** Tells a session how long its next receive has to wait for the messages that came alone. */
+/**
+ * Keeps last attempts apart from the messages of a crash, any of which may kill the process again. It tells the source
+ * what is running, and the session how long its next receive has to wait.
+ */
 export class Isolation {
-  readonly #settings: ConsumerSettings;
-  /** By the first message of each. */
-  readonly #suspects = new Map<Delivery | undefined, Suspect>();
+  readonly #startTimeoutMs: number;
+  /** The messages that have no outcome yet, and when each arrived. */
+  readonly #held = new Map<Delivery, number>();
+  /** Those that came back after a crash. */
+  readonly #suspects = new Set<Delivery>();
+  readonly #onStart = new Map<Delivery | undefined, () => void>();
+  #onEnd: (() => void) | undefined;
+  /** Since when a last attempt has been waiting. It ignores later arrivals, or urgent ones could starve it. */
+  #waitingSinceMs = Number.POSITIVE_INFINITY;
 
-  constructor(settings: ConsumerSettings) {
-    this.#settings = settings;
+  constructor(startTimeoutMs: number) {
+    this.#startTimeoutMs = startTimeoutMs;
   }
 
-  /** Whether a last attempt would now run beside one of them. */
+  /** Whether a last attempt would now run beside a message from a crash. */
   get isActive(): boolean {
-    return this.#suspects.size > 0;
+    return [...this.#suspects].some((suspect) => this.#holdsUp(suspect));
   }
 
-  /** Resolves when the handler of these messages has started. */
-  watch([first]: readonly Delivery[]): Promise<unknown> {
-    const { concurrency, requestTimeoutMs } = this.#settings;
-    const limitMs = Math.min(limitsMs.each, limitsMs.total / concurrency);
-    const [start, end] = [deferred(), deferred()];
-    const started = endsWithin(Promise.race([start.promise, end.promise]), requestTimeoutMs, {
-      ref: false,
-    });
-    const ended = started
-      .then(() => endsWithin(end.promise, limitMs, { ref: false }))
-      .then(() => void this.#suspects.delete(first));
-    this.#suspects.set(first, { onStart: start.resolve, onEnd: end.resolve, ended });
-    return started;
+  /** Whether the last attempt of a message from a crash has to wait for any other. */
+  get isBusy(): boolean {
+    for (const [delivery, sinceMs] of this.#held) {
+      if (sinceMs <= this.#waitingSinceMs && this.#holdsUp(delivery)) {
+        return true;
+      }
+    }
+    return false;
   }
 
-  untilEnded(): Promise<unknown> {
-    return Promise.all([...this.#suspects.values()].map(({ ended }) => ended));
+  /** Takes the result of a receive, and returns what the next one has to wait for, if anything. */
+  onReceived(
+    deliveries: readonly Delivery[],
+    report: ExchangeReport | undefined,
+  ): Promise<unknown> | undefined {
+    const nowMs = performance.now();
+    for (const delivery of deliveries) {
+      this.#held.set(delivery, nowMs);
+      if (report?.waitUntil && delivery.message.receiveCount > 1) {
+        this.#suspects.add(delivery);
+      }
+    }
+    if (report?.waitUntil === 'ended' && !report.hasLastAttempt) {
+      this.#waitingSinceMs = Math.min(this.#waitingSinceMs, nowMs);
+      return this.isActive || this.isBusy ? this.#untilRecheck() : undefined;
+    }
+    this.#waitingSinceMs = Number.POSITIVE_INFINITY;
+    if (!report?.waitUntil || deliveries.length === 0) {
+      return undefined;
+    }
+    return report.waitUntil === 'ended'
+      ? this.#untilEnded(deliveries)
+      : this.#untilStarted(deliveries);
   }
 
-  /** Returns what to call just before the handler of these messages, if they are watched. */
+  /** Returns what to call just before the handler of these messages, if a receive is waiting for that. */
   onStart([first]: readonly Delivery[]): (() => void) | undefined {
-    return this.#suspects.get(first)?.onStart;
+    return this.#onStart.get(first);
   }
 
   onEnd(deliveries: readonly Delivery[]): void {
     for (const delivery of deliveries) {
-      this.#suspects.get(delivery)?.onEnd();
+      this.#held.delete(delivery);
+      this.#suspects.delete(delivery);
+      this.#onStart.get(delivery)?.();
+    }
+    this.#onEnd?.();
+  }
+
+  /** A lost message has no attempt left to protect, so it counts only if it may kill the process. */
+  #holdsUp(delivery: Delivery): boolean {
+    const nowMs = performance.now();
+    const sinceMs = this.#held.get(delivery) ?? Number.NEGATIVE_INFINITY;
+    return nowMs - sinceMs < limitMs && (this.#suspects.has(delivery) || !delivery.isLost(nowMs));
+  }
+
+  async #untilStarted([first]: readonly Delivery[]): Promise<void> {
+    const started = new Promise<void>((resolve) => this.#onStart.set(first, resolve));
+    await endsWithin(started, this.#startTimeoutMs, { ref: false });
+    this.#onStart.delete(first);
+  }
+
+  async #untilEnded(deliveries: readonly Delivery[]): Promise<void> {
+    while (deliveries.some((delivery) => this.#holdsUp(delivery))) {
+      await this.#untilRecheck();
     }
   }
-}
 
-function deferred(): { promise: Promise<void>; resolve: () => void } {
-  let resolve = (): void => {};
-  const promise = new Promise<void>((given) => {
-    resolve = given;
-  });
-  return { promise, resolve };
+  #untilRecheck(): Promise<unknown> {
+    const ended = new Promise<void>((resolve) => {
+      this.#onEnd = resolve;
+    });
+    return endsWithin(ended, recheckMs, { ref: false });
+  }
 }
