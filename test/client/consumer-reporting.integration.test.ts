@@ -203,13 +203,34 @@ describe('Without listeners', () => {
     expect(lines.at(-1)).toContain('5 more failed messages');
   });
 
-  it('a message that crashes have exhausted is not dead-lettered in silence', async () => {
-    const queueName = await openWithAttempts(1);
-    await send(queueName, ['crashed']);
-    await trunkline.receiveMessages({ queueName, visibilityTimeout: 0 });
+  it.for([
+    { count: 2, type: {} },
+    { count: 2, type: { FifoQueue: true } },
+    { count: 30, type: {} },
+  ])('the log names the messages that crashes have exhausted: %o', async ({ count, type }) => {
+    const queueName = await openWithAttempts(1, type);
+    const sent = await trunkline.sendMessageBatch({
+      queueName,
+      entries: numbered(count).map((messageBody) => ({
+        messageBody,
+        ...(type.FifoQueue && { messageGroupId: messageBody, messageDeduplicationId: messageBody }),
+      })),
+    });
+    await trunkline.receiveMessages({
+      queueName,
+      maxNumberOfMessages: count,
+      visibilityTimeout: 0,
+    });
     const source = new DatabaseSource(trunkline, queueName);
-    const { lines } = startWithoutListeners({ source, handler: async () => {} });
+    const { lines } = startWithoutListeners({
+      source,
+      concurrency: count,
+      handler: async () => {},
+    });
     await expect.poll(() => lines.join()).toContain(`queue ${queueName} were dead-lettered`);
+    const named = sent.filter(({ messageId }) => lines.join().includes(messageId));
+    expect(named).toHaveLength(Math.min(count, 20));
+    expect(lines.join().endsWith(' and others.')).toBe(count > 20);
   });
 
   it.each(sources)(
