@@ -224,6 +224,16 @@ async function hasEffect(name: string): Promise<boolean> {
 describe.each(executors)('The executor $name', ({ name, trunkline, adapt, inTransaction }) => {
   const queueName = 'standard';
 
+  it('is ignored in a request as a pool, and refused as a transaction', async () => {
+    const callWith = (db: object) => trunkline.listQueueTags({ queueName, ...{ db } });
+    await callWith(databaseOf(trunkline));
+    await callWith(nativeTransactionOf(databaseOf(trunkline)));
+    await inTransaction(async (transaction) => {
+      await expect(callWith(transaction)).rejects.toThrow('second argument');
+      await expect(callWith(nativeTransactionOf(transaction))).rejects.toThrow('second argument');
+    });
+  });
+
   it("has errors whose description begins with the database's, without the parameters", async () => {
     const address = "O'Brien - someone@example.com";
     for (const [value, constraint] of [

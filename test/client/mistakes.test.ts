@@ -1,5 +1,5 @@
-import { Kysely, PostgresDialect } from 'kysely';
-import { DatabaseError } from 'pg';
+import { drizzle } from 'drizzle-orm/node-postgres';
+import { Client, DatabaseError } from 'pg';
 import { beforeAll, describe, expect, expectTypeOf, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
 import {
@@ -52,9 +52,11 @@ async function countMessages(): Promise<number> {
 beforeAll(() => trunkline.createQueue({ queueName }));
 
 describe('A connection inside a request', () => {
+  const unconnected = new Client();
+
   it.each<[string, unknown]>([
-    ['transaction', pool],
-    ['trx', new Kysely({ dialect: new PostgresDialect({ pool }) })],
+    ['transaction', unconnected],
+    ['trx', drizzle(unconnected)],
     ['tx', { $queryRawUnsafe: handler }],
     ['db', { executeSql: handler }],
   ])('is refused as %s, and nothing is sent', async (name, connection) => {
@@ -69,7 +71,7 @@ describe('A connection inside a request', () => {
 
   it.each(Object.entries(requestMembers))('is refused by %s', async (method, members) => {
     const request = Object.fromEntries(members.split(', ').map((name) => [name, undefined]));
-    await expect(call(method, { client: pool, ...request })).rejects.toThrow(
+    await expect(call(method, { client: unconnected, ...request })).rejects.toThrow(
       `second argument: ${method}(`,
     );
   });

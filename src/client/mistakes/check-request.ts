@@ -1,6 +1,7 @@
 import { TrunklineError } from '../error.ts';
 import { isConnection } from '../executors/require-executor.ts';
 import { type Unnamed, withNames } from '../typed/outgoing.ts';
+import { isPool } from './is-pool.ts';
 import { entryMembers, requestMembers } from './members.ts';
 import { warnOfUnknown } from './unknown-options.ts';
 
@@ -83,7 +84,7 @@ function checkMembers(
       );
     }
     const value: unknown = Reflect.get(given, name);
-    if (transaction === undefined && isConnection(value)) {
+    if (transaction === undefined && isConnection(value) && !isPool(value)) {
       throw new TypeError(
         `The request has a connection in its member ${name}, where it would be ignored, so a rollback would not undo the call. Pass it as the second argument: ${usage(method, ', transaction')}.`,
       );
