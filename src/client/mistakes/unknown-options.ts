@@ -1,4 +1,5 @@
 import { optionMembers } from './members.ts';
+import { warnOnce } from './warn-once.ts';
 
 /** What other queues call their options, and options that belong to another call. */
 const advice: readonly (readonly [names: RegExp, advice: string])[] = [
@@ -34,19 +35,8 @@ const advice: readonly (readonly [names: RegExp, advice: string])[] = [
   [/^tz$/, 'Did you mean timeZone?'],
 ];
 
-/** A program that spreads data into its requests could otherwise fill the memory and the log with names. */
-const maxWarnings = 100;
-const warnedNames = new Set<string>();
-
-/** Warns once per process for each name. It does not throw, because working programs pass extra members. */
 export function warnOfUnknown(caller: string, name: string, known: readonly string[]): void {
-  if (warnedNames.size < maxWarnings && !warnedNames.has(name)) {
-    warnedNames.add(name);
-    process.emitWarning(
-      `${caller} ignores the option ${name}. ${adviceOn(name, known)}`,
-      'TrunklineWarning',
-    );
-  }
+  warnOnce(name, () => `${caller} ignores the option ${name}. ${adviceOn(name, known)}`);
 }
 
 function adviceOn(name: string, known: readonly string[]): string {
