@@ -40,7 +40,13 @@ it('restores a privilege only when that privilege is granted again', async () =>
 it('gives no role a way around a revoked function, and keeps views readable', async () => {
   const [reader, outsider] = [await temporaryRole(pool), await temporaryRole(pool)];
   const [restricted, unrestricted] = [await temporaryRole(pool), await temporaryRole(pool)];
-  const added = ['discard_messages', 'redrive_messages', 'replay_messages', 'publish_batch'];
+  const added = [
+    'discard_messages',
+    'redrive_messages',
+    'replay_messages',
+    'publish_batch',
+    'sqs_request',
+  ];
   await pool.query(`
     select trunkline.grant_queues(role, '*', '{send,receive}'), trunkline.grant_topics(role)
     from unnest('{${restricted},${unrestricted}}'::text[]) as role;

@@ -432,6 +432,8 @@ it('covers every function that an application calls', async () => {
       )
       -- test/sql/schedules covers these.
       and function.proname !~ 'schedule'
+      -- It returns its errors, which sqs-request.test.ts covers.
+      and function.proname <> 'sqs_request'
       -- No argument of these can be wrong.
       and function.proname not in ('queue_timings', 'run_maintenance', 'run_maintenance_step')
     order by name`,
