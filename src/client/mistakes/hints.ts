@@ -1,6 +1,9 @@
 /** The database's errors use the words of SQS and SQL. These add the library's call that helps. */
 const calls: readonly (readonly [error: RegExp, advice: string])[] = [
-  [/There is no queue named/, 'To create a queue, call createQueue({ queueName }).'],
+  [
+    /There is no queue named/,
+    'To create a queue, call createQueue({ queueName }). For a job, call migrate(url, { jobs }).',
+  ],
   [/^Topic does not exist/, 'To create a topic, call createTopic({ topicName }).'],
   [
     /for parameter DelaySeconds .*three quarters/,

@@ -5,11 +5,11 @@ import { warnOnce } from './warn-once.ts';
 const advice: readonly (readonly [names: RegExp, advice: string])[] = [
   [
     /^(attempts|maxAttempts|retries|retryLimit|maxReceiveCount|deadLetter(Queue)?)$/,
-    'The queue limits attempts: createQueue({ queueName, attributes: { RedrivePolicy: { deadLetterTargetArn, maxReceiveCount } } }).',
+    'The queue limits attempts: createQueue({ queueName, attributes: { RedrivePolicy: { deadLetterTargetArn, maxReceiveCount } } }). For a job, use defineJob(name, { attempts }).',
   ],
   [
     /^(backoff|retryDelay|retryBackoff)$/,
-    'The consumer delays retries: new Consumer({ source, handler, backoff: exponentialBackoff({ baseSeconds }) }).',
+    'The consumer delays retries: new Consumer({ source, handler, backoff: exponentialBackoff({ baseSeconds }) }). For a job, use defineJob(name, { backoff }).',
   ],
   [
     /^(limits|limiter|maxInFlight|maxPerSecond|maxInFlightPerGroup)$/,
@@ -30,7 +30,7 @@ const advice: readonly (readonly [names: RegExp, advice: string])[] = [
   [/^(startAfter|runAt)$/, 'To send later, call sendMessage({ queueName, messageBody, sendAt }).'],
   [
     /^(sendAt|repeat|cron)$/,
-    'To send later or repeatedly, call createSchedule({ scheduleName, queueName, messageBody }) with sendAt or cron.',
+    'To send later or repeatedly, call createSchedule({ scheduleName, queueName, messageBody }) with sendAt or cron. For a job, use defineJob(name, { cron }).',
   ],
   [/^tz$/, 'Did you mean timeZone?'],
 ];
