@@ -58,13 +58,7 @@ async function countMessages(view: string, queueName: string): Promise<number | 
 }
 
 it('has an application of at most 60 lines', () => {
-  const names = [
-    'jobs.mts',
-    'schema.sql',
-    'migrate.mts',
-    'request.mts',
-    'worker.mts',
-  ];
+  const names = ['jobs.mts', 'schema.sql', 'migrate.mts', 'request.mts', 'worker.mts'];
   const lines = names.flatMap((name) => files.get(name)?.trimEnd().split('\n'));
   expect(lines).not.toContain(undefined);
   expect(lines.length).toBeLessThanOrEqual(60);
@@ -83,7 +77,9 @@ it('cancels the reminder, finishes an import with a failing row, reports its hea
     .toBe(1);
   expect(await query('progress.sql')).toEqual([{ remaining: '0', failed: '1' }]);
   expect(await countMessages('archived_messages', 'import-row')).toBe(199);
-  await expect.poll(() => query('alerts.sql')).toMatchObject([{ queue_name: 'import-row', problem: 'dead_letters' }]);
+  await expect
+    .poll(() => query('alerts.sql'))
+    .toMatchObject([{ queue_name: 'import-row', problem: 'dead_letters' }]);
   await expect.poll(async () => (await fetch(`http://127.0.0.1:${healthPort}`)).status).toBe(200);
   worker.child.kill('SIGTERM');
   expect((await worker).stdout).toContain('To Ada: Welcome\nFinished import-1\n');
