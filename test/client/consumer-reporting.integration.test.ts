@@ -203,6 +203,31 @@ describe('Without listeners', () => {
     expect(lines.at(-1)).toContain('5 more failed messages');
   });
 
+  it('a long poll that is cut short does not end an outage', async () => {
+    const queueName = await openQueue();
+    await send(queueName, ['order']);
+    const source = new DatabaseSource(trunkline, queueName);
+    const refusal = new Error('read-only transaction');
+    const finish = gate();
+    const receives = vi.spyOn(source, 'receive').mockImplementation(async (request) => {
+      await once(request.signal, 'abort');
+      return [];
+    });
+    receives.mockResolvedValueOnce(await trunkline.receiveMessages({ queueName }));
+    vi.spyOn(source, 'changeVisibility').mockRejectedValue(refusal);
+    const deletes = vi.spyOn(source, 'delete').mockRejectedValue(refusal);
+    const { lines } = startWithoutListeners({
+      source,
+      heartbeatIntervalMs: 100,
+      handler: () => finish.opened,
+    });
+    await expect.poll(() => lines.join()).toContain(refusal.message);
+    finish.open();
+    await expect.poll(() => deletes.mock.calls.length).toBeGreaterThan(1);
+    deletes.mockRestore();
+    expect(lines.join()).not.toContain('has recovered');
+  });
+
   it.for([
     { count: 2, type: {} },
     { count: 2, type: { FifoQueue: true } },

@@ -30,6 +30,14 @@ export function testAsDatabase<Transaction>({ connection, insert, close }: Orm<T
   const queueName = 'orders';
   after(() => close().finally(database.stop));
 
+  test('replaces a session that is read-only', async () => {
+    await connection.query(`select set_config('default_transaction_read_only', 'on', false)`, []);
+    const send = () => trunkline.sendMessage({ queueName, messageBody: 'Ada' });
+    await assert.rejects(send, /read-only/);
+    await new DatabaseSource(trunkline, queueName).ping();
+    await send();
+  });
+
   test('keeps a body that looks like SQL, and its attributes', async () => {
     const messageBody = `$1 $2 ? null 'it''s' \\ é`;
     await trunkline.sendMessage({ queueName, messageBody, messageAttributes: { kind: '$1' } });

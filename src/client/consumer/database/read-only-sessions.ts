@@ -15,8 +15,8 @@ const sweepIntervalMs = 1_000;
 const sweepTimeoutMs = 2_000;
 const holdTimeoutMs = 250;
 const assumedPoolSize = 10;
-/** Longer than the pause between two receives that fail. */
-const recentMs = 10_000;
+/** A sweep misses the sessions that are in use, so a handler can still get one some time later. */
+const recentMs = 30_000;
 
 const pingStatement = `select 'true' as result where current_setting('transaction_read_only') = 'off'`;
 
@@ -49,7 +49,7 @@ export async function requireWritable(executor: Executor): Promise<void> {
  */
 export class ReadOnlySessions {
   readonly #database: DatabaseLike;
-  #refusedAtMs = Number.NEGATIVE_INFINITY;
+  #seenAtMs = Number.NEGATIVE_INFINITY;
   #sweptAtMs = Number.NEGATIVE_INFINITY;
   #sweeping: Promise<boolean> | undefined;
 
@@ -57,9 +57,9 @@ export class ReadOnlySessions {
     this.#database = database;
   }
 
-  /** Whether a statement of the pool's consumers has met a read-only session in the last seconds. */
+  /** Whether the pool's consumers have lately met a read-only session themselves. */
   get areRecent(): boolean {
-    return performance.now() - this.#refusedAtMs < recentMs;
+    return performance.now() - this.#seenAtMs < recentMs;
   }
 
   /** Runs a statement of the consumer. If its session is read-only and the pool has a writable one, runs it again. */
@@ -70,7 +70,7 @@ export class ReadOnlySessions {
       if (!isReadOnlyError(error)) {
         throw error;
       }
-      this.#refusedAtMs = performance.now();
+      this.#seenAtMs = performance.now();
       if (signal?.aborted || !(await this.sweep(signal)) || signal?.aborted) {
         throw error;
       }
@@ -118,6 +118,7 @@ export class ReadOnlySessions {
       const loan = lend(async (session) => {
         state = onlyResult(await call<SessionState>(session, describeStatement, []));
         if (!state.isWritable) {
+          this.#seenAtMs = performance.now();
           return 'close';
         }
         resolve(state);
