@@ -19,7 +19,9 @@ export async function addShop(server: CompiledServer): Promise<Release> {
     recursive: true,
     filter: (path) => !/shop.(package\.json|node_modules)$/.test(path),
   });
-  await cp(join(import.meta.dirname, 'customers.mjs'), join(shop, 'customers.mjs'));
+  for (const program of ['customers.mjs', 'thumbnails.mjs']) {
+    await cp(join(import.meta.dirname, program), join(shop, program));
+  }
   // With three attempts, three deploys would dead-letter a message if each used one.
   const queuesFile = join(shop, 'queues.yaml');
   const queues = await readFile(queuesFile, 'utf8');

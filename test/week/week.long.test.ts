@@ -30,6 +30,7 @@ const patience = { timeout: 120_000, interval: 200 };
 const gracePeriodMs = 30_000;
 /** Longer than a few quick retries last. */
 const outageMs = 5_000;
+const readOnlyMs = 20_000;
 
 const undeliverable: Mail = { to: 'nobody@gone.example.com', text: 'This mail always fails.' };
 const catalog: Mail = { to: 'printer@slow.example.com', text: 'This mail takes days.' };
@@ -132,6 +133,57 @@ it.runIf(hasHistory)('survives an ordinary week', { timeout: 900_000 }, async ({
     expect((await fetch(`${server.url}/health`)).status).toBe(200);
     expect(warehouse.failures).toEqual([]);
 
+    // A worker on Knex makes thumbnails, and one picture kills it every time.
+    await column(`select trunkline.create_queue('failed-pictures')`);
+    const { QueueUrl: picturesUrl } = await server.sqs.createQueue({
+      QueueName: 'pictures',
+      Attributes: {
+        RedrivePolicy: JSON.stringify({
+          deadLetterTargetArn: `${deadLetterTargetArn}-pictures`,
+          maxReceiveCount: 3,
+        }),
+      },
+    });
+    const upload = (MessageBody: string) =>
+      server.sqs.sendMessage({ QueueUrl: picturesUrl, MessageBody });
+    const thumbnails = () => column('select name from thumbnails order by name');
+    function startThumbnails(): Program {
+      const options = { cwd: current.shop, environment: { DATABASE_URL_FILE } };
+      const program = startProgram(process.execPath, ['thumbnails.mjs'], options);
+      processes.push({ name: 'thumbnails', output: program.output });
+      return program;
+    }
+    await upload('a');
+    const { MessageId: hugeId } = await upload('huge');
+    await upload('b');
+    await upload('c');
+    for (let crashes = 0; crashes < 3; crashes += 1) {
+      const { child } = startThumbnails();
+      await expect.poll(() => child.signalCode, patience).toBe('SIGKILL');
+    }
+    const thumbnailWorker = startThumbnails();
+    const pictures = `select queue_name, body from trunkline.queue_messages where queue_name like '%pictures'`;
+    await expect.poll(() => column(pictures), patience).toEqual(['failed-pictures', 'huge']);
+    expect(await thumbnails()).toEqual(['a', 'b', 'c']);
+    await expect.poll(thumbnailWorker.output).toMatch(new RegExp(`dead-lettered.*${hugeId}`));
+    await column(`select trunkline.purge_queue('failed-pictures')`);
+
+    // The disk is full, so the provider makes the database read-only. The sessions from that time stay open.
+    await query(postgres.url, 'alter database shop set default_transaction_read_only = on');
+    await query(
+      postgres.url,
+      `select pg_terminate_backend(pid) from pg_stat_activity where usename = 'shop'`,
+    );
+    await sleep(readOnlyMs);
+    await expect.poll(thumbnailWorker.output, patience).toContain('failed for the queue pictures');
+    expect(thumbnailWorker.output()).not.toContain('has recovered');
+    await query(postgres.url, 'alter database shop reset default_transaction_read_only');
+    await column(`select trunkline.send_message('pictures', 'd')`);
+    await expect.poll(thumbnails, patience).toEqual(['a', 'b', 'c', 'd']);
+    await workGoesOn();
+    await terminate(thumbnailWorker);
+    const earlierLines = new Set(readLog());
+
     // One mail always fails, and another outlasts every deploy.
     mails.hold(isCatalog);
     const { QueueUrl } = await server.sqs.getQueueUrl({ QueueName: 'mail' });
@@ -190,15 +242,18 @@ it.runIf(hasHistory)('survives an ordinary week', { timeout: 900_000 }, async ({
 
     const log = readLog();
     const linesWith = (pattern: RegExp) => log.filter((line) => pattern.test(line));
-    expect(linesWith(/^server: .*cannot be reached.*get 503/)).toHaveLength(1);
-    expect(linesWith(/^server: .*reachable again after \d+ s\. \d+ requests got 503/)).toHaveLength(
-      1,
-    );
+    // The server may also have reported the sessions that the provider ended.
+    const laterLinesWith = (pattern: RegExp) =>
+      linesWith(pattern).filter((line) => !earlierLines.has(line));
+    expect(laterLinesWith(/^server: .*cannot be reached.*get 503/)).toHaveLength(1);
+    expect(
+      laterLinesWith(/^server: .*reachable again after \d+ s\. \d+ requests got 503/),
+    ).toHaveLength(1);
     expect(linesWith(/^server: .*use the new login/)).toHaveLength(1);
     expect(linesWith(/^shop.* dead-lettered.*responded with 500/)).toHaveLength(1);
     expect(linesWith(/^shop.* interrupted by a stop/)).toHaveLength(3);
     expect(linesWith(/-secret/)).toEqual([]);
-    expect(log.length).toBeLessThan(40);
+    expect(log.length).toBeLessThan(70);
   } finally {
     await annotate(`The log of the week:\n${readLog().join('\n')}`);
   }
