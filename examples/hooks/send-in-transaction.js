@@ -17,9 +17,10 @@ export function sendInTransaction(sqs, getClient) {
     if (!action) {
       throw new Error('A send in a transaction needs the JSON protocol. Upgrade the AWS SDK.');
     }
+    const input = args.request.body;
     const { rows } = await client.query('select * from trunkline.sqs_request($1, $2)', [
       action,
-      Buffer.from(args.request.body).toString(),
+      typeof input === 'string' ? input : new TextDecoder().decode(input),
     ]);
     const [{ status, query_error: error, body }] = rows;
     const headers = { 'x-amzn-query-error': error };

@@ -52,4 +52,6 @@ export async function expectTransactionalSends(
     ].sort(),
   );
   expect(output()).toMatch(/no such queue.*read-only transaction.*needs the JSON protocol/s);
+  // The JavaScript SDK logs a hook's use of anything that it is going to remove.
+  expect(output()).not.toMatch(/@aws-sdk\S+ - WARN/);
 }
