@@ -32,6 +32,7 @@ interface Kysely {
 }
 
 const loanTimeoutMs = 10_000;
+const closeReason = 'Trunkline has closed a session that cannot write.';
 
 const terminateIfReadOnly = `
 select pg_terminate_backend(pg_backend_pid())::text where current_setting('transaction_read_only') = 'on'`;
@@ -108,8 +109,9 @@ async function lendFromPg(pool: Pool, use: Use): Promise<void> {
 async function lendFromKnex(knex: KnexClient, use: Use): Promise<void> {
   const client = await knex.acquireConnection();
   if (!(await useInTransaction(client, use))) {
-    // Knex drops a connection that has ended.
     await client.end();
+    // Knex drops a connection that has ended, and logs this as the reason.
+    Reflect.set(client, '__knex__disposed', closeReason);
   }
   await knex.releaseConnection(client);
 }
@@ -128,7 +130,7 @@ function lendFromKysely(kysely: Kysely, use: Use): Promise<void> {
   const disconnect = Object.assign(Object('rollback'), {
     submit(connection: EventEmitter): void {
       try {
-        connection.emit('error', new Error('Trunkline has closed a session that cannot write.'));
+        connection.emit('error', new Error(closeReason));
       } catch {
         // The client has no 'error' listener.
       }
