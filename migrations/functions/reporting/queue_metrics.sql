@@ -75,7 +75,7 @@ begin
     outcomes.discarded,
     timeouts.total,
     case
-      when figures.added > figures.removed then v_now - (trunkline._find_oldest_message(chosen.queue, v_now)).arrived_at
+      when figures.added > figures.removed then v_now - (trunkline._find_oldest_due(chosen.queue, v_now)).due_at
     end
   from chosen
   cross join lateral trunkline._timeout_totals((chosen.queue).id, chosen.progress, null) as timeouts
