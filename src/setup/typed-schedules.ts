@@ -1,16 +1,16 @@
 import { TrunklineError } from '../client/error.ts';
 import { isDefinition, withNames } from '../client/typed/outgoing.ts';
 import { errorAt } from '../config/input/input-error.ts';
-import type { Declarations } from './declarations.ts';
+import type { DeclarationsInput } from './declarations.ts';
 
 /**
  * Returns the declarations as a file would have them: a schedule whose target is a definition gets its name, and the
  * JSON that a send would store. Anything malformed is left for the file's parser to report.
  */
 export async function withPlainSchedules(
-  declarations: Declarations | string | URL,
+  declarations: DeclarationsInput | string | URL,
 ): Promise<object | string> {
-  const { schedules }: Declarations = Object(declarations);
+  const { schedules }: DeclarationsInput = Object(declarations);
   const replaced: [string, object][] = [];
   for (const [name, schedule] of Object.entries(schedules ?? {})) {
     const target = schedule?.queueName ?? schedule?.topicName;

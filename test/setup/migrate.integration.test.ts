@@ -2,7 +2,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, expectTypeOf, it, onTestFinished } from 'vitest';
 import { z } from 'zod';
 import { defineQueue, defineTopic, Trunkline } from '../../src/client/index.ts';
 import { applyQueues, type Declarations, migrate } from '../../src/setup/migrate.ts';
@@ -14,14 +14,16 @@ const trunkline = new Trunkline(pool);
 describe('migrate', () => {
   it('stores the given limits, and keeps them when called without any', async () => {
     const queueName = 'reminders';
-    const send = () => trunkline.sendMessage({ queueName, messageBody: 'a', delaySeconds: 86_400 });
+    // Without a raised limit, a queue with the default retention accepts three days.
+    const delaySeconds = 300_000;
+    const send = () => trunkline.sendMessage({ queueName, messageBody: 'a', delaySeconds });
     await trunkline.createQueue({ queueName });
     await expect(send()).rejects.toThrow('DelaySeconds');
 
     const logged: string[] = [];
-    await migrate(url, { limits: { delaySeconds: 86_400 }, log: (line) => logged.push(line) });
+    await migrate(url, { limits: { delaySeconds }, log: (line) => logged.push(line) });
     await migrate(url, (line) => logged.push(line));
-    expect(logged).toEqual(['Changed the stored setting delay_limit_seconds from 900 to 86400.']);
+    expect(logged).toEqual(['Changed the stored setting delay_limit_seconds from 900 to 300000.']);
     await send();
   });
 
@@ -68,7 +70,7 @@ describe('applyQueues', () => {
   it("takes a definition as a schedule's target, and validates the body with it", async () => {
     const queueName = defineQueue('typed', { schema: z.object({ since: z.coerce.date() }) });
     const topicName = defineTopic('typed', { schema: z.string() });
-    const declare = (since: unknown): Declarations => ({
+    const declare = (since: unknown) => ({
       queues: { typed: {} },
       topics: { typed: {} },
       schedules: {
@@ -85,6 +87,11 @@ describe('applyQueues', () => {
       { queueName: 'typed', messageBody: '{"since":"1970-01-01T00:00:00.000Z"}' },
       { topicName: 'typed', messageBody: '"now"' },
     ]);
+  });
+
+  it('keeps the names in the type Declarations as strings', () => {
+    type Schedule = NonNullable<Declarations['schedules']>[string];
+    expectTypeOf<Schedule['queueName' | 'topicName']>().toEqualTypeOf<string | undefined>();
   });
 
   it('reads a file by path or URL', async () => {
