@@ -37,11 +37,30 @@ export async function createScratchDatabase(serverUrl: string): Promise<ScratchD
   return {
     connectionString,
     async stop() {
-      await client
-        .query(`drop database if exists ${name} with (force)`)
-        .finally(() => client.end());
+      try {
+        await waitForSessions(client, name);
+        await client.query(`drop database if exists ${name} with (force)`);
+      } finally {
+        await client.end();
+      }
     },
   };
+}
+
+/**
+ * Gives the database's sessions about a second to end. `pool.end()` resolves before they have, and terminating one then
+ * makes the application's pool emit an error. PostgreSQL does the sleeping, because a test may have faked the timers.
+ */
+async function waitForSessions(client: Client, name: string): Promise<void> {
+  for (let round = 0; round < 50; round++) {
+    const { rowCount } = await client.query(
+      'select pg_sleep(0.02) where exists (select from pg_stat_activity where datname = $1 and usename is not null)',
+      [name],
+    );
+    if (rowCount === 0) {
+      return;
+    }
+  }
 }
 
 function withDatabaseName(serverUrl: string, name: string): string {

@@ -1,11 +1,12 @@
 import { Kysely, PostgresDialect, sql } from 'kysely';
-import { Pool } from 'pg';
+import { Client, Pool } from 'pg';
 import { number, object } from 'valibot';
 import { afterAll, beforeAll, beforeEach, describe, expect, inject, it } from 'vitest';
 import { DatabaseSource, DeadLetterError, Trunkline } from '../../src/client/index.ts';
 import { defineQueue } from '../../src/client/typed/definitions.ts';
 import { applyQueues } from '../../src/setup/migrate.ts';
 import { type Outcome, startTestDatabase, type TestDatabase } from '../../src/testing/index.ts';
+import { createScratchDatabase } from '../../src/testing/scratch-database.ts';
 import { createQueue, receive, send as sendOverHttp } from '../support/plain-requests.ts';
 
 const RedrivePolicy = { deadLetterTargetArn: 'failed', maxReceiveCount: 2 };
@@ -93,6 +94,14 @@ describe('jobs', () => {
       'not on the test database',
     );
   });
+});
+
+it("does not terminate the application's connections while they are closing", async () => {
+  const scratch = await createScratchDatabase(inject('administrationUrl'));
+  const client = new Client(scratch.connectionString).on('error', () => {});
+  await client.connect();
+  const closing = client.query('select pg_sleep(0.1)').finally(() => client.end());
+  await Promise.all([scratch.stop(), expect(closing).resolves.toBeDefined()]);
 });
 
 describe('reset', () => {
