@@ -126,6 +126,7 @@ it.for<[string, () => unknown]>([
   ['needs either', () => define({ transactionalHandler: handler })],
   ['whole number of attempts', () => define({ attempts: 0 })],
   ['exponentialBackoff', () => define({ backoff: { type: 'fixed' } })],
+  ['as its deadLetterQueueName', () => define({ deadLetterQueueName: define({}, 'b') })],
   ['no option runAt', () => define({}).send(1, { runAt: 1 } as never)],
   ['Expected a transaction', () => define({}).send(1, new Date() as never)],
   ['Expected a transaction', () => define({}).send(1, null as never)],

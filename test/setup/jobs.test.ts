@@ -56,7 +56,8 @@ it.for([0, 2, 90])("keeps an operator's changes, with an archive of %i days", as
     queueName,
     attributes: { MessageRetentionPeriod: 30 * day },
   });
-  await deploy(queueName, { ...options, attempts: 3, cron: '0 4 * * *' });
+  const { notices } = await deploy(queueName, { ...options, attempts: 3, cron: '0 4 * * *' });
+  expect(notices).toContainEqual(expect.stringMatching(/outside the definition.*setQueueLimits/));
   expect(await settingsOf(queueName)).toEqual({
     days: 30,
     archive: archive || null,

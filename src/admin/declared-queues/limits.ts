@@ -39,6 +39,7 @@ export function readLimits(node: YamlNode | undefined, path: string): Partial<Qu
 interface LimitedQueue {
   name: string;
   limits?: Partial<QueueLimits>;
+  isJob?: boolean;
   retentionsToRecord?: object;
 }
 
@@ -64,11 +65,13 @@ export interface LimitPlan {
  */
 export async function planLimits(
   executor: Executor,
-  { name: queueName, limits = {}, retentionsToRecord }: LimitedQueue,
+  { name: queueName, limits = {}, isJob, retentionsToRecord }: LimitedQueue,
   { accountId, overridesLimits }: { accountId: string; overridesLimits: boolean },
 ): Promise<LimitPlan> {
   const needsRecord = retentionsToRecord !== undefined;
   const plan: LimitPlan = { limits: {}, changes: [], needsRecord, notices: [] };
+  const source = isJob ? 'definition' : 'file';
+  const remedy = isJob ? 'Call setQueueLimits' : 'Run `trunkline apply`';
   let stored: StoredLimits | undefined;
   for (const name of names) {
     const wanted = limits[name];
@@ -85,19 +88,19 @@ export async function planLimits(
     // A limit of unknown origin may be an operator's, so the file can tighten it but not loosen it.
     const isFileChanged =
       declared === 'unknown' ? (wanted ?? Infinity) < (present ?? Infinity) : declared !== wanted;
-    const situation = `${queueName}: ${name} was ${present === null ? 'removed' : `set to ${present}`} outside the file`;
+    const situation = `${queueName}: ${name} was ${present === null ? 'removed' : `set to ${present}`} outside the ${source}`;
     if (!isFileChanged && !overridesLimits) {
       plan.notices.push(
         declared === 'unknown'
-          ? `${queueName}: ${name} stays at ${present}, because it may have been set outside the file. Run \`trunkline apply\` to use the file's value, ${wanted}.`
-          : `${situation}, and stays that way. Run \`trunkline apply\` to restore the file's value, ${wanted}.`,
+          ? `${queueName}: ${name} stays at ${present}, because it may have been set outside the ${source}. ${remedy} to use the ${source}'s value, ${wanted}.`
+          : `${situation}, and stays that way. ${remedy} to restore the ${source}'s value, ${wanted}.`,
       );
       continue;
     }
     plan.limits[name] = wanted;
     plan.changes.push({ name, before: present?.toString(), after: `${wanted}` });
     if (declared === 'unknown' ? !isFileChanged : present !== (declared ?? null)) {
-      plan.notices.push(`${situation}. The file's value, ${wanted}, overrides that.`);
+      plan.notices.push(`${situation}. The ${source}'s value, ${wanted}, overrides that.`);
     }
   }
   return plan;
