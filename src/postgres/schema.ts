@@ -688,6 +688,7 @@ export interface TrunklineQueueStatistics {
   first_message_id: Int8 | null;
   in_flight: Int8;
   is_merged: boolean | null;
+  oldest_ids: ArrayType<Int8> | null;
   outcome_totals: string | null;
   outcomes: string | null;
   queue_id: Int8;

@@ -175,7 +175,8 @@ begin
           when v_are_all then 0
           when (candidate.sample).queue_id = (candidate.queue).id then (candidate.sample).first_message_id
         end)
-      )
+      ),
+      oldest.ids
     )::trunkline.queue_statistics
     from trunkline._queues_to_sample(p_horizon, p_delta_id, p_queue_id, p_now) as candidate
     left join carried on carried.queue_id = (candidate.queue).id
@@ -197,6 +198,12 @@ begin
         )
       ) as visible_from
     ) as mark
+    cross join lateral trunkline._sample_oldest_ids(
+      (candidate.queue).id,
+      (candidate.sample).oldest_ids,
+      case when counted.hidden > counted.in_flight then counted.in_flight else 0 end,
+      p_now
+    ) as oldest (ids)
     where (
         (candidate.sample).queue_id,
         (candidate.sample).visible,
@@ -211,13 +218,14 @@ begin
       or counted.retrying <> coalesce((candidate.sample).retrying, 0)
       or (own.outcomes).failed + timeouts.unsampled > 0
       or carried.queue_id is not null
+      or oldest.ids is distinct from (candidate.sample).oldest_ids
       -- _queue_counts needs a new sample.
       or counted.hidden > trunkline._max_counted_hidden()
       or mark.visible_from < (candidate.sample).visible_from
     union all
     select row(
       carried.account_id, carried.queue_name, p_now, 0, 0, 0, 0, 0, 0, '-infinity', null, 0, carried.outcomes, null, null,
-      0, null, null
+      0, null, null, null
     )::trunkline.queue_statistics
     from carried
     where carried.queue_id is null

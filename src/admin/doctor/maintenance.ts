@@ -64,7 +64,7 @@ export async function checkMaintenance(
   });
 }
 
-function assess(status: Status, overdueLevel: Finding['level'] = 'notice'): Omit<Finding, 'about'> {
+function assess(status: Status, overdueLevel?: Finding['level']): Omit<Finding, 'about'> {
   const { ageSeconds, runBy, isOverdue, recentError, deltas, hasMessages } = status;
   const lastRun =
     ageSeconds === null
@@ -79,11 +79,11 @@ function assess(status: Status, overdueLevel: Finding['level'] = 'notice'): Omit
   if (!isOverdue) {
     return { level: 'ok', text: lastRun };
   }
-  if (deltas === 0 && !hasMessages) {
+  if (deltas === 0 && !hasMessages && overdueLevel === undefined) {
     return { level: 'ok', text: `${lastRun} There are no messages to maintain.` };
   }
   return {
-    level: deltas >= manyDeltas ? 'problem' : overdueLevel,
-    text: `${lastRun} Without it, expired messages are never removed and calls slow down. Run a server or a database Consumer, or schedule this every minute: call trunkline.run_maintenance();`,
+    level: deltas >= manyDeltas ? 'problem' : (overdueLevel ?? 'notice'),
+    text: `${lastRun} Without it, schedules send nothing, expired messages are never removed and calls slow down. Run a server or a database Consumer, or schedule this every minute: call trunkline.run_maintenance();`,
   };
 }

@@ -57,3 +57,21 @@ it('counts the reminders in the index', async () => {
   const count = 'select trunkline._count_hidden_messages(id, now()) from trunkline.queues';
   expect(await pagesOfStatement(count)).toBeLessThan(reminders / 100);
 });
+
+it('finds late messages whose retry comes after thousands of reminders', async () => {
+  await pool.query(`select trunkline.tag_queue('jobs', '{"trunkline:finish-within": "5m"}');
+    select trunkline.send_message_batch('jobs', array_fill('soon'::text, '{3000}'), array_fill(1800::bigint, '{3000}'));
+    select trunkline.fail_message('jobs', receipt_handle, 'down', retry_in_seconds => 3600)
+    from trunkline.receive_message('jobs', 2);
+    select trunkline.delete_message('jobs', receipt_handle) from trunkline.receive_message('jobs', 18);
+    update trunkline.messages set sent_at = sent_at - interval '10 minutes' where body = 'due'`);
+  await pool.query(`select trunkline._sample_statistics(p_now => now() + interval '1 minute')`);
+  const late = `select * from trunkline.queue_problems where problem = 'behind'`;
+  expect(await pagesOfStatement(late)).toBeLessThan(3_000);
+  for (let left = 2; left > 0; left -= 1) {
+    expect((await pool.query(late)).rows).toMatchObject([{ severity: 'problem' }]);
+    await pool.query(`select trunkline.cancel_messages('jobs', array[oldest.message_id::text])
+      from trunkline.queues, trunkline._find_oldest_due(queues, now()) as oldest`);
+  }
+  expect((await pool.query(late)).rows).toEqual([]);
+});
