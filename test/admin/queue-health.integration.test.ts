@@ -63,7 +63,8 @@ beforeAll(async () => {
   // Like an SQS consumer that crashes, this one reports nothing and lets each delivery time out.
   await send(pool, 'crashing.fifo', 'body', { message_group_id: 'tenant-7' });
   await pool.query(`
-    update trunkline.messages set sent_at = now() - interval '19 minutes' where group_id = 'tenant-7'`);
+    update trunkline.messages set sent_at = now() - interval '19 minutes', visible_at = now() - interval '19 minutes'
+    where group_id = 'tenant-7'`);
   for (let delivery = 0; delivery < 5; delivery += 1) {
     await receive(pool, 'crashing.fifo', { visibility_timeout: 0 });
   }
@@ -110,6 +111,7 @@ it('names them in the findings of doctor', async () => {
 
 it('reports them as metrics, and reads problems and timings once for several scrapes', async () => {
   await foldAllCountDeltas(pool);
+  await pool.query(`select trunkline.tag_queue('healthy', '{"trunkline:finish-within": "off"}')`);
   const statements = new StatementRunner(pool);
   const collectHealth = healthMetrics(statements, 10);
   const metrics = [
@@ -124,6 +126,10 @@ it('reports them as metrics, and reads problems and timings once for several scr
     { labels: { problem: 'failing', severity: 'problem' }, value: 1 },
     { labels: { problem: 'stuck_group' }, value: 1 },
   ]);
+  expect(valuesOf('finish_within_info', 'healthy')).toMatchObject([
+    { labels: { finish_within: 'off' }, value: 1 },
+  ]);
+  expect(valuesOf('finish_within_info', 'broken')).toEqual([]);
   expect(valuesOf('problem', 'healthy')).toEqual([]);
   expect(valuesOf('messages_timed_out_total', 'crashing.fifo')).toMatchObject([{ value: 4 }]);
   expect(valuesOf('oldest_message_age_seconds', 'crashing.fifo')?.[0]?.value).toBeGreaterThan(

@@ -197,6 +197,55 @@ it.runIf(hasPromtool)('names the cause in TrunklineMessagesWait, if it is known'
   });
 });
 
+it.runIf(hasPromtool)('keeps TrunklineQueueHasProblem firing when the cause changes', async () => {
+  const input_series = Object.entries({
+    'queue="orders",problem="unattended",severity="problem"': '1x4 stale',
+    'queue="orders",problem="behind",severity="problem"': '_x5 1x5',
+    'queue="orders",problem="dead_letters",severity="notice"': '1x10',
+    'queue="nightly",problem="unattended",severity="notice"': '1x10',
+  }).map(([labels, values]) => ({
+    series: `trunkline_queue_problem{account="1",${labels}}`,
+    values,
+  }));
+  const alert_rule_test = Object.entries({ '2m': 'unattended', '5m': 'behind' }).map(
+    ([eval_time, cause]) => ({
+      alertname: 'TrunklineQueueHasProblem',
+      eval_time,
+      exp_alerts: [
+        {
+          exp_labels: { account: '1', queue: 'orders', severity: 'warning' },
+          exp_annotations: { summary: `orders needs attention. Cause: ${cause}.` },
+        },
+      ],
+    }),
+  );
+  await expectToPass(['test', 'rules'], {
+    rule_files: [join(deploy, 'prometheus/alerts.yml')],
+    tests: [{ interval: '1m', input_series, alert_rule_test }],
+  });
+});
+
+it.runIf(hasPromtool).each([
+  ['TrunklineMessagesWait', { oldest_visible_age_seconds: '1200x30' }],
+  ['TrunklineQueueIsPaused', { paused_timestamp_seconds: '-3600x30' }],
+  [
+    'TrunklineMessagesKeepFailing',
+    { messages_failed_total: '0+60x30', messages_deleted_total: '0x30' },
+  ],
+  ['TrunklineMessagesKeepFailing', { problem: '1x30', messages: '5000x30' }],
+])('fires %s only for the queue without a deadline, given %o', async (name, metrics) => {
+  const series: Record<string, string> = {
+    'trunkline_queue_finish_within_info{queue="tagged",finish_within="24h"}': '1x30',
+  };
+  for (const queue of ['tagged', 'untagged']) {
+    for (const [metric, values] of Object.entries(metrics)) {
+      series[`trunkline_queue_${metric}{queue="${queue}",problem="failing",state="visible"}`] =
+        values;
+    }
+  }
+  await expectAlerts(name, series, 1);
+});
+
 describe.runIf(hasPromtool)('The Grafana dashboard', async () => {
   const dashboard = await readFile(join(deploy, 'grafana/dashboard.json'), 'utf8');
   const panels: { targets?: { expr: string }[] }[] = JSON.parse(dashboard).panels;

@@ -74,6 +74,24 @@ function findDeadLetterQueues(
     .execute();
 }
 
+type TaggedQueue = QueueName & { finish_within: string };
+
+/** Returns which of these queues have a valid tag `trunkline:finish-within`. */
+function findTaggedQueues(
+  statements: StatementRunner,
+  queues: QueueName[],
+): Promise<TaggedQueue[]> {
+  return statements.run<TaggedQueue>(
+    `select account_id, queue_name, tags ->> 'trunkline:finish-within' as finish_within
+    from unnest($1::text[], $2::text[]) as given (account_id, queue_name)
+    cross join lateral (
+      select tags from trunkline.queues where account_id = given.account_id and name = given.queue_name limit 1
+    ) as queue
+    where trunkline._finish_within_seconds(tags) is not null`,
+    [queues.map((queue) => queue.account_id), queues.map((queue) => queue.queue_name)],
+  );
+}
+
 type PausedQueue = QueueName & { paused_at: Date; paused_by: string };
 
 /** Includes queues that have too few messages for the other metrics. */
@@ -141,6 +159,7 @@ export class QueueMetrics {
         rows: Row[];
         deadLetterQueues: QueueName[];
         pausedQueues: PausedQueue[];
+        taggedQueues: TaggedQueue[];
         limitedQueues: LimitedQueue[];
         deadLetters: ReturnType<typeof countsBySource>;
       }
@@ -176,8 +195,13 @@ export class QueueMetrics {
   );
   readonly #oldestMessageAge = this.#gauge(
     'trunkline_queue_oldest_message_age_seconds',
-    'The age of the oldest message that is not delayed, whether it is visible or in flight; 0 when there is none.',
+    'The time since the oldest message became due, whether it is visible or in flight; 0 when there is none.',
     queueLabels,
+  );
+  readonly #finishWithinInfo = this.#gauge(
+    'trunkline_queue_finish_within_info',
+    'Has the value 1 for a queue with the tag trunkline:finish-within.',
+    [...queueLabels, 'finish_within'],
   );
   readonly #deadLetterInfo = this.#gauge(
     'trunkline_queue_dead_letter_info',
@@ -268,11 +292,14 @@ export class QueueMetrics {
         accountId: row.account_id,
         name: row.queue_name,
       }));
+      const pausedQueues = await findPausedQueues(statements, maxQueues);
+      const reported = [...rows.filter((row) => row.account_id !== null), ...pausedQueues];
       return {
         rows,
         deadLetterQueues,
         deadLetters: countsBySource(await countDeadLetters(statements, addresses), maxQueues),
-        pausedQueues: await findPausedQueues(statements, maxQueues),
+        pausedQueues,
+        taggedQueues: await findTaggedQueues(statements, reported),
         limitedQueues: await findLimitedQueues(statements, maxQueues),
       };
     });
@@ -303,8 +330,15 @@ export class QueueMetrics {
       const { account_id: account, queue_name: queue, paused_at, paused_by } = paused;
       this.#pausedAt.set({ account, queue, paused_by }, paused_at.getTime() / 1_000);
     }
+    this.#setTags(found?.taggedQueues ?? []);
     this.#setLimits(found?.limitedQueues ?? []);
     return await this.#registry.getMetricsAsJSON();
+  }
+
+  #setTags(queues: readonly TaggedQueue[]): void {
+    for (const { account_id: account, queue_name: queue, finish_within } of queues) {
+      this.#finishWithinInfo.set({ account, queue, finish_within }, 1);
+    }
   }
 
   #setLimits(queues: readonly LimitedQueue[]): void {
