@@ -37,3 +37,15 @@ export async function requireValidTags(
     );
   }
 }
+
+const knownTags = ['trunkline:database', 'trunkline:finish-within'];
+
+/** The database accepts any key, so a misspelled one would silently have no effect. */
+export function unknownTagWarnings({ name, place, tags, tagPlaces }: Declaration): string[] {
+  return Object.keys(tags)
+    .filter((key) => /^trunkline:/i.test(key) && !knownTags.includes(key))
+    .map(
+      (key) =>
+        `Warning: ${tagPlaces?.[key] ?? place}: ${name}: The tag "${key}" has no effect. Trunkline reads only ${knownTags.join(' and ')}.`,
+    );
+}

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { Trunkline } from '../../../src/client/index.ts';
+import { applyQueues } from '../../../src/setup/migrate.ts';
 import { useDatabase } from '../../support/database.ts';
 import { applyText } from './apply-text.ts';
 
@@ -22,4 +23,14 @@ it('reads a null tag as an empty one', async () => {
       quoted: 'null',
     });
   }
+});
+
+it('refuses an invalid deadline, and warns once of a misspelled tag', async () => {
+  await expect(
+    apply('queues:\n  slow:\n    tags:\n      trunkline:finish-within: soon'),
+  ).rejects.toThrow(/queues\.yaml:\d: slow: .*a duration such as/);
+  const lines: string[] = [];
+  const tags = { team: 'shop', 'trunkline:finish-within': '1h', 'trunkline:finish-in': '1h' };
+  await applyQueues(url, { queues: { slow: { tags } } }, { log: (line) => lines.push(line) });
+  expect(lines).toEqual([expect.stringContaining('"trunkline:finish-in" has no effect')]);
 });
