@@ -6,6 +6,7 @@ import { checkRequest, readRequest } from './mistakes/check-request.ts';
 import { requireBetween } from './number-range.ts';
 import { type QueueAttributes, toAttributesJson } from './queue-attributes.ts';
 import { type SetQueueLimitsRequest, toLimitParameters } from './queue-limits.ts';
+import { type QueueProblem, type QueueProblemRow, toQueueProblem } from './queue-problems.ts';
 import type {
   AddPermissionRequest,
   CreateQueueRequest,
@@ -88,6 +89,21 @@ export abstract class QueueAdministration {
     checkRequest('listQueues', request, transaction);
     const { queueNamePrefix = '' } = request;
     return await this.call(statements.listQueues, [queueNamePrefix], transaction);
+  }
+
+  /** Returns what is wrong with queues: problems before notices, and the oldest first. Needs `trunkline_report`. */
+  async listProblems(
+    request: ListQueuesRequest = {},
+    transaction?: TransactionLike,
+  ): Promise<QueueProblem[]> {
+    checkRequest('listProblems', request, transaction);
+    const { queueNamePrefix = '' } = request;
+    const rows = await this.call<QueueProblemRow>(
+      statements.listProblems,
+      [queueNamePrefix],
+      transaction,
+    );
+    return rows.map(toQueueProblem);
   }
 
   /** Returns all attributes of a queue, message counts included. */

@@ -247,3 +247,119 @@ it('says that maintenance is overdue for the queues that hold messages', async (
   await pool.query('call trunkline.run_maintenance()');
   expect(await rowsOf(queue)).toEqual([]);
 });
+
+describe('The tag trunkline:finish-within', () => {
+  const allow = (queueName: string, value: string) =>
+    new Trunkline(pool).tagQueue({ queueName, tags: { 'trunkline:finish-within': value } });
+  const verdictOf = async (queue: string) =>
+    (await rowsOf(queue)).map((row) => `${row.problem} ${row.severity}`).join(', ');
+
+  it('takes only a duration or off', async () => {
+    const queue = await createQueue(pool);
+    for (const value of ['', '90', '0s', '-1m', '1.5h', '1h30m', '15 m', '2w', 'OFF', '9999999d']) {
+      await expect(allow(queue, value)).rejects.toThrow('a duration such as 90s');
+    }
+  });
+
+  it('replaces the two minutes after which a cause is a problem', async () => {
+    const queue = await createQueue(pool);
+    await fill(queue, 1);
+    await pass(pool, 70);
+    expect(await verdictOf(queue)).toBe('unattended notice');
+    await pass(pool, 60);
+    expect(await verdictOf(queue)).toBe('unattended problem');
+    for (const value of ['15m', '1h', '999999d', 'off']) {
+      await allow(queue, value);
+      expect(await verdictOf(queue)).toBe('unattended notice');
+    }
+    await allow(queue, '90s');
+    expect(await verdictOf(queue)).toBe('unattended problem');
+    await call(pool, 'pause_queue', { queue_name: queue });
+    expect(await verdictOf(queue)).toBe('paused problem');
+  });
+
+  it('makes a problem of a message that is held or retried, which is otherwise a notice', async () => {
+    const [held, retried] = [await createQueue(pool), await createQueue(pool)];
+    await fill(held, 1);
+    await fill(retried, 1);
+    await receive(pool, held, { visibility_timeout: 3_600 });
+    await handle(retried, 1, { fails: true, retryIn: 3_600 });
+    await pass(pool, 840);
+    expect(await verdictOf(held)).toBe('');
+    await pass(pool, 120);
+    for (const [state, queue] of Object.entries({ held, retried })) {
+      const detail = expect.stringMatching(
+        `due for 16 minutes.* ${state} .*trunkline:finish-within`,
+      );
+      expect(await rowsOf(queue)).toMatchObject([
+        { problem: 'behind', severity: 'notice', detail },
+      ]);
+      await allow(queue, '10m');
+      expect(await rowsOf(queue)).toMatchObject([
+        { problem: 'behind', severity: 'problem', detail },
+      ]);
+      await allow(queue, 'off');
+      expect(await verdictOf(queue)).toBe('');
+    }
+  });
+
+  it('excuses no loss of messages, and is the only deadline of a dead-letter queue', async () => {
+    const dead = await createQueue(pool);
+    const RedrivePolicy = { deadLetterTargetArn: dead, maxReceiveCount: 2 };
+    const queue = await createQueue(pool, { RedrivePolicy, MessageRetentionPeriod: 4_000 });
+    await allow(queue, 'off');
+    await fill(queue, 3);
+    await handle(queue, 3, { fails: true });
+    expect(await verdictOf(queue)).toBe('failing notice');
+    await handle(queue, 3, { fails: true });
+    expect(await verdictOf(queue)).toContain('failing problem');
+    await fill(queue, 1);
+    await pass(pool, 3_700);
+    expect(await verdictOf(queue)).toContain('expiring problem');
+    expect(await verdictOf(dead)).toBe('');
+    await allow(dead, '1h');
+    expect(await verdictOf(dead)).toBe('behind problem');
+  });
+
+  it.each([{}, { FifoQueue: true, ContentBasedDeduplication: true }])(
+    'counts from the end of a delay, also across retries, in a queue with %o',
+    async (attributes) => {
+      const queue = await createQueue(pool, { ...attributes, DelaySeconds: 900 });
+      await allow(queue, '5m');
+      await fill(queue, 1, 'acme');
+      await pass(pool, 908);
+      expect(await verdictOf(queue)).toBe('');
+      await handle(queue, 1, { fails: true });
+      await receive(pool, queue, { visibility_timeout: 3_600 });
+      await pass(pool, 360);
+      expect(await rowsOf(queue)).toMatchObject([{ severity: 'problem', minutes: 6 }]);
+    },
+  );
+
+  it('applies to a message that was sent after a reminder, but was due before it', async () => {
+    const queue = await createQueue(pool, { VisibilityTimeout: 3_600 });
+    await allow(queue, '5m');
+    await send(pool, queue, 'reminder', { delay_seconds: 600 });
+    await fill(queue, 1);
+    await receive(pool, queue);
+    await pass(pool, 601);
+    expect(await rowsOf(queue)).toMatchObject([{ problem: 'behind', minutes: 10 }]);
+  });
+});
+
+it('lists problems before notices in the library, for the role trunkline_report', async () => {
+  const trunkline = new Trunkline(pool);
+  await trunkline.createQueue({ queueName: 'listed-a', tags: { 'trunkline:finish-within': '1d' } });
+  await trunkline.createQueue({ queueName: 'listed-b' });
+  await fill('listed-a', 1);
+  await fill('listed-b', 1);
+  await pass(pool, 180);
+  const problems = await trunkline.transaction(async (transaction, executor) => {
+    await executor.query('set local role trunkline_report', []);
+    return await trunkline.listProblems({ queueNamePrefix: 'listed-' }, transaction);
+  });
+  expect(problems).toMatchObject([
+    { queueName: 'listed-b', problem: 'unattended', severity: 'problem', since: expect.any(Date) },
+    { queueName: 'listed-a', severity: 'notice', detail: expect.stringContaining('3 minutes') },
+  ]);
+});
