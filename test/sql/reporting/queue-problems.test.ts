@@ -336,6 +336,21 @@ describe('The tag trunkline:finish-within', () => {
     },
   );
 
+  it('applies to a keyed message that is replaced while it waits', async () => {
+    const queueName = await createQueue(pool);
+    await allow(queueName, '5m');
+    const request = {
+      queueName,
+      messageKey: 'k',
+      messageBody: 'a',
+      onConflict: 'replace',
+    } as const;
+    await new Trunkline(pool).sendKeyedMessage(request);
+    await pass(pool, 360);
+    await new Trunkline(pool).sendKeyedMessage(request);
+    expect(await verdictOf(queueName)).toBe('unattended problem');
+  });
+
   it('applies to a message that was sent after a reminder, but was due before it', async () => {
     const queue = await createQueue(pool, { VisibilityTimeout: 3_600 });
     await allow(queue, '5m');
