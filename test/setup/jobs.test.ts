@@ -121,3 +121,15 @@ it('stays within a lowered retention limit for as long as it applies', async () 
   await deploy('limited');
   expect(await settingsOf('limited')).toMatchObject({ days: 3_650 });
 });
+
+it('sets the deadline of a job, and keeps it when the option is omitted or invalid', async () => {
+  await deploy('timed', { finishWithin: '15m' });
+  await deploy('timed', { finishWithin: '2h' });
+  expect(await deploy('timed')).toEqual({ changes: [], notices: [] });
+  await expect(deploy('timed', { finishWithin: 90 })).rejects.toThrow(
+    /timed: .*a duration such as/,
+  );
+  expect(await trunkline.listQueueTags({ queueName: 'timed' })).toEqual({
+    'trunkline:finish-within': '2h',
+  });
+});
