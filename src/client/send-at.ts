@@ -1,5 +1,6 @@
 import { types } from 'node:util';
 import { TrunklineError } from './error.ts';
+import { warnOnce } from './mistakes/warn-once.ts';
 import { requireFinite } from './number-range.ts';
 import type { MessageToSend } from './requests.ts';
 
@@ -8,21 +9,20 @@ export function toDelay({
   delaySeconds,
   sendAt,
 }: MessageToSend): number | { at: number } | undefined {
+  if (delaySeconds !== undefined) {
+    // Working programs compute the delay from a record's own sendAt, and spread that record into the request.
+    if (sendAt) {
+      warnOnce('sendAt with delaySeconds', () => 'A send that has delaySeconds ignores sendAt.');
+    }
+    return Math.ceil(requireFinite('delaySeconds', delaySeconds));
+  }
   if (sendAt === undefined || sendAt === null) {
-    return delaySeconds === undefined
-      ? undefined
-      : Math.ceil(requireFinite('delaySeconds', delaySeconds));
+    return undefined;
   }
   if (!types.isDate(sendAt) || Number.isNaN(sendAt.getTime())) {
     throw new TrunklineError(
       'InvalidParameterValue',
       "sendAt must be a valid Date, such as new Date('2030-01-31T09:00Z').",
-    );
-  }
-  if (delaySeconds !== undefined) {
-    throw new TrunklineError(
-      'InvalidParameterValue',
-      'Pass either sendAt or delaySeconds, not both.',
     );
   }
   return { at: sendAt.getTime() / 1000 };

@@ -53,7 +53,6 @@ it('gives each entry of a batch its own time, and takes the past for now', async
 it.each([
   [{ sendAt: new Date(Number.NaN) }, 'valid Date'],
   [{ sendAt: '2030-01-01' as unknown as Date }, 'valid Date'],
-  [{ sendAt: inDays(1), delaySeconds: 0 }, 'not both'],
   [{ sendAt: inDays(-1), queueName: 'orders.fifo' }, 'FIFO'],
   [{ sendAt: inDays(3.1) }, 'MessageRetentionPeriod'],
   [{ sendAt: inDays(1_000_000) }, 'MessageRetentionPeriod'],
@@ -62,4 +61,11 @@ it.each([
     code: 'InvalidParameterValue',
     message: expect.stringContaining(text),
   });
+});
+
+it('keeps using delaySeconds when a request has both', async () => {
+  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  onTestFinished(() => warn.mockRestore());
+  const sent = await trunkline.sendMessage({ ...message, sendAt: inDays(1), delaySeconds: 5 });
+  expect((await stored(sent)).delay).toBe(5);
 });
