@@ -71,6 +71,17 @@ it('cancels a reminder, and throws while it is locked', async () => {
   expect((await trunkline.messageStatus({ queueName: job, messageId: id })).phase).toBe('unknown');
 });
 
+it('cancels a job that was locked for a moment', async () => {
+  const job = trunkline.defineJob('brief', { handler });
+  await trunkline.createQueue({ queueName: job });
+  const id = await job.send({});
+  const session = await openSession(database);
+  await session.query(`begin; select trunkline.receive_message('brief')`);
+  const query = (text: string, values: unknown[]) =>
+    database.pool.query(text, values).finally(() => session.query('commit'));
+  expect(await job.cancel(id, { query })).toBe(true);
+});
+
 it('runs the equal values of a FIFO job, and its cron', async () => {
   const values: unknown[] = [];
   const job = trunkline.defineJob('steps.fifo', {
@@ -130,6 +141,7 @@ it.for<[string, () => unknown]>([
   ['no option runAt', () => define({}).send(1, { runAt: 1 } as never)],
   ['Expected a transaction', () => define({}).send(1, new Date() as never)],
   ['Expected a transaction', () => define({}).send(1, null as never)],
+  ['not both', () => define({}).send(1, { sendAt: new Date(), delaySeconds: 1 })],
   ['Two jobs are named a', () => new Worker([define({}), define({})])],
   ['array or object of jobs', () => new Worker(define({}) as never)],
   ['the job a: concurrency', () => new Worker([define({ concurrency: 0 })])],

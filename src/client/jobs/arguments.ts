@@ -25,6 +25,9 @@ export function readSendArguments(
     throw new TypeError(usage);
   }
   requireKnownOptions("A job's send", options, sendOptions);
+  if (options.sendAt && options.delaySeconds !== undefined) {
+    throw new TypeError('Pass either sendAt or delaySeconds, not both.');
+  }
   return { options, transaction };
 }
 
