@@ -224,8 +224,11 @@ describe('A last attempt after a crash', () => {
       trunkline.changeMessageVisibility({ queueName, receiptHandle, visibilityTimeout: 0 });
   }
 
-  function recordSteps(queueName: string, work: Record<string, () => Promise<unknown>>): string[] {
-    const steps: string[] = [];
+  function recordSteps(
+    queueName: string,
+    work: Record<string, () => Promise<unknown>>,
+    steps: string[] = [],
+  ): string[] {
     startConsumer({
       source: sourceOf(queueName),
       visibilityTimeout: 3_600,
@@ -272,6 +275,46 @@ describe('A last attempt after a crash', () => {
     skipAhead(300_000);
     await expect.poll(() => steps).toContain('end later');
     finish.open();
+  });
+
+  it('runs apart from the handlers of other consumers on its pool', async () => {
+    const [queueName, other] = [await openWithAttempts(2), await openWithAttempts(2)];
+    const bringBack = await crashOn(queueName, 'last');
+    await send(other, ['earlier']);
+    const steps = recordSteps(queueName, {
+      last: () => send(other, ['later']).then(() => sleep(slowMs)),
+    });
+    recordSteps(other, { earlier: () => bringBack().then(() => sleep(slowMs)) }, steps);
+    await untilEmpty(queueName);
+    await untilEmpty(other);
+    expect(steps).toEqual(inTurn('earlier', 'last', 'later'));
+  });
+
+  it('takes turns with one that another consumer finds at the same moment', async () => {
+    const queueNames = [await openWithAttempts(2), await openWithAttempts(2)];
+    for (const queueName of queueNames) {
+      await (await crashOn(queueName, 'last'))();
+    }
+    const steps: string[] = [];
+    for (const queueName of queueNames) {
+      recordSteps(queueName, { last: () => sleep(300) }, steps);
+    }
+    await Promise.all(queueNames.map((queueName) => untilEmpty(queueName)));
+    expect(steps).toEqual(inTurn('last', 'last'));
+  });
+
+  it('can wait for a message of another consumer, which resumes after five minutes', async () => {
+    const [queueName, other] = [await openWithAttempts(2), await openWithAttempts(2)];
+    await (await crashOn(queueName, 'last'))();
+    const handled = gate();
+    const steps = recordSteps(queueName, { last: () => handled.opened });
+    await expect.poll(() => steps).toEqual(['start last']);
+    await send(other, ['awaited']);
+    recordSteps(other, { awaited: async () => handled.open() }, steps);
+    await sleep(300);
+    expect(steps).toEqual(['start last']);
+    skipAhead(300_000);
+    await expect.poll(() => steps).toContain('end last');
   });
 
   it('holds up no consumer once another has taken it', async () => {

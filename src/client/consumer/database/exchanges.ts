@@ -58,7 +58,7 @@ export class Exchanges {
   }
 
   #poll(request: Request, exchange: Exchange, timed: TimedExecutor): Promise<Message[]> {
-    const { mode = 'single', freeSlots, finished, isIsolating, isBusy } = exchange;
+    const { mode = 'single', freeSlots, finished, isBusy } = exchange;
     const mayDelete = !isOverridden(this.#trunkline.deleteMessageBatchOrIgnore);
     // A long poll ends at a message that it may not take, so that the consumer can ask again on other terms.
     const found = request.waitTimeSeconds > 0 ? new AbortController() : undefined;
@@ -77,7 +77,7 @@ export class Exchanges {
         given.visibilityTimeout,
         mode === 'single' && exchange.startsWithOldest ? 'oldest' : mode,
         // An older schema takes null for false.
-        isIsolating || (isBusy ? null : false),
+        exchange.isIsolating || (isBusy ? null : false),
       ]);
       const { messages, report } = readReceive<ExchangeReport & ReceiveReport>(rows, onLimited);
       if (report !== undefined) {
