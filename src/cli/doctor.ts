@@ -24,7 +24,7 @@ export function doctorCommand(parser: Argv<{ json: boolean }>) {
       const examinations = await rejectRepeatedDatabases()
         .then(() => withEachDatabase((database) => examineOne(database.name, database), whyNot))
         .catch((error: unknown) => [whyNot(error)]);
-      const findings = joinFindings(examinations);
+      const findings = joinFindings(examinations).map(({ list, ...finding }) => finding);
       report(json, findings, findings.map(toLine).join('\n'));
       host().exitCode = findings.some(isProblem) ? 1 : 0;
     },

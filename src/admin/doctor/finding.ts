@@ -17,6 +17,17 @@ export interface Finding {
   about: string;
   /** What is so and, unless all is well, what to do. */
   text: string;
+  /** The parts of a text that names several things, which the console lays out and links. */
+  list?: { summary: string; subjects: Subject[]; total: number; advice: string };
+}
+
+/** Something that a finding names. */
+export interface Subject {
+  kind: 'queue' | 'topic' | 'schedule';
+  accountId: string;
+  name: string;
+  detail?: string;
+  since?: string | null;
 }
 
 export type Check = (database: CheckedDatabase) => Promise<Finding[]>;

@@ -3,7 +3,7 @@ import type { Pool } from 'pg';
 import { Gauge, Registry } from 'prom-client';
 import type { StatementRunner } from '../../postgres/statements/statement.ts';
 import { typedDatabase } from '../../postgres/statements/typed-database.ts';
-import type { CheckedDatabase, Finding } from '../doctor/finding.ts';
+import type { CheckedDatabase, Finding, Subject } from '../doctor/finding.ts';
 import type { Metric } from '../metrics/metric.ts';
 import { sharedQuery } from '../metrics/shared-query.ts';
 import { listNames, type Target, type Viewer } from '../viewer.ts';
@@ -76,18 +76,29 @@ export async function checkSchedules({ pool, viewer }: CheckedDatabase): Promise
   const findings: Finding[] = [];
   if (failing > 0) {
     const rows = await readFailing(pool, viewer);
-    const named = rows
+    const shown = rows
       .filter(
         (row) =>
           viewer === undefined || (row.accountId === viewer.accountId && viewer.mayView(row)),
       )
-      .slice(0, maxNamed)
-      .map((row) => `${row.accountId}/${row.name} (${row.lastError})`);
+      .slice(0, maxNamed);
+    const named = shown.map((row) => `${row.accountId}/${row.name} (${row.lastError})`);
+    const subjects = shown.map(
+      ({ accountId, name, lastError }): Subject => ({
+        kind: 'schedule',
+        accountId,
+        name,
+        detail: lastError,
+      }),
+    );
+    const summary = 'These schedules cannot send';
+    const advice = 'They are retried until you fix the cause or delete them.';
     findings.push({
       // A lock ends by itself, and another check reports long transactions.
       level: rows.every((row) => row.isBlocked) ? 'notice' : 'problem',
       about,
-      text: `These schedules cannot send: ${listNames(named, failing)}. They are retried until you fix the cause or delete them.`,
+      text: `${summary}: ${listNames(named, failing)}. ${advice}`,
+      list: { summary, subjects, total: failing, advice },
     });
   }
   if (lagSeconds > overdueSeconds) {

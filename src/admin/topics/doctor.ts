@@ -1,9 +1,10 @@
 import type { QueueAddress } from '../../sqs/queue-address.ts';
-import type { CheckedDatabase, Finding } from '../doctor/finding.ts';
+import type { CheckedDatabase, Finding, Subject } from '../doctor/finding.ts';
 import { listNames, maySee } from '../viewer.ts';
 
 const about = 'subscriptions';
 const maxNamed = 10;
+const refusals = { queue_missing: 'does not exist', access_denied: 'denies access' };
 
 interface SubscriptionHealth {
   label: string;
@@ -90,11 +91,16 @@ function describe(
   summary: string,
   advice: string,
 ): Finding[] {
-  const names = found
-    .filter(({ isShown }) => isShown)
-    .slice(0, maxNamed)
-    .map(({ label, refusal }) => (refusal ? `${label} (${refusal})` : label));
-  return found.length > 0
-    ? [{ level, about, text: `${summary}: ${listNames(names, found.length)}. ${advice}` }]
-    : [];
+  const total = found.length;
+  const shown = found.filter(({ isShown }) => isShown).slice(0, maxNamed);
+  const names = shown.map(({ label, refusal }) => (refusal ? `${label} (${refusal})` : label));
+  const subjects = shown.map(
+    ({ topic, queue, refusal }): Subject => ({
+      kind: 'topic',
+      ...topic,
+      detail: `The queue ${queue.name} ${refusal ? refusals[refusal] : 'is subscribed'}.`,
+    }),
+  );
+  const text = `${summary}: ${listNames(names, total)}. ${advice}`;
+  return total > 0 ? [{ level, about, text, list: { summary, subjects, total, advice } }] : [];
 }

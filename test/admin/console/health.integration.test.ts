@@ -48,7 +48,7 @@ async function findingsFor(key: typeof rootKey): Promise<Finding[]> {
   return (await call('health', { headers })).body.findings;
 }
 
-const textOf = (findings: Finding[]) => findings.map(({ text }) => text).join('\n');
+const textOf = (findings: Finding[]) => JSON.stringify(findings);
 
 it('names only what the key may view, and still reports the rest', async () => {
   const keys = new TestKeys(database);
