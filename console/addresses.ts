@@ -24,6 +24,14 @@ export function queueAddress(
   return withQuery(tab === 'overview' ? path : `${path}/${tab}`, parameters);
 }
 
+export function topicAddress(name: string): string {
+  return withQuery(`${root}topics`, { topic: name });
+}
+
+export function failingSchedulesAddress(prefix?: string): string {
+  return withQuery(`${root}schedules`, { kind: 'failing', prefix });
+}
+
 /** Selects a queue's own messages in its dead-letter queue. */
 export function ownDeadLetters(queue: QueueDetails): { source?: string } {
   return queue.deadLetterQueueDetails?.isShared === false ? {} : { source: queue.name };

@@ -33,6 +33,7 @@ export function formatShare(share: number | null): string {
 }
 
 const units = [
+  { name: 'y', seconds: 365 * 86_400 },
   { name: 'd', seconds: 86_400 },
   { name: 'h', seconds: 3600 },
   { name: 'min', seconds: 60 },

@@ -1,7 +1,16 @@
+import { useContext } from 'preact/hooks';
 import type { Health } from '../../src/admin/console/shapes.ts';
+import { failingSchedulesAddress, queueAddress, topicAddress } from '../addresses.ts';
+import { formatCount, formatDuration, secondsSince } from '../format.ts';
 import { useLive } from '../live.ts';
 import { Failure, Loading } from '../parts/states.tsx';
 import { useTitle } from '../parts/title.ts';
+import { SessionContext } from '../session.ts';
+
+type List = NonNullable<Health['findings'][number]['list']>;
+type Subject = List['subjects'][number];
+
+const addresses = { queue: queueAddress, topic: topicAddress, schedule: failingSchedulesAddress };
 
 const pauseMs = 10_000;
 
@@ -33,13 +42,21 @@ export function HealthPage() {
               <section key={level} class={`health ${level}`}>
                 <h2>{title}</h2>
                 <ul>
-                  {findings.map(({ about, text }) => (
-                    <li key={about + text}>
+                  {groupBy(findings, ({ about }) => about).map(([about, group]) => (
+                    <li key={about}>
                       <span class="mark" aria-hidden="true">
                         {mark}
                       </span>
                       <h3>{about}</h3>
-                      <p>{text}</p>
+                      <div class="texts">
+                        {group.map(({ text, list }) =>
+                          list ? (
+                            <Listing key={list.summary} {...list} />
+                          ) : (
+                            <Prose key={text} text={text} />
+                          ),
+                        )}
+                      </div>
                     </li>
                   ))}
                 </ul>
@@ -49,4 +66,58 @@ export function HealthPage() {
         })}
     </>
   );
+}
+
+/** Subjects with the same detail share a line, so that no sentence is repeated. */
+function Listing({ summary, subjects, total, advice }: List) {
+  const unnamed = total - subjects.length;
+  return (
+    <div class="listing">
+      <h4>{summary}</h4>
+      {groupBy(subjects, ({ detail }) => detail ?? '').map(([detail, group]) => (
+        <p key={detail} class="subjects">
+          {group.map((subject) => (
+            <SubjectLink key={`${subject.accountId}/${subject.name}`} {...subject} />
+          ))}
+          {detail}
+        </p>
+      ))}
+      {unnamed > 0 && (
+        <p>
+          {formatCount(unnamed)}{' '}
+          {subjects.length > 0 ? 'more' : 'that your access key may not view'}.
+        </p>
+      )}
+      <Prose text={advice} />
+    </div>
+  );
+}
+
+/** The console has pages only for the user's own account. */
+function SubjectLink({ kind, accountId, name, since }: Subject) {
+  const isOwn = useContext(SessionContext)?.accountId === accountId;
+  return (
+    <span>
+      {isOwn ? <a href={addresses[kind](name)}>{name}</a> : `${accountId}/${name}`}
+      {since && <small class="muted"> for {formatDuration(secondsSince(since))}</small>}
+    </span>
+  );
+}
+
+/** Findings put commands between backticks. */
+function Prose({ text }: { text: string }) {
+  return (
+    <p class="muted">
+      {text
+        .split(/`([^`]+)`/)
+        .map((part, index) => (index % 2 === 1 ? <code key={index}>{part}</code> : part))}
+    </p>
+  );
+}
+
+function groupBy<Item>(items: readonly Item[], keyOf: (item: Item) => string): [string, Item[]][] {
+  return [...new Set(items.map(keyOf))].map((key) => [
+    key,
+    items.filter((item) => keyOf(item) === key),
+  ]);
 }

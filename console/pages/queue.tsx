@@ -142,7 +142,16 @@ function Figures({ queue }: { queue: QueueDetails }) {
       <Figure label="Delayed" state="delayed" href={linkTo('delayed')}>
         {formatCount(queue.delayed)}
       </Figure>
-      <Figure label="Oldest message">{formatDuration(queue.oldestMessageSeconds)}</Figure>
+      <Figure
+        label="Oldest message"
+        href={
+          mayPeek(queue) && queue.oldestMessageSeconds !== null
+            ? queueAddress(name, 'messages', { open: 'oldest' })
+            : undefined
+        }
+      >
+        {formatDuration(queue.oldestMessageSeconds)}
+      </Figure>
       <Figure label="In per minute">{formatRate(queue.inPerMinute)}</Figure>
       <Figure label="Out per minute">{formatRate(queue.outPerMinute)}</Figure>
       {queue.failureRate !== null && (

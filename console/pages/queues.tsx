@@ -79,6 +79,8 @@ export function QueuesPage() {
         )}
       </div>
       {error && <Failure error={error} />}
+      {/* A schedule can outlive the last queue. */}
+      {isEmpty && <Attention list={data} />}
       {isEmpty ? (
         <Empty title={emptyTitle}>
           <FirstQueue endpoint={data.endpoint} />

@@ -20,7 +20,7 @@ export function useVirtualRows(count: number, rowHeight: number): Rows {
     const update = () => {
       const top = container.current?.getBoundingClientRect().top ?? 0;
       const first = Math.max(0, Math.floor(-top / rowHeight) - spareRows);
-      const end = Math.ceil((innerHeight - top) / rowHeight) + spareRows;
+      const end = Math.max(0, Math.ceil((innerHeight - top) / rowHeight) + spareRows);
       setRange((before) =>
         before.first === first && before.end === end ? before : { first, end },
       );

@@ -53,6 +53,7 @@ export function AttributesForm({ queue }: TabProps) {
   const canChange = useCan(queue)('SetQueueAttributes');
 
   const changed = Object.entries(values).filter(([name, value]) => value !== saved[name]);
+  const retentionSeconds = Number(values['MessageRetentionPeriod']);
   const set = (name: string) => (value: string) =>
     setValues((before) => ({ ...before, [name]: value }));
   const save = () =>
@@ -109,10 +110,10 @@ export function AttributesForm({ queue }: TabProps) {
             />
           )}
         </fieldset>
-        {Number(values['MessageRetentionPeriod']) < Number(saved['MessageRetentionPeriod']) && (
-          <p class="notice problem">
-            A shorter retention deletes all messages that are older, including delayed ones that are
-            not due yet.
+        {retentionSeconds > 0 && retentionSeconds < Number(saved['MessageRetentionPeriod']) && (
+          <p class="notice problem" role="status">
+            Saving deletes all messages that were sent more than {formatDuration(retentionSeconds)}{' '}
+            ago, including delayed ones that are not due yet.
           </p>
         )}
         {error && <Failure error={error} />}

@@ -1,9 +1,7 @@
-import type { Messages, QueueDetails } from '../../../src/admin/console/shapes.ts';
+import type { QueueDetails } from '../../../src/admin/console/shapes.ts';
 import type { ProblemName } from '../../../src/admin/problem-names.ts';
 import { ownDeadLetters, queueAddress } from '../../addresses.ts';
-import { withQuery } from '../../api.ts';
 import { formatTime, plural } from '../../format.ts';
-import { useLive } from '../../live.ts';
 import { causeOf } from '../../problems.ts';
 import { deadLetterPermissions, mayPeek, useCan } from '../../session.ts';
 
@@ -47,31 +45,16 @@ export function Findings({ queue }: { queue: QueueDetails }) {
 }
 
 function NextSteps({ queue, problem }: { queue: QueueDetails; problem: ProblemName }) {
-  if (problem === 'stuck_group') {
-    return mayPeek(queue) ? <StuckGroupLinks queue={queue} /> : null;
-  }
   if (problem === 'dead_letters') {
     return <DeadLetterLinks queue={queue} />;
   }
   const { href, label, isPeeking } = causeOf(queue, problem);
-  return isPeeking && !mayPeek(queue) ? null : <a href={href}>{label}</a>;
-}
-
-function StuckGroupLinks({ queue: { name, stuckGroupId } }: { queue: QueueDetails }) {
-  const { data } = useLive<Messages>(
-    stuckGroupId === null
-      ? undefined
-      : withQuery(`queues/${encodeURIComponent(name)}/messages`, { group: stuckGroupId, limit: 1 }),
-  );
-  const stuck = data?.messages[0];
-  return (
+  return isPeeking && !mayPeek(queue) ? null : (
     <>
-      {stuck && (
-        <a href={queueAddress(name, 'messages', { id: stuck.sequenceNumber ?? stuck.messageId })}>
-          Show the message
-        </a>
+      <a href={href}>{label}</a>
+      {problem === 'stuck_group' && (
+        <a href={queueAddress(queue.name, 'groups')}>Show message groups</a>
       )}
-      <a href={queueAddress(name, 'groups')}>Show message groups</a>
     </>
   );
 }

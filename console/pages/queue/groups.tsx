@@ -72,7 +72,7 @@ function FifoGroups({ queue }: TabProps) {
                   Messages
                 </th>
                 <th scope="col" class="number">
-                  Oldest
+                  Age of first
                 </th>
                 <th scope="col">State</th>
               </tr>

@@ -11,7 +11,7 @@ type Group = GroupBacklog['groups'][number];
 
 const pauseMs = 5000;
 const limit = 100;
-const columns = ['Visible', 'In flight', 'Delayed', 'Oldest'];
+const columns = ['Visible', 'In flight', 'Delayed', 'Longest wait'];
 
 /** The tenants of a standard queue. */
 export function LargestGroups({ queue }: TabProps) {

@@ -16,10 +16,17 @@ const outcomes = { '': 'All', deleted: 'Deleted', discarded: 'Discarded', expire
 interface MessageFiltersProps {
   isArchive: boolean;
   isNewestFirst: boolean;
+  /** Otherwise messages are listed in the order in which they become visible. */
+  isByAge: boolean;
   children: ComponentChildren;
 }
 
-export function MessageFilters({ isArchive, isNewestFirst, children }: MessageFiltersProps) {
+export function MessageFilters({
+  isArchive,
+  isNewestFirst,
+  isByAge,
+  children,
+}: MessageFiltersProps) {
   const { filters, setFilters } = useFilters();
   const { state = '' } = filters;
   return (
@@ -34,7 +41,11 @@ export function MessageFilters({ isArchive, isNewestFirst, children }: MessageFi
       />
       <Switch
         label="Order"
-        options={{ no: 'Oldest first', yes: 'Newest first' }}
+        options={
+          isByAge
+            ? { no: 'Oldest first', yes: 'Newest first' }
+            : { no: 'Front of queue', yes: 'Back of queue' }
+        }
         value={isNewestFirst ? 'yes' : 'no'}
         onChange={(value) => setFilters({ newest: value })}
       />

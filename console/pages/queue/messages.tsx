@@ -13,6 +13,7 @@ import { SelectionBar } from './message-actions.tsx';
 import { MessageDetails } from './message-details.tsx';
 import { MessageFilters } from './message-filters.tsx';
 import { MessageList } from './message-list.tsx';
+import { OpenMessage, OpenOldest } from './open-message.tsx';
 import { ReceiveMessages } from './receive-messages.tsx';
 import type { TabProps } from './tab.ts';
 
@@ -31,9 +32,11 @@ export function MessagesTab({ queue, archive }: TabProps & { archive?: ArchiveSt
   const filter = { ...conditions, state: conditions['state'] ?? scope };
   // In the archive, recent messages matter most.
   const isNewestFirst = filters.newest ? filters.newest !== 'no' : archive !== undefined;
+  // Only the index on visibility finds the messages of one state without reading the whole queue.
+  const byAge = filter.state === undefined;
   const messagesPath = `queues/${encodeURIComponent(queue.name)}/messages`;
   const search = useSteps<Messages>(
-    withQuery(messagesPath, { ...filter, newest: isNewestFirst, limit }),
+    withQuery(messagesPath, { ...filter, newest: isNewestFirst, byAge, limit }),
     (steps) => {
       const bodies = steps.flatMap((step) => step.messages.map(({ body }) => body.length));
       return bodies.length >= Number(limit) || bodies.reduce((a, b) => a + b, 0) >= maxBodiesLength;
@@ -65,7 +68,11 @@ export function MessagesTab({ queue, archive }: TabProps & { archive?: ArchiveSt
   const isSearch = archive ? isFiltered : Object.values(inAnyState).some(Boolean);
   return (
     <>
-      <MessageFilters isArchive={archive !== undefined} isNewestFirst={isNewestFirst}>
+      <MessageFilters
+        isArchive={archive !== undefined}
+        isNewestFirst={isNewestFirst}
+        isByAge={byAge || isSearch || archive !== undefined}
+      >
         <button type="button" onClick={refresh}>
           Refresh
         </button>
@@ -90,6 +97,8 @@ export function MessagesTab({ queue, archive }: TabProps & { archive?: ArchiveSt
           </>
         )}
       </MessageFilters>
+      {filters['open'] === 'oldest' && <OpenOldest queue={queue} />}
+      {filters['open'] === 'first' && messages[0] && <OpenMessage id={messages[0].id} />}
       {error && <Failure error={error} />}
       {status === 'running' && !isSearch && <Loading data={steps[0]} />}
       {isSearch && (

@@ -96,7 +96,7 @@ function Charts({ points }: { points: History['points'] }) {
       <Chart title="Messages" times={times} series={backlog} />
       <Chart title="Outcomes per minute" times={times} series={outcomes} format={formatRate} />
       <Chart
-        title="Age of the oldest visible"
+        title="Longest wait for a consumer"
         times={times}
         series={age}
         format={formatDuration}
@@ -122,7 +122,7 @@ function toSeries(points: History['points']) {
     ],
     age: [
       {
-        label: 'Oldest',
+        label: 'Longest wait',
         colour: 'visible',
         isFilled: true,
         values: points.map(({ visible, oldestVisibleSeconds }) =>

@@ -5,6 +5,8 @@ import { useTask } from '../../parts/task.ts';
 import { useCan } from '../../session.ts';
 import type { TabProps } from './tab.ts';
 
+const finishWithin = 'trunkline:finish-within';
+
 export function TagsForm({ queue }: TabProps) {
   const { run, isRunning, error } = useTask();
   const can = useCan(queue);
@@ -59,7 +61,10 @@ export function TagsForm({ queue }: TabProps) {
             void add(event.currentTarget);
           }}
         >
-          <Field label="Key" name="key" required />
+          <Field label="Key" name="key" list="known-tags" required />
+          <datalist id="known-tags">
+            <option value={finishWithin} />
+          </datalist>
           <Field label="Value" name="value" />
           <button type="submit" disabled={isRunning}>
             Add tag
@@ -67,6 +72,12 @@ export function TagsForm({ queue }: TabProps) {
         </form>
       )}
       {error && <Failure error={error} />}
+      {can('TagQueue') && (
+        <p class="hint">
+          The tag <code>{finishWithin}</code> says how long a message may take before the queue has
+          a problem, such as <code>15m</code>, <code>24h</code> or <code>off</code>.
+        </p>
+      )}
     </section>
   );
 }

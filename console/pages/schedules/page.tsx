@@ -1,6 +1,6 @@
 import { useRef, useState } from 'preact/hooks';
 import type { Schedule, ScheduleList } from '../../../src/admin/console/schedule-shapes.ts';
-import { queueAddress, root, useFilters } from '../../addresses.ts';
+import { queueAddress, topicAddress, useFilters } from '../../addresses.ts';
 import { withQuery } from '../../api.ts';
 import {
   formatDuration,
@@ -174,14 +174,7 @@ function ScheduleCells({ schedule }: { schedule: Schedule }) {
         )}
       </th>
       <td data-label="Sends to">
-        <a
-          href={
-            queueName
-              ? queueAddress(queueName)
-              : withQuery(`${root}topics`, { topic: topicName ?? '' })
-          }
-          data-row
-        >
+        <a href={queueName ? queueAddress(queueName) : topicAddress(topicName ?? '')} data-row>
           {queueName ?? topicName}
         </a>
         <small>{queueName ? 'queue' : 'topic'}</small>

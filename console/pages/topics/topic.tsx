@@ -48,7 +48,7 @@ export function Topic({ name, onTest }: Testable & { name: string }) {
               'Visible',
               'In flight',
               'Delayed',
-              'Oldest',
+              'Longest wait',
               'Format',
               'Dead-letter queue',
               'Filter',

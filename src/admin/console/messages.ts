@@ -7,6 +7,7 @@ import type { Message, Messages } from './shapes.ts';
 
 interface MessageQuery extends MessageFilter {
   newest: boolean;
+  byAge: boolean;
   limit: number;
   /** `start` or the cursor of the previous step. Without it, a search runs all of its steps. */
   cursor?: string;
@@ -19,7 +20,7 @@ const maxBytes = 16 * 1024 * 1024;
 export async function readMessages(
   statements: StatementRunner,
   queue: Queue,
-  { newest, limit, cursor, ...filter }: MessageQuery,
+  { newest, byAge, limit, cursor, ...filter }: MessageQuery,
   signal: AbortSignal,
 ): Promise<Messages> {
   const describe = async (ids: string, values: unknown[], bytes: number): Promise<Message[]> => {
@@ -33,7 +34,7 @@ export async function readMessages(
       .map((message) => ({ ...message, messageAttributes: message.messageAttributes ?? {} }));
   };
 
-  if (!isSearch(filter)) {
+  if (!byAge && !isSearch(filter)) {
     const ids = 'trunkline._peek_ids(queue, $3, $4, $5, statement_timestamp())';
     const messages = await describe(ids, [newest, limit], maxBytes);
     return { messages, wasSearchedWhole: true, examined: messages.length, cursor: null };

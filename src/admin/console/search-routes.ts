@@ -11,6 +11,8 @@ import {
   messageFilter,
   messageLocation,
   messages,
+  type OldestMessage,
+  oldestMessage,
   type RetryReasons,
   retryReasons,
 } from './shapes.ts';
@@ -46,6 +48,27 @@ export function addSearchRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): vo
   );
 
   app.get(
+    '/queues/:name/oldest-message',
+    {
+      schema: {
+        summary: 'The ID of the message that has been due the longest',
+        params: queuePath,
+        response: { 200: oldestMessage },
+      },
+    },
+    async (request): Promise<OldestMessage> => {
+      const use = { name: request.params.name, actions: ['ReceiveMessage'] };
+      const [found] = await withQueue(calls, request, use, (queue) =>
+        queue.home.statements.run<OldestMessage>(
+          'select id::text from trunkline._find_oldest_due(trunkline._require_queue($1), clock_timestamp())',
+          [queue.id],
+        ),
+      );
+      return { id: found?.id ?? null };
+    },
+  );
+
+  app.get(
     '/queues/:name/messages',
     {
       schema: {
@@ -55,6 +78,11 @@ export function addSearchRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): vo
           {
             ...messageFilter.properties,
             newest: Type.Boolean({ description: 'Begin with the latest.', default: false }),
+            byAge: Type.Boolean({
+              description:
+                'List in the order of sending, as a search does, instead of the order of becoming visible.',
+              default: false,
+            }),
             limit: Type.Integer({ default: 50, minimum: 1, maximum: 1_000 }),
             cursor,
           },
@@ -73,7 +101,13 @@ export function addSearchRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): vo
           query,
           hangUps.of(request.socket),
         );
-        const { newest: _newest, limit: _limit, cursor: from = 'start', ...filter } = query;
+        const {
+          newest: _newest,
+          byAge: _byAge,
+          limit: _limit,
+          cursor: from = 'start',
+          ...filter
+        } = query;
         if (isSearch(filter) && from === 'start') {
           // Only the names are logged, since the values may be personal data.
           const filters = Object.keys(messageFilter.properties).filter((name) => name in filter);

@@ -67,7 +67,7 @@ export const queueSummary = Type.Object({
   delayed: count,
   /** Null when no message is visible. */
   oldestVisibleSeconds: nullable(seconds),
-  /** Of the oldest message that is not delayed. A redelivery does not reset it. */
+  /** Since the oldest message became due. A redelivery does not reset it. */
   oldestMessageSeconds: nullable(seconds),
   /** The most urgent first. */
   problems: Type.Array(queueProblem),
@@ -105,7 +105,7 @@ export const queueList = Type.Object({
   /** The address of the SQS API. */
   endpoint: Type.String(),
   queues: Type.Array(queueSummary),
-  /** The five matching queues with the most urgent problems, on whichever page they are. */
+  /** The five matching queues with the longest-standing problems, then notices, on whichever page they are. */
   mostUrgent: Type.Array(queueSummary),
   /** Whether there is another page. */
   hasMore: Type.Boolean(),
@@ -404,21 +404,42 @@ export const policyQuestion = Type.Object({
 export const policyAnswer = Type.Object({ isAllowed: Type.Boolean(), explanation: Type.String() });
 
 /** What `trunkline doctor` finds. */
+const subject = Type.Object({
+  kind: Type.Enum(['queue', 'topic', 'schedule']),
+  accountId: Type.String(),
+  name: Type.String(),
+  detail: Type.Optional(Type.String()),
+  since: Type.Optional(nullable(time)),
+});
+
 export const health = Type.Object({
   findings: Type.Array(
     Type.Object({
       level: Type.Enum(['ok', 'notice', 'problem']),
       about: Type.String(),
       text: Type.String(),
+      /** The parts of a text that names several things. `total` also counts those that it leaves out. */
+      list: Type.Optional(
+        Type.Object({
+          summary: Type.String(),
+          subjects: Type.Array(subject),
+          total: count,
+          advice: Type.String(),
+        }),
+      ),
     }),
   ),
 });
+
+/** `id` is null if no message is due. */
+export const oldestMessage = Type.Object({ id: nullable(Type.String()) });
 
 /** Why a call failed. The code is that of SQS where SQS has one. */
 export const failure = Type.Object({ code: Type.String(), message: Type.String() });
 
 export type Session = Static<typeof session>;
 export type QueueSummary = Static<typeof queueSummary>;
+export type OldestMessage = Static<typeof oldestMessage>;
 export type QueueList = Static<typeof queueList>;
 export type QueueDetails = Static<typeof queueDetails>;
 export type History = Static<typeof history>;
