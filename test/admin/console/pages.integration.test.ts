@@ -87,9 +87,9 @@ describe.skipIf(!hasBrowser)('The console in a browser', () => {
     await page.getByRole('button', { name: 'Send a message' }).click();
     const dialog = page.getByRole('dialog');
     await dialog.getByLabel('Body').fill('<letter><to>Grace</to></letter>');
-    await dialog.getByLabel('Delay in seconds').fill('1000');
+    await dialog.getByLabel('Delay in seconds').fill('999999999');
     await dialog.getByRole('button', { name: 'Send' }).click();
-    await dialog.getByText('Value 1000 for parameter DelaySeconds is invalid').waitFor();
+    await dialog.getByText('Value 999999999 for parameter DelaySeconds is invalid').waitFor();
     await dialog.getByLabel('Delay in seconds').fill('');
     await dialog.getByRole('button', { name: 'Send' }).click();
 
