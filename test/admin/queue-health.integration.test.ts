@@ -153,8 +153,8 @@ it.skipIf(!hasBrowser)(
     const attention = page.getByRole('region', { name: 'Needs attention' });
     await page.getByRole('rowheader', { name: /abandoned.*unattended/ }).waitFor();
     expect(await attention.locator('b').allTextContents()).toEqual([
-      'crashing.fifo:',
       'abandoned:',
+      'crashing.fifo:',
       'broken:',
     ]);
     expect(await page.getByRole('row', { name: 'crashing' }).textContent()).toMatch(
