@@ -61,7 +61,7 @@ describe.skipIf(!hasBrowser)('Problems in the console', () => {
     const attention = page.getByRole('region', { name: 'Needs attention' });
     await attention.getByText('digest').waitFor();
     expect(await attention.locator('b').allTextContents()).toEqual(
-      [...stopped, 'digest', 'invoices'].map((name) => `${name}:`),
+      ['hung', ...stopped.slice(0, 4), 'digest', 'invoices'].map((name) => `${name}:`),
     );
     expect(await badgeOf(page, 'batch').getAttribute('data-severity')).toBe('notice');
     expect(await page.getByRole('cell', { name: '100%' }).getAttribute('class')).not.toBe('dead');

@@ -100,7 +100,7 @@ it.runIf(hasBrowser)(
     const url = await consoleUrl(database);
     const page = await browser.open(url);
     await page.getByRole('link', { name: 'stuck' }).click();
-    await page.getByText('Card declined').waitFor();
+    await page.getByRole('article', { name: 'Message' }).getByText('Card declined').waitFor();
     await page.getByRole('link', { name: 'Overview' }).click();
     await page.getByRole('link', { name: 'Show the message' }).click();
     await page.getByRole('article').getByText('Card declined').waitFor();

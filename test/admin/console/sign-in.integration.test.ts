@@ -77,6 +77,7 @@ it('shows and does what the key and the queues allow, in its own account', async
     '/messages?text=a',
     '/dead-letter-reasons',
     '/retry-reasons',
+    '/oldest-message',
     '/messages.ndjson',
     '/groups',
   ]) {
