@@ -100,7 +100,7 @@ it('rounds up the attributes that are seconds, and no others', async () => {
   });
   for (const wrong of [
     { DelaySeconds: -0.5 },
-    { DelaySeconds: 900.5 },
+    { DelaySeconds: 64_800.5 },
     { MaximumMessageSize: 2e3 + 0.5 },
   ]) {
     await expect(set('fractions', wrong)).rejects.toMatchObject({ code: 'TQ011' });
