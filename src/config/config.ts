@@ -20,7 +20,7 @@ import {
   operatorLimits,
   postgresUrl,
   purgeCooldown,
-  pushSecret,
+  pushSecrets,
   region,
   requestLimit,
   secretAccessKey,
@@ -70,7 +70,7 @@ interface ProcessConfig extends DatabaseConfig {
   /** Queues to create and change at the start. */
   queuesFile: string | undefined;
   /** The key with which `trunkline push` signs its requests. */
-  pushSecret: Buffer | undefined;
+  pushSecrets: Buffer[] | undefined;
   logLevel: string;
   /** The share of the requests that have a line in the log. */
   requestLogShare: number;
@@ -185,7 +185,7 @@ export function readConfig(environment: NodeJS.ProcessEnv): GivenConfig {
       TRUNKLINE_MESSAGE_SIZE_LIMIT_BYTES: operatorLimits.messageSizeBytes,
       TRUNKLINE_RETENTION_LIMIT_SECONDS: operatorLimits.retentionSeconds,
       TRUNKLINE_QUEUES_FILE: str({ default: undefined }),
-      TRUNKLINE_PUSH_SECRET: pushSecret({ default: undefined }),
+      TRUNKLINE_PUSH_SECRET: pushSecrets({ default: undefined }),
       LOG_LEVEL: oneOf(logLevels)({ default: 'info' }),
       TRUNKLINE_REQUEST_LOG: share({ default: 0 }),
     },
@@ -255,7 +255,7 @@ export function readConfig(environment: NodeJS.ProcessEnv): GivenConfig {
     console: settings.TRUNKLINE_CONSOLE,
     certificateFiles: certificate && { certFile: certificate[0], keyFile: certificate[1] },
     queuesFile: settings.TRUNKLINE_QUEUES_FILE,
-    pushSecret: settings.TRUNKLINE_PUSH_SECRET,
+    pushSecrets: settings.TRUNKLINE_PUSH_SECRET,
     logLevel: settings.LOG_LEVEL,
     requestLogShare: settings.TRUNKLINE_REQUEST_LOG,
     unknownSettings: Object.keys(set).filter(

@@ -108,17 +108,20 @@ export const encryptionKey = makeValidator<Buffer>((input) => {
   }
   return key;
 });
+export const pushSecrets = makeValidator<Buffer[]>((input) =>
+  input.trim().split(/\s+/).map(toSigningKey),
+);
 /** Standard Webhooks prescribes the size. Its libraries also accept a secret without the prefix. */
-export const pushSecret = makeValidator<Buffer>((input) => {
+function toSigningKey(input: string): Buffer {
   const encoded = input.replace(/^whsec_/, '');
   const key = Buffer.from(encoded, 'base64');
   if (key.length < 24 || key.length > 64 || key.toString('base64') !== encoded) {
     throw new EnvError(
-      'must be whsec_ followed by 24 to 64 bytes in base64, as printed by `openssl rand -base64 32`',
+      'must be whsec_ followed by 24 to 64 bytes in base64, as printed by `openssl rand -base64 32`, with spaces between several secrets',
     );
   }
   return key;
-});
+}
 export const addressRanges = makeValidator<string[]>((input) => {
   const ranges = input.split(',').map((range) => range.trim());
   if (!ranges.every(isAddressRange)) {

@@ -1,31 +1,21 @@
-const failuresBeforePause = 5;
+const outagesBeforePause = 3;
+/** A shorter run may be one import of bad messages, for which the healthy ones must not wait. */
+const rejectionsBeforePause = 100;
 const firstPauseMs = 250;
 /** Each bad message at the head of a queue delays the healthy ones by a pause, so it stays short. */
 const longestPauseMs = 2_000;
 /** A probe may be a long job, for which the rest of the queue must not wait. */
 const longestProbeMs = 10_000;
-/** Without other traffic, a message that crashes the endpoint looks like an outage, and must not do so forever. */
-const longestOutageMs = 300_000;
-const maxRemembered = 100_000;
 
-interface Failure {
-  isProbe: boolean;
-  /** Retries of bad messages and the 429s of one tenant come in a row, but say nothing about the target. */
-  isAboutMessage: boolean;
-  isOutage?: boolean;
-}
-
-/** Once several requests in a row have failed, it admits one message after each pause, until a request succeeds. */
+/** While the target is down or rejects everything, it admits one message after each pause. */
 export class Breaker {
-  #failures = 0;
+  #outages = 0;
+  #rejections = 0;
   #pauseMs = firstPauseMs;
   #probeAtMs = 0;
-  /** When the latest successful request started. */
-  #workedAtMs = 0;
-  readonly #firstFailuresMs = new Map<string, number>();
 
   get isOpen(): boolean {
-    return this.#failures >= failuresBeforePause;
+    return this.#outages >= outagesBeforePause || this.#rejections >= rejectionsBeforePause;
   }
 
   get isPaused(): boolean {
@@ -36,40 +26,35 @@ export class Breaker {
     this.#probeAtMs = performance.now() + longestProbeMs;
   }
 
-  /** Notes that a message has failed. It is bad if the target has worked since its first failure. */
-  judge(messageId: string): { isBad: boolean; isRecent: boolean } {
-    if (this.#firstFailuresMs.size >= maxRemembered) {
-      this.#firstFailuresMs.clear();
-    }
-    const nowMs = performance.now();
-    const firstMs = this.#firstFailuresMs.get(messageId) ?? nowMs;
-    this.#firstFailuresMs.set(messageId, firstMs);
-    return { isBad: firstMs < this.#workedAtMs, isRecent: nowMs - firstMs < longestOutageMs };
+  countSuccess(): void {
+    this.#outages = 0;
+    this.#rejections = 0;
   }
 
-  /** Returns whether this closed it. */
-  succeed(startedAtMs: number): boolean {
-    const wasOpen = this.isOpen;
-    this.#failures = 0;
-    this.#pauseMs = firstPauseMs;
-    this.#workedAtMs = Math.max(this.#workedAtMs, startedAtMs);
-    return wasOpen;
+  countOutage(isProbe: boolean): void {
+    this.#scheduleProbe(isProbe);
+    this.#outages += 1;
   }
 
-  /** Returns whether this opened it. Requests that were already running then do not lengthen the pause. */
-  fail({ isProbe, isAboutMessage, isOutage }: Failure): boolean {
-    if (isAboutMessage) {
-      this.#probeAtMs = isProbe ? 0 : this.#probeAtMs;
-      return false;
+  /** A target that rejects messages is up, so this ends an outage. */
+  countRejections(count: number, isProbe: boolean): void {
+    this.#scheduleProbe(isProbe);
+    this.#outages = 0;
+    this.#rejections += count;
+  }
+
+  /** After a probe that says nothing about the target, the next may start at once. */
+  countNothing(isProbe: boolean): void {
+    if (isProbe) {
+      this.#probeAtMs = 0;
     }
-    const wasOpen = this.isOpen;
-    // Three failures of a gateway are enough, so that a lone message keeps some of its attempts.
-    this.#failures += isOutage ? 2 : 1;
-    const hasOpened = this.isOpen && !wasOpen;
-    if (hasOpened || (isProbe && this.isOpen)) {
+  }
+
+  /** Requests that were already running when the pause began do not lengthen it. */
+  #scheduleProbe(isProbe: boolean): void {
+    if (isProbe || !this.isOpen) {
+      this.#pauseMs = this.isOpen ? Math.min(2 * this.#pauseMs, longestPauseMs) : firstPauseMs;
       this.#probeAtMs = performance.now() + this.#pauseMs;
-      this.#pauseMs = Math.min(2 * this.#pauseMs, longestPauseMs);
     }
-    return hasOpened;
   }
 }

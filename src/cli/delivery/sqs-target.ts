@@ -4,7 +4,7 @@ import { abortable } from '../../client/waits.ts';
 import { escapeControls } from '../../config/terminal-text.ts';
 import { CommandError } from '../command-error.ts';
 import { openEndpoint } from '../copy/endpoint.ts';
-import { postponed, type Target } from './target.ts';
+import { type Target, UnavailableError } from './target.ts';
 
 const maxReasonLength = 500;
 
@@ -23,7 +23,6 @@ export function openSqsTarget(sourceName: string, url: URL, timeoutSeconds: numb
   }
   return {
     name: queueUrl,
-    isBatched: false,
     async deliver({ messages: [message], signal }) {
       try {
         // The SDK's own deadline does not cover its search for credentials.
@@ -33,7 +32,7 @@ export function openSqsTarget(sourceName: string, url: URL, timeoutSeconds: numb
         // After its first line, an error about a signature quotes the request with its session token.
         const [line = ''] = String(text).split('\n');
         const reason = escapeControls(line.slice(0, maxReasonLength));
-        throw isFaultOfMessage(cause) ? new DeadLetterError(reason) : postponed(reason);
+        throw isFaultOfMessage(cause) ? new DeadLetterError(reason) : new UnavailableError(reason);
       }
     },
   };

@@ -1,4 +1,4 @@
-import { type Message, RetryLaterError } from '../../client/index.ts';
+import type { Message } from '../../client/index.ts';
 
 export interface Delivery {
   queue: { name: string; arn: string };
@@ -13,18 +13,33 @@ export interface Delivery {
 export interface Target {
   /** It appears in the log, so it must hold no secret. */
   name: string;
-  isBatched: boolean;
-  /** Rejects as a consumer's handler does, and at the latest when the signal aborts. */
-  deliver(delivery: Delivery): Promise<void>;
+  /** The most messages in a delivery, if the target takes batches. */
+  batchSize?: number;
+  /** A likely mistake in the options, which is logged at startup. */
+  warning?: string;
+  /** Settles at the latest when the signal aborts. The class of its error selects one of the `Rules`. */
+  deliver(delivery: Delivery): Promise<unknown>;
 }
 
 /** A failure that may be due to a deploy, or to a message that crashes the application. */
-export class OutageError extends Error {}
+export class GatewayError extends Error {}
 
-/** The target is up, and wants this message later. */
-export class ThrottledError extends RetryLaterError {}
+/** The target is up, and wants this message later. It may not have said when. */
+export class ThrottledError extends Error {
+  readonly delaySeconds: number | undefined;
 
-/** Returns the error for a failure that uses no attempt. */
-export function postponed(reason: string, delaySeconds = 1): RetryLaterError {
-  return Object.assign(new RetryLaterError(delaySeconds), { message: reason });
+  constructor(reason: string, delaySeconds?: number) {
+    super(reason);
+    this.delaySeconds = delaySeconds;
+  }
+}
+
+/** The target takes no messages at present, through no fault of this one. */
+export class UnavailableError extends Error {
+  readonly delaySeconds: number;
+
+  constructor(reason: string, delaySeconds = 1) {
+    super(reason);
+    this.delaySeconds = delaySeconds;
+  }
 }

@@ -20,6 +20,8 @@ const targetDatabase = useDatabase();
 const server = useServer(targetDatabase);
 const python = pythonWith('flask, moto.server, standardwebhooks');
 const hasPython = prerequisite('Flask, moto and standardwebhooks', python !== undefined);
+const gunicornPython = pythonWith('flask, gunicorn');
+const hasGunicorn = prerequisite('Flask and gunicorn', gunicornPython !== undefined);
 
 /** The messages of a killed process return after 30 seconds. */
 const patienceMs = 150_000;
@@ -71,7 +73,9 @@ it('pushes every message in order, through kills and an endpoint that fails', as
       response.writeHead({ 20: 500, 40: 429 }[turn] ?? 200, { 'Retry-After': '1' }).end();
     }
   });
-  await interrupt('pushed.fifo', () => start(['push', 'pushed.fifo', '--url', url]));
+  await interrupt('pushed.fifo', () =>
+    start(['push', 'pushed.fifo', '--url', url, '--backoff', '1']),
+  );
   const withoutRepeats = (all: string[]) => all.filter((body, index) => body !== all[index - 1]);
   expect(withoutRepeats(byGroup(requests.map(({ body }) => body)))).toEqual(byGroup(bodies));
   const accepted = requests.filter((_, index) => (index + 1) % 20 !== 0);
@@ -144,10 +148,46 @@ it.runIf(hasPython)("runs the guide's Flask endpoint, which checks the signature
   await fill('emails', []);
   await runCli(['send', 'emails', '{"to": "zoë@example.com"}'], { DATABASE_URL: database.url });
   start(['push', 'forged', '--url', `${flask.url}/emails`], secretOf(2));
-  start(['push', 'emails', '--url', `${flask.url}/emails`], secretOf(1));
+  start(['push', 'emails', '--url', `${flask.url}/emails`], {
+    TRUNKLINE_PUSH_SECRET: [2, 1].map((byte) => secretOf(byte).TRUNKLINE_PUSH_SECRET).join(' '),
+  });
   await expect.poll(() => stored('dead-forged')).toHaveLength(1);
   await emptied('emails');
   expect(flask.output().match(/(?<=Sending an email to )\S+/g)).toEqual(['zoë@example.com']);
+});
+
+const slowWorker = `
+import time
+from flask import Flask, request
+
+app = Flask(__name__)
+
+@app.post("/")
+def work():
+    time.sleep(1)
+    print("ran", request.get_data(as_text=True), flush=True)
+    return "", 204
+
+print("ready", flush=True)
+`;
+
+it.runIf(hasGunicorn)("runs each job once on gunicorn's single worker", async () => {
+  const directory = await temporaryDirectory();
+  await writeFile(join(directory, 'worker.py'), slowWorker);
+  const words = ['-m', 'gunicorn', '--bind', '127.0.0.1:0', '--chdir', directory, 'worker:app'];
+  const { output } = startProgram(gunicornPython ?? '', words, {});
+  await expect.poll(output, { timeout: 60_000 }).toContain('ready');
+  const [url = ''] = /http:\/\/127\.0\.0\.1:\d+/.exec(output()) ?? [];
+  await fill('one-worker', numbers(12), { maxReceiveCount: 1 });
+  // The last of ten open requests waits nine seconds for the worker.
+  start(['push', 'one-worker', '--url', url, '--timeout', '6']);
+  await emptied('one-worker', patienceMs);
+  expect(await stored('dead-one-worker')).toEqual([]);
+  expect(
+    output()
+      .match(/(?<=^ran )\d+/gm)
+      ?.toSorted(),
+  ).toEqual(numbers(12).toSorted());
 });
 
 it('pauses the relay while the target throttles, and uses no attempt', async () => {

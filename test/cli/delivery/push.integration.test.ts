@@ -10,7 +10,7 @@ import { numbers, queuesOf, startEndpoint, useDeliveries } from './deliveries.ts
 const { database, trunkline, fill, stored, emptied, start } = useDeliveries();
 const second = useDatabase();
 
-it('posts each message as it was sent, with its headers and a signature', async () => {
+it('posts each message as it was sent, with its headers and a signature for each secret', async () => {
   await fill('plain', ['grüße 🙂']);
   const { messageId } = await trunkline.sendMessage({
     queueName: 'plain',
@@ -19,9 +19,9 @@ it('posts each message as it was sent, with its headers and a signature', async 
     messageAttributes: { note: { dataType: 'String', stringValue: 'ü\r\nX-Other: 1' } },
   });
   const { url, requests } = await startEndpoint();
-  const key = Buffer.alloc(32, 7);
+  const keys = [Buffer.alloc(32, 7), Buffer.alloc(24, 8)];
   start(['push', 'plain', '--url', `${url.replace('//', '//shop:p%40ss@')}/jobs?a=1`], {
-    TRUNKLINE_PUSH_SECRET: `whsec_${key.toString('base64')}`,
+    TRUNKLINE_PUSH_SECRET: keys.map((key) => `whsec_${key.toString('base64')}`).join(' '),
   });
   await emptied('plain');
 
@@ -43,7 +43,9 @@ it('posts each message as it was sent, with its headers and a signature', async 
       'trunkline-receive-count': '1',
       'trunkline-group-id': '"a",%0d%0a:\\',
       'webhook-id': messageId,
-      'webhook-signature': `v1,${createHmac('sha256', key).update(signed).digest('base64')}`,
+      'webhook-signature': keys
+        .map((key) => `v1,${createHmac('sha256', key).update(signed).digest('base64')}`)
+        .join(' '),
     },
   });
   const attributes = Buffer.from(String(json?.headers['trunkline-attributes']), 'base64');
@@ -55,13 +57,14 @@ it('posts each message as it was sent, with its headers and a signature', async 
 it('stores why a request failed, as text and without the secrets of the URL', async () => {
   const path = '/hooks/token-in-path?key=token%2Bin-query';
   const responses: Record<string, (response: ServerResponse) => unknown> = {
-    busy: (response) => response.writeHead(429, { 'Retry-After': 'soon' }).end(),
     control: (response) => response.writeHead(500).end('a\r\nb\x1b[2J\0\u202e'),
     echo: (response) => response.writeHead(404).end(`No ${path}, token+in-query or hunter2`),
     endless: (response) => response.writeHead(500).write('x'.repeat(2_000_000)),
-    redirect: (response) => response.writeHead(307, { Location: '/elsewhere' }).end(),
+    redirect: (response) =>
+      response.writeHead(307, { Location: '//me:token@host/elsewhere?token' }).end(),
     reset: (response) => response.destroy(),
     silent: () => {},
+    slash: (response) => response.writeHead(308, { Location: '/hooks/token-in-path/' }).end(),
     unfinished: (response) => response.write('so far'),
   };
   const names = Object.keys(responses);
@@ -78,13 +81,13 @@ it('stores why a request failed, as text and without the secrets of the URL', as
   const timedOut =
     'The endpoint sent no complete response: The request timed out after 2 s (--timeout).';
   expect((await stored('dead-failing')).map(({ error }) => error)).toEqual([
-    'The endpoint responded with 429.',
     'The endpoint responded with 500: a b\\u001b[2J\\u0000\\u202e',
     'The endpoint responded with 404: No ***?key=***, *** or ***',
     `The endpoint responded with 500: ${'x'.repeat(500)}`,
-    'The endpoint responded with 307.',
+    'The endpoint responded with 307: redirects are not followed, and this one leads to //host/elsewhere',
     'The endpoint sent no complete response: socket hang up',
     timedOut,
+    'The endpoint responded with 308: redirects are not followed, and this one leads to ***/ (check the trailing slash of --url)',
     timedOut,
   ]);
   expect(requests).toHaveLength(names.length);
@@ -110,6 +113,28 @@ it('postpones a message for at least a second after Retry-After, without using a
     expect(retry?.headers['trunkline-receive-count']).toBe('1');
     expect(Number(retry?.atMs) - Number(first?.atMs)).toBeGreaterThan(990);
   }
+});
+
+it('postpones after a bare 429, backs off after a 500, and does not reuse its connection', async () => {
+  await fill('waiting', ['500', '429']);
+  const sockets = new Set<unknown>();
+  const { url } = await startEndpoint(({ body }, response) => {
+    sockets.add(response.socket);
+    response.writeHead(Number(body)).end();
+  });
+  start(['push', 'waiting', '--url', url, '--concurrency', '1']);
+  await expect
+    .poll(() => stored('waiting'))
+    .toMatchObject([
+      { receives: 0, error: 'Postponed: The endpoint responded with 429.' },
+      { error: 'The endpoint responded with 500.' },
+    ]);
+  expect(sockets.size).toBeGreaterThan(1);
+  const { rows } = await database.pool.query(
+    `select body from trunkline.queue_messages
+    where queue_name = 'waiting' and body = '500' and visible_at >= sent_at + interval '15 seconds'`,
+  );
+  expect(rows).toHaveLength(1);
 });
 
 it('slows down for a run of 429s, but does not pause the messages behind it', async () => {
@@ -171,7 +196,7 @@ it('spares the probes that meet a failing gateway, unless others succeed', async
   const { url, requests } = await startEndpoint(({ body }, response) =>
     response.writeHead(requests.length <= 6 || body === 'crash' ? 502 : 200).end(),
   );
-  start(['push', 'quiet', '--url', url, '--concurrency', '1']);
+  start(['push', 'quiet', '--url', url, '--concurrency', '1', '--backoff', '1']);
   await expect.poll(() => stored('quiet'), { timeout: 20_000 }).toHaveLength(1);
   await trunkline.sendMessage({ queueName: 'quiet', messageBody: 'later' });
   await emptied('quiet');
@@ -183,7 +208,7 @@ it('keeps the head of a FIFO group while a gateway responds with 504', async () 
   const { url, requests } = await startEndpoint((_, response) =>
     response.writeHead(requests.length <= 5 ? 504 : 200).end(),
   );
-  start(['push', 'gateway.fifo', '--url', url]);
+  start(['push', 'gateway.fifo', '--url', url, '--backoff', '1']);
   await emptied('gateway.fifo');
   expect(requests.slice(5).map(({ body }) => body)).toEqual(['a:1', 'a:2']);
 });
@@ -211,7 +236,7 @@ it('dead-letters a message that causes a 502 while others succeed', async () => 
   const { url, requests } = await startEndpoint(({ body }, response) =>
     response.writeHead(body === 'bad' ? 502 : 200).end(),
   );
-  start(['push', queueName, '--url', url, '--concurrency', '1']);
+  start(['push', queueName, '--url', url, '--concurrency', '1', '--backoff', '1']);
   await emptied(queueName);
   expect(requests.map(({ body }) => body)).toEqual(['bad', 'good', 'bad']);
   expect(await stored('dead-crashing')).toHaveLength(1);
@@ -223,20 +248,21 @@ it('does not pause for the retries of messages that failed among healthy ones', 
   const { url } = await startEndpoint(({ body }, response) =>
     response.writeHead(body === 'bad' ? 500 : 200).end(),
   );
-  const { output } = start(['push', 'mixed', '--url', url, '--concurrency', '1']);
+  const { output } = start(['push', 'mixed', '--url', url, '--concurrency', '1', '--backoff', '1']);
   await emptied('mixed');
   expect(output()).not.toContain('paused');
 });
 
 it('gets past bad messages at the head of a queue', async () => {
-  await fill('poisoned', [...Array(7).fill('bad'), ...numbers(20)], { maxReceiveCount: 1 });
+  await fill('poisoned', [...Array(60).fill('bad'), ...numbers(20)], { maxReceiveCount: 1 });
   const { url, requests } = await startEndpoint(({ body }, response) =>
     response.writeHead(body === 'bad' ? 500 : 200).end(),
   );
-  start(['push', 'poisoned', '--url', url, '--concurrency', '1']);
+  const { output } = start(['push', 'poisoned', '--url', url, '--concurrency', '1']);
   await emptied('poisoned');
-  expect(requests).toHaveLength(27);
-  expect(await stored('dead-poisoned')).toHaveLength(7);
+  expect(requests).toHaveLength(80);
+  expect(await stored('dead-poisoned')).toHaveLength(60);
+  expect(output()).not.toContain('paused');
 });
 
 it('shares --concurrency among queues, even of several databases', async () => {
@@ -302,7 +328,17 @@ it("posts Lambda's event, one call at a time, and holds back the group of a fail
     await sleep(30);
     response.end(JSON.stringify(batchItemFailures.length > 0 ? { batchItemFailures } : null));
   });
-  start(['push', 'events.fifo', 'more-events', '--url', endpoint.url, '--format', 'lambda']);
+  start([
+    'push',
+    'events.fifo',
+    'more-events',
+    '--url',
+    endpoint.url,
+    '--format',
+    'lambda',
+    '--backoff',
+    '1',
+  ]);
   await emptied('events.fifo');
   await emptied('more-events');
 
@@ -344,6 +380,28 @@ it('fails the batch when a function reports an error with status 200', async () 
   }
 });
 
+it('posts batches of --batch-size, and accepts an empty response', async () => {
+  await fill('sized', numbers(30), { maxReceiveCount: 1 });
+  const { url, requests } = await startEndpoint();
+  start(['push', 'sized', '--url', url, '--format', 'lambda', '--batch-size', '12']);
+  await emptied('sized');
+  expect(requests.map(({ body }) => recordsOf(body).length)).toEqual([12, 12, 6]);
+  expect(await stored('dead-sized')).toEqual([]);
+});
+
+it.each([
+  ['emulator', '/2015-03-31/functions/function/invocations', 2],
+  ['application', '/invocations', 0],
+])("looks for a function's error only on the emulator's path: %s", async (name, path, dead) => {
+  const bodies = ['{"errorType":"KeyError"}', 'Task timed out after 3.00 seconds', 'null'];
+  await fill(name, bodies, { maxReceiveCount: 1 });
+  const { url } = await startEndpoint(({ body }, response) => response.end(body));
+  const { output } = start(['push', name, '--url', url + path]);
+  await emptied(name);
+  expect(await stored(`dead-${name}`)).toHaveLength(dead);
+  expect(output().includes('add --format lambda')).toBe(name === 'emulator');
+});
+
 it("keeps an event within Lambda's 6 MB", async () => {
   // JSON doubles the size of each quote.
   await fill('large', Array(8).fill('"'.repeat(500_000)), { maxReceiveCount: 1 });
@@ -359,6 +417,8 @@ it.each([
   ['jobs --url shop:hunter2@127.0.0.1', {}, '--url must be one URL'],
   ['jobs --url http://127.0.0.1:9400 --concurrency 0', {}, '--concurrency must be'],
   ['jobs --url http://127.0.0.1:9400 --timeout 1.5', {}, '--timeout must be'],
+  ['jobs --url http://127.0.0.1:9400 --backoff 0', {}, '--backoff must be'],
+  ['jobs --url http://127.0.0.1:9400 --batch-size 2', {}, 'requires --format lambda'],
   ['jobs --url http://127.0.0.1:9400', { TRUNKLINE_PUSH_SECRET: 'hunter2' }, 'PUSH_SECRET: must'],
 ])('refuses to push %s %o', async (words, settings, expected) => {
   const environment = { DATABASE_URL: database.url, ...settings };

@@ -42,6 +42,9 @@ it('waits for a missing target, applies its delay, and dead-letters only what is
   await fill('outbox', ['x'.repeat(2_000), ...numbers(20)], { maxReceiveCount: 1 });
   const { output } = start(['relay', 'outbox', '--to', urlOf('late')]);
   await expect.poll(output).toMatch(/paused.*does not exist/);
+  await expect
+    .poll(async () => (await stored('outbox')).map(({ error }) => error))
+    .toContainEqual(expect.stringMatching(/^Postponed: .*does not exist/));
   await target.fill('late', [], { MaximumMessageSize: 1_024, DelaySeconds: 900 });
   await emptied('outbox');
   expect(await stored('dead-outbox')).toMatchObject([
