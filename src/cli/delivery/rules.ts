@@ -7,7 +7,7 @@ const throttledSeconds = 5;
 const longestThrottlingMs = 900_000;
 /** Without other traffic, a message that crashes the endpoint looks like an outage, and must not do so forever. */
 const longestOutageMs = 300_000;
-/** A quiet queue makes too few requests for a pause, and its retries would back off far beyond a short outage. */
+/** Another process may have met the outage first, and a second backoff would last far beyond a short one. */
 const quietMs = 10_000;
 /** Several processes may all fail on the same message before any of them pauses. */
 const maxOutageAttempts = 3;
@@ -61,6 +61,7 @@ export class Rules {
   }
 
   #onGatewayError({ messages, isProbe }: FailedRequest): Outcome {
+    const isRepeated = messages.some(({ messageId }) => this.#firstGatewayErrorsMs.has(messageId));
     const sinceMs = Math.min(...messages.map(({ messageId }) => this.#noteGatewayError(messageId)));
     // The target has worked for other messages since then, so this one is at fault.
     if (sinceMs < this.#workedAtMs) {
@@ -71,7 +72,7 @@ export class Rules {
     const nowMs = performance.now();
     const attempt = Math.max(...messages.map(({ receiveCount }) => receiveCount));
     const isQuietRetry = attempt > 1 && nowMs - this.#workedAtMs > quietMs;
-    const isSpared = isProbe || isQuietRetry || attempt > maxOutageAttempts;
+    const isSpared = isProbe || isRepeated || isQuietRetry || attempt > maxOutageAttempts;
     return isSpared && nowMs - sinceMs < longestOutageMs ? { postponeSeconds: 1 } : 'fail';
   }
 

@@ -66,11 +66,14 @@ it('postpones a 429 beyond 15 minutes only if it has Retry-After', () => {
   expect(fail(new ThrottledError('429', 7))).toEqual([{ postponeSeconds: 7 }]);
 });
 
+it('charges one attempt for repeated gateway errors', () => {
+  expect(fail(gateway, { times: 2 })).toEqual(['fail', spared]);
+});
+
 it('spares the retries of a quiet queue for five minutes of an outage', () => {
-  expect(fail(gateway)).toEqual(['fail']);
   vi.advanceTimersByTime(15_000);
   expect(fail(gateway, { receiveCount: 2 })).toEqual([spared]);
-  vi.advanceTimersByTime(285_000);
+  vi.advanceTimersByTime(300_000);
   expect(fail(gateway, { receiveCount: 2 })).toEqual(['fail']);
 });
 
