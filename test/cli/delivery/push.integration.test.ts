@@ -228,11 +228,7 @@ it('spares a message whose first three attempts other processes have used', asyn
 
 it('dead-letters a message that causes a 502 while others succeed', async () => {
   const queueName = 'crashing';
-  await fill(queueName, ['bad'], { maxReceiveCount: 4 });
-  for (let attempt = 0; attempt < 2; attempt += 1) {
-    await trunkline.receiveMessages({ queueName, visibilityTimeout: 0 });
-  }
-  await trunkline.sendMessage({ queueName, messageBody: 'good' });
+  await fill(queueName, ['bad', 'good'], { maxReceiveCount: 2 });
   const { url, requests } = await startEndpoint(({ body }, response) =>
     response.writeHead(body === 'bad' ? 502 : 200).end(),
   );
