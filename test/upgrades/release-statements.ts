@@ -208,6 +208,7 @@ export async function exerciseConsole(call: Call): Promise<void> {
       '',
       '/history',
       '/groups',
+      '/oldest-message',
       '/messages',
       '/messages?id=1',
       `/messages?id=${id}`,
