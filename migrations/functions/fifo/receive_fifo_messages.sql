@@ -107,6 +107,9 @@ begin
         waited = case
           when claimed.received_at is null and (claimed.visible_at <> claimed.sent_at or claimed.receive_count > 0)
             then date_part('epoch', v_now - claimed.visible_at)::real
+          -- A release has undone the first receive, so the wait lasts until this one.
+          when claimed.first_received_at is null
+            then claimed.waited + date_part('epoch', v_now - claimed.received_at)::real
           else claimed.waited
         end,
         first_received_at = coalesce(claimed.first_received_at, v_now),

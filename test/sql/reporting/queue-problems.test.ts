@@ -336,6 +336,26 @@ describe('The tag trunkline:finish-within', () => {
     },
   );
 
+  it.each([{}, { FifoQueue: true, ContentBasedDeduplication: true }])(
+    'keeps counting when a deploy releases a delayed message, in a queue with %o',
+    async (attributes) => {
+      const queue = await createQueue(pool, { ...attributes, DelaySeconds: 900 });
+      await allow(queue, '5m');
+      await fill(queue, 1, 'acme');
+      await pass(pool, 960);
+      for (let deploy = 0; deploy < 2; deploy += 1) {
+        const [message] = await receive(pool, queue, { visibility_timeout: 3_600 });
+        await pass(pool, 180);
+        await pool.query('select trunkline.release_message($1, $2)', [
+          queue,
+          message?.receipt_handle,
+        ]);
+      }
+      await receive(pool, queue, { visibility_timeout: 3_600 });
+      expect(await rowsOf(queue)).toMatchObject([{ severity: 'problem', minutes: 7 }]);
+    },
+  );
+
   it('applies to a keyed message that is replaced while it waits', async () => {
     const queueName = await createQueue(pool);
     await allow(queueName, '5m');
