@@ -2,7 +2,7 @@
 --
 -- Wrapping a message in arrays costs more than storing it, so the usual message is checked and stored without them.
 -- Everything else, and with it every error, is left to _send_to_queue. test/sql/public/single-sends.test.ts checks that
--- the two agree. sqs_request has already found the queue and examined the message, and passes both results.
+-- the two agree.
 create or replace function trunkline._send_message(
   p_queue_name text,
   p_body text,
@@ -11,8 +11,6 @@ create or replace function trunkline._send_message(
   p_group_id text,
   p_deduplication_id text,
   p_trace_header text,
-  p_queue trunkline.queues default null,
-  p_is_usual boolean default false,
   out message_id uuid,
   out sequence_number text
 )
@@ -21,9 +19,9 @@ set search_path = pg_catalog, pg_temp
 set plan_cache_mode = force_generic_plan
 as $$
 declare
-  v_queue constant trunkline.queues := coalesce(p_queue, trunkline._find_queue(p_queue_name, 'send'));
+  v_queue constant trunkline.queues := trunkline._find_queue(p_queue_name, 'send');
   v_is_usual boolean := not v_queue.has_noisy_groups
-    and (p_is_usual or trunkline._is_usual_body(p_body, v_queue.maximum_message_size_bytes));
+    and trunkline._is_usual_body(p_body, v_queue.maximum_message_size_bytes);
   v_attributes jsonb;
   v_transaction_id xid8;
   v_id bigint;
@@ -34,7 +32,7 @@ begin
     if p_attributes is not null then
       v_attributes := trunkline._json_value(p_attributes);
       v_is_usual := v_is_usual
-        and (p_is_usual or trunkline._are_usual_attributes(v_attributes, p_body, v_queue.maximum_message_size_bytes));
+        and trunkline._are_usual_attributes(v_attributes, p_body, v_queue.maximum_message_size_bytes);
     end if;
     v_is_usual := v_is_usual and trunkline._are_usual_options(p_delay_seconds, p_group_id, p_trace_header);
   end if;

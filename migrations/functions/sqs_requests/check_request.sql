@@ -68,7 +68,7 @@ end
 $$;
 
 -- Returns true for most valid messages, at a fraction of the cost of _check_request_message. It must accept nothing
--- that the full check refuses, since _send_message relies on it.
+-- that the full check refuses, or the send would raise the error and abort the caller's transaction.
 create or replace function trunkline._is_usual_request_message(p_queue trunkline.queues, p_message jsonb)
 returns boolean
 language plpgsql
