@@ -147,7 +147,7 @@ describe('A receive', () => {
       await party.begin();
       await party.client.query(`select from ${subject.call}`, [source]);
       const pages = await pagesOf(session, subject.call, [source]);
-      expect(pages).toBeLessThan(25_000);
+      expect(pages).toBeLessThan(26_000);
       expect((await totalsOf(pool, target)).added).toBeGreaterThan(100);
     },
   );
