@@ -459,12 +459,16 @@ describe('The turn of Lambda handlers', () => {
 
   it('is waited for under heartbeats over HTTP', async () => {
     const queueName = await openQueue();
+    const source = openOverHttp(queueName);
+    const receive = vi.spyOn(source, 'receive');
     const { consumer, history, saw } = startConsumer({
-      source: openOverHttp(queueName),
+      source,
       waitTimeSeconds: 20,
       handlerTimeoutMs: 200,
       batchHandler: fromLambda(async () => {}),
     });
+    // No receive starts while the turn is taken, so the long poll must be running by then.
+    await expect.poll(() => receive.mock.lastCall?.[0].waitTimeSeconds).toBe(20);
     const finish = await takeTurn();
     const received = new Promise((resolve) => consumer.once('received', resolve));
     await send(queueName, ['1']);
