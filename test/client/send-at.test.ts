@@ -52,8 +52,6 @@ it('gives each entry of a batch its own time, and takes the past for now', async
 
 it.each([
   [{ sendAt: new Date(Number.NaN) }, 'valid Date'],
-  [{ sendAt: '2030-01-01' as unknown as Date }, 'valid Date'],
-  [{ sendAt: inDays(-1), queueName: 'orders.fifo' }, 'FIFO'],
   [{ sendAt: inDays(3.1) }, 'MessageRetentionPeriod'],
   [{ sendAt: inDays(1_000_000) }, 'MessageRetentionPeriod'],
 ])('refuses mistake %#', async (options, text) => {
@@ -63,9 +61,15 @@ it.each([
   });
 });
 
-it('keeps using delaySeconds when a request has both', async () => {
+it.each([
+  ['not both', { delaySeconds: 5 }, 5],
+  ['valid Date', { sendAt: '2030-01-01' as unknown as Date }, 60],
+  ['FIFO', { queueName: 'orders.fifo', messageGroupId: 'a', messageDeduplicationId: 'a' }, 0],
+])('ignores a sendAt that cannot apply, and warns "%s"', async (text, options, delay) => {
   const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   onTestFinished(() => warn.mockRestore());
-  const sent = await trunkline.sendMessage({ ...message, sendAt: inDays(1), delaySeconds: 5 });
-  expect((await stored(sent)).delay).toBe(5);
+  await trunkline.createQueue({ queueName: 'orders.fifo', attributes: { FifoQueue: true } });
+  const sent = await trunkline.sendMessage({ ...message, sendAt: inDays(1), ...options });
+  expect((await stored(sent)).delay).toBe(delay);
+  expect(String(warn.mock.calls)).toContain(text);
 });

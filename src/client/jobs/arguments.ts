@@ -2,6 +2,7 @@ import type { DatabaseLike, TransactionLike } from '../database.ts';
 import { isConnection, libraryOf } from '../executors/require-executor.ts';
 import { entryMembers } from '../mistakes/members.ts';
 import { ownerOf, pooledBy } from '../pools.ts';
+import { findSendAtProblem } from '../send-at.ts';
 import { requireKnownOptions } from './known-options.ts';
 import type { JobSendOptions } from './types.ts';
 
@@ -12,6 +13,7 @@ const sendOptions = entryMembers.sendMessageBatch.replace('messageBody, ', '').r
 
 /** Tells the options of a send from its transaction. Either may be omitted. */
 export function readSendArguments(
+  queueName: string,
   values: readonly unknown[],
   rest: readonly unknown[],
 ): { options: JobSendOptions; transaction: unknown } {
@@ -25,8 +27,9 @@ export function readSendArguments(
     throw new TypeError(usage);
   }
   requireKnownOptions("A job's send", options, sendOptions);
-  if (options.sendAt && options.delaySeconds !== undefined) {
-    throw new TypeError('Pass either sendAt or delaySeconds, not both.');
+  const problem = findSendAtProblem(queueName, options);
+  if (problem !== undefined) {
+    throw new TypeError(problem);
   }
   return { options, transaction };
 }

@@ -3,6 +3,7 @@ import type { TransactionLike } from '../database.ts';
 import { checkRequest, readRequest } from '../mistakes/check-request.ts';
 import { QueueAdministration } from '../queue-administration.ts';
 import type { MessageToSend, SentMessage } from '../requests.ts';
+import { dropUnusableSendAt } from '../send-at.ts';
 import type { Tracing } from '../tracing.ts';
 import {
   type Named,
@@ -48,8 +49,9 @@ export abstract class KeyedMessages extends QueueAdministration {
     const key = { queueName, messageKey, onConflict, maxDelaySeconds };
     const results: SentKeyedMessage[] = [];
     const send = async ([traced = message]: readonly MessageToSend[]): Promise<SentMessage[]> => {
-      const values = toKeyedSendParameters(key, traced);
-      const statement = traced.sendAt ? keyStatements.sendAt : keyStatements.send;
+      const outgoing = dropUnusableSendAt(queueName, traced);
+      const values = toKeyedSendParameters(key, outgoing);
+      const statement = outgoing.sendAt ? keyStatements.sendAt : keyStatements.send;
       results.push(await this.callForValue(statement, values, transaction));
       noteSend(this, queueName, [message], transaction);
       return results.map(({ messageId }) => ({ messageId, sequenceNumber: undefined }));
