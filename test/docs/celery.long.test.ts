@@ -16,7 +16,7 @@ const python = pythonWith('celery, boto3, pycurl');
 const hasCelery = prerequisite('Celery', python !== undefined);
 
 const page = await readFile(
-  resolve(import.meta.dirname, '../../docs/guides/frameworks.md'),
+  resolve(import.meta.dirname, '../../docs/guides/sqs-clients.md'),
   'utf8',
 );
 const recipe = /## Celery.*?```python\n(.*?)```/s.exec(page)?.[1] ?? '';

@@ -10,7 +10,7 @@ import { pythonWith } from '../support/python.ts';
 /** Runs the examples of the guide with each installed driver. */
 
 const page = await readFile(
-  resolve(import.meta.dirname, '../../docs/guides/sql-drivers.md'),
+  resolve(import.meta.dirname, '../../docs/guides/without-node.md'),
   'utf8',
 );
 

@@ -16,18 +16,18 @@ const readDocument = (name: string) => readFile(resolve(repository, 'docs', name
 // Later pages use the tables and queues that earlier ones create.
 const pagesWithExamples = [
   'guides/transactions.md',
-  'guides/visibility-timeouts.md',
+  'guides/retries.md',
   'guides/fifo-queues.md',
-  'guides/many-tenants.md',
+  'guides/limits.md',
   'guides/keyed-messages.md',
-  'guides/dead-letters.md',
+  'guides/retries.md',
   'guides/topics.md',
   'guides/schedules.md',
   'guides/limits.md',
-  'guides/archive.md',
+  'guides/reporting.md',
   'operations/runbook.md',
   'reference/sql-api.md',
-  'reference/sql-privileges.md',
+  'reference/sql-api.md',
   'reference/views.md',
 ];
 
