@@ -9,17 +9,14 @@ import { pythonWith } from '../support/python.ts';
 
 /** Runs the examples of the guide with each installed driver. */
 
-const page = await readFile(
-  resolve(import.meta.dirname, '../../docs/guides/without-node.md'),
-  'utf8',
-);
+const page = await readFile(resolve(import.meta.dirname, '../../examples/drivers.md'), 'utf8');
 
 /** The first code block below a heading. */
 function exampleOf(driver: string): string {
   const section = page.split(`\n## ${driver}\n`)[1]?.split('\n## ')[0];
   const [, program] = /^```\w+\n(.*?)^```$/ms.exec(section ?? '') ?? [];
   if (program === undefined) {
-    throw new Error(`sql-drivers.md has no program for ${driver}.`);
+    throw new Error(`drivers.md has no program for ${driver}.`);
   }
   return program;
 }

@@ -3,7 +3,7 @@ import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { useDatabase } from '../support/database.ts';
 import { prerequisite } from '../support/prerequisites.ts';
 import { isRunnable } from '../support/programs.ts';
@@ -62,77 +62,36 @@ describe.runIf(hasAwsCli && hasPsql)('README.md', () => {
     await writeFile(join(directory, '.trunkline/connection-url'), database.url);
 
     const commands = await readBlocks('README.md', 'Example', 'sh');
-    const [, received = '', backlog = ''] = await runBlocks(commands, server.url, directory);
+    const [, received = ''] = await runBlocks(commands, server.url, directory);
 
     const shown = await readBlocks('README.md', 'Example', 'text');
     const trimLines = (text: string): string => text.replace(/\s+$/gm, '');
-    expect([received, backlog].map(trimLines)).toEqual(shown.map(trimLines));
+    expect([received].map(trimLines)).toEqual(shown.map(trimLines));
     const { rows } = await database.pool.query('select * from public.orders');
     expect(rows).toEqual([{ id: 1, customer: 'Ada' }]);
   }, 300_000);
 });
 
 describe.runIf(hasAwsCli)('docs/getting-started.md', () => {
-  const server = useServer(useDatabase());
-  let directory: string;
-  let event: unknown;
-  let received: { Messages: [{ Body: string; ReceiptHandle: string }] };
-  let again: { Messages: [{ ReceiptHandle: string }] };
-  let outputs: string[];
+  const database = useDatabase();
+  const server = useServer(database);
 
-  const output = (block: number): string => outputs[block]?.trim() ?? '';
-  const readJson = async (file: string) =>
-    JSON.parse(await readFile(join(directory, file), 'utf8'));
-
-  beforeAll(async () => {
-    directory = await mkdtemp(join(tmpdir(), 'trunkline-tour-'));
+  it('sends a message, receives it, hides it from a second receive and deletes it', async () => {
+    const directory = await mkdtemp(join(tmpdir(), 'trunkline-tour-'));
+    onTestFinished(() => rm(directory, { recursive: true, force: true }));
     const blocks = await readBlocks('docs/getting-started.md', 'Send, receive and delete', 'sh');
-    expect(blocks).toHaveLength(7);
-    outputs = await runBlocks(blocks, server.url, directory);
-    event = await readJson('event.json');
-    received = await readJson('received.json');
-    again = await readJson('again.json');
+    expect(blocks).toHaveLength(5);
+
+    const outputs = await runBlocks(blocks, server.url, directory);
+
+    const [sent, received, hidden] = outputs.slice(1, 4).map((output) => JSON.parse(output));
+    expect(received.Messages).toMatchObject([{ MessageId: sent.MessageId, Body: 'photo.jpg' }]);
+    expect(hidden).toEqual({
+      Attributes: { ApproximateNumberOfMessages: '0', ApproximateNumberOfMessagesNotVisible: '1' },
+    });
+    const { rows } = await database.pool.query(
+      'select queue_name, visible::integer, in_flight::integer from trunkline.queue_backlog',
+    );
+    expect(rows).toEqual([{ queue_name: 'uploads', visible: 0, in_flight: 0 }]);
   }, 300_000);
-
-  afterAll(() => rm(directory, { recursive: true, force: true }));
-
-  it('creates a queue', () => {
-    expect(output(1)).toBe(`${server.url}/000000000000/uploads`);
-  });
-
-  it('sends the event', () => {
-    expect(JSON.parse(output(2))).toEqual({
-      MD5OfMessageBody: expect.stringMatching(/^[0-9a-f]{32}$/),
-      MessageId: expect.stringMatching(/^[0-9a-f-]{36}$/),
-    });
-  });
-
-  it('receives the event as it was sent', () => {
-    expect(output(3)).toBe('photos/HappyFace.jpg');
-    expect(JSON.parse(received.Messages[0].Body)).toEqual(event);
-  });
-
-  it('shows the message in flight and gives it to nobody else', () => {
-    expect(JSON.parse(output(4))).toEqual({
-      Attributes: {
-        ApproximateNumberOfMessages: '0',
-        ApproximateNumberOfMessagesNotVisible: '1',
-      },
-    });
-  });
-
-  it('receives the message again under a new handle after its timeout was set to 0', () => {
-    expect(output(5)).toBe('2');
-    expect(again.Messages[0].ReceiptHandle).not.toBe(received.Messages[0].ReceiptHandle);
-  });
-
-  it('deletes the message', () => {
-    expect(JSON.parse(output(6))).toMatchObject({
-      Attributes: {
-        ApproximateNumberOfMessages: '0',
-        ApproximateNumberOfMessagesNotVisible: '0',
-        ApproximateNumberOfMessagesDelayed: '0',
-      },
-    });
-  });
 });

@@ -1,8 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { type QueryResult, types } from 'pg';
-import { expect, it, onTestFinished } from 'vitest';
-import { Consumer, DatabaseSource, Trunkline } from '../../src/client/index.ts';
+import { expect, it } from 'vitest';
 import { age } from '../sql/reporting/age.ts';
 import { useDatabase } from '../support/database.ts';
 import { openSession, openSessionAs } from '../support/sessions.ts';
@@ -11,15 +10,14 @@ import { openSession, openSessionAs } from '../support/sessions.ts';
 
 const database = useDatabase();
 const { pool } = database;
-const AsyncFunction = Object.getPrototypeOf(async () => {}).constructor;
 const { INTERVAL, TIMESTAMPTZ } = types.builtins;
 
 const guide = await readFile(
   resolve(import.meta.dirname, '../../docs/guides/reporting.md'),
   'utf8',
 );
-const examples = [...guide.matchAll(/^```(sql|ts)\n(.*?)^```\n\n((?:\|[^\n]*\n)*)/gms)].map(
-  ([, language, code = '', table = '']) => ({ language, code, table }),
+const examples = [...guide.matchAll(/^```sql\n(.*?)^```\n\n((?:\|[^\n]*\n)*)/gms)].map(
+  ([, code = '', table = '']) => ({ code, table }),
 );
 
 function expectTable({ fields, rows }: QueryResult, table: string, login: string): void {
@@ -56,32 +54,12 @@ it('gives the answers that the guide shows, and needs only the privileges that i
   await age(pool, 'exports', '2 minutes');
   await pool.query('call trunkline.run_maintenance()');
 
-  const lines: string[] = [];
-  const log = (...values: unknown[]) => lines.push(values.join(' '));
-  const given = {
-    pool,
-    trunkline: new Trunkline(pool),
-    Consumer,
-    DatabaseSource,
-    console: { log },
-  };
-  for (const { language, code, table } of questions) {
-    if (language === 'sql') {
-      const session = /message_status|dead_letter_reasons|purge_queue/.test(code)
-        ? owner
-        : reporter;
-      const [result] = [await session.query(code)].flat().slice(-1);
-      expectTable(result as QueryResult, table, login);
-    } else {
-      const body = `${code.replace(/^import .*/, '')}\nreturn typeof consumer === 'object' && consumer;`;
-      const consumer = await new AsyncFunction(...Object.keys(given), body)(
-        ...Object.values(given),
-      );
-      onTestFinished(async () => void (consumer && (await consumer.stop())));
-    }
+  for (const { code, table } of questions) {
+    const session = /message_status|dead_letter_reasons|archived_messages|purge_queue/.test(code)
+      ? owner
+      : reporter;
+    const [result] = [await session.query(code)].flat().slice(-1);
+    expectTable(result as QueryResult, table, login);
   }
-  expect(questions).toHaveLength(14);
-  expect(lines).toEqual(['dead_lettered Disk full']);
-  const finished = `select from public.export_jobs where percent_done = 100 and result = 'export-' || id || '.csv'`;
-  await expect.poll(async () => (await pool.query(finished)).rowCount, { timeout: 60_000 }).toBe(9);
+  expect(questions).toHaveLength(9);
 });
