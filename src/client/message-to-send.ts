@@ -7,11 +7,13 @@ import { toDelay } from './send-at.ts';
 /** Neither a valid body nor JSON contains it. */
 const separator = '\u0001';
 
+export type SendParameters = (string | null)[];
+
 /**
  * Returns the parameters of the send statement that follow the queue name. Bodies and attributes are joined by a
  * separator, because escaping them and parsing them again would cost more than storing them.
  */
-export function toSendParameters(messages: readonly MessageToSend[]): (string | null)[] {
+export function toSendParameters(messages: readonly MessageToSend[]): SendParameters {
   messages.forEach(requireTransportable);
   const attributes = messages.map(({ messageAttributes }) =>
     messageAttributes ? JSON.stringify(toStoredAttributes(messageAttributes)) : '',
@@ -28,6 +30,20 @@ export function toSendParameters(messages: readonly MessageToSend[]): (string | 
     jsonList((message) => message.messageDeduplicationId),
     jsonList((message) => message.traceHeader),
   ];
+}
+
+export function isOneMessage([bodies]: SendParameters): boolean {
+  return !bodies?.includes(separator);
+}
+
+/** Combines the parameters of single messages into those of a batch. */
+export function mergeSendParameters(singles: readonly SendParameters[]): SendParameters {
+  const joined = (index: number): string => singles.map((single) => single[index]).join(separator);
+  const jsonList = (index: number): string | null =>
+    singles.some((single) => single[index])
+      ? `[${singles.map((single) => single[index]?.slice(1, -1) ?? 'null').join()}]`
+      : null;
+  return [joined(0), jsonList(1), joined(2) || null, jsonList(3), jsonList(4), jsonList(5)];
 }
 
 function toBody({ messageBody }: MessageToSend): string {

@@ -1,9 +1,11 @@
+import { types } from 'node:util';
 import type { PgClient } from './executors/pg.ts';
 
 const ownerKey = Symbol.for('trunkline.pool');
 const driverPoolKey = Symbol.for('trunkline.driverPool');
 const sizeKey = Symbol.for('trunkline.poolSize');
 const transactionKey = Symbol.for('trunkline.transaction');
+const ownListenerKey = Symbol.for('trunkline.listener');
 
 const overflowOptions = {
   max: 1,
@@ -18,6 +20,7 @@ export interface Client extends NodeJS.EventEmitter {
   query(statement: string | object, values?: readonly unknown[]): ReturnType<PgClient['query']>;
   release(destroy?: Error | boolean): void;
   end(): Promise<void>;
+  getTransactionStatus?(): string | null;
   unref?(): void;
 }
 
@@ -35,6 +38,36 @@ export interface Pool extends NodeJS.EventEmitter {
 export function isPgPool(database: object): database is Pool {
   const { options, totalCount }: Partial<Pool> = database;
   return typeof totalCount === 'number' && typeof options?.max === 'number';
+}
+
+/** Whether a checkout would have to wait for another to end. */
+export function isFull(pool: Pool): boolean {
+  return pool.totalCount - pool.idleCount + pool.waitingCount >= pool.options.max;
+}
+
+/**
+ * Whether one checkout may serve several callers. An application that wraps the pool, replaces its methods or listens
+ * to checkouts may give each caller its own database, role or transaction.
+ */
+export function isPlainPool(pool: Pool): boolean {
+  let base = Object.getPrototypeOf(pool);
+  while (base !== null && !Object.hasOwn(base, '_pulseQueue')) {
+    base = Object.getPrototypeOf(base);
+  }
+  // A function that was assigned to the prototype does not have a method's syntax.
+  const isOriginal = (name: string): boolean =>
+    Reflect.get(pool, name) === base?.[name] && String(base?.[name]).startsWith(name);
+  return (
+    !types.isProxy(pool) &&
+    ['query', 'connect'].every(isOriginal) &&
+    pool.listenerCount('release') === 0 &&
+    pool.listeners('acquire').every((listener) => ownListenerKey in listener)
+  );
+}
+
+/** Listens to checkouts in a way that {@link isPlainPool} ignores. */
+export function onCheckout(pool: Pool, listener: () => void): void {
+  pool.on('acquire', Object.assign(listener, { [ownListenerKey]: true }));
 }
 
 /** Returns a pool of one extra connection with the same settings, which closes when it is idle. */

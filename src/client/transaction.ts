@@ -22,7 +22,8 @@ export async function runInTransaction<Transaction, Result>(
     const result = await work(transaction as Transaction, executor);
     lost.signal.throwIfAborted();
     // PostgreSQL answers the commit of an aborted transaction with a rollback, which most drivers take for a success.
-    // This statement fails in such a transaction, as any would.
+    // This statement fails in such a transaction, as any would. It is not sent together with the commit, because a
+    // statement that nobody awaited, and that starts during this round trip, would then commit alone.
     await call(executor, statements.ping, []);
     return result;
   };

@@ -2,7 +2,7 @@ import { backgroundOf } from '../../../background.ts';
 import { sqlStateOf } from '../../../database-error.ts';
 import type { Executor } from '../../../executor.ts';
 import { Checkout } from '../../../executors/pg.ts';
-import { type Client, overflowFor, type Pool } from '../../../pools.ts';
+import { type Client, isFull, onCheckout, overflowFor, type Pool } from '../../../pools.ts';
 import { StatementNames } from '../../../statement-names.ts';
 import { abortable, endsWithin, pause } from '../../../waits.ts';
 import { NotStartedError } from '../../errors.ts';
@@ -37,7 +37,7 @@ export class PgConnections implements Connections {
   constructor(pool: Pool) {
     this.#pool = pool;
     limitLogins(pool);
-    pool.on('acquire', () => {
+    onCheckout(pool, () => {
       this.#checkouts += 1;
     });
     this.permits = permitsOf(pool);
@@ -142,11 +142,10 @@ export class PgConnections implements Connections {
 
   /** A permit is no connection if the application's own work fills the pool. */
   async #connectOrGiveUp(): Promise<Client> {
-    const pool = this.#pool;
-    const isFull = pool.totalCount - pool.idleCount + pool.waitingCount >= pool.options.max;
+    const mustWait = isFull(this.#pool);
     const extraWaitMs = this.#extraWaitMs;
     const pooled = this.#connect();
-    if (!isFull || (await endsWithin(pooled, maxWaitMs))) {
+    if (!mustWait || (await endsWithin(pooled, maxWaitMs))) {
       this.#extraWaitMs = 0;
     } else if (!(await endsWithin(pooled, extraWaitMs))) {
       // If every wait is that long, giving up each time would handle nothing.
