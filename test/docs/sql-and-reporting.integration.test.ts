@@ -25,7 +25,6 @@ const pagesWithExamples = [
   'guides/reporting.md',
   'operations/runbook.md',
   'reference/sql-api.md',
-  'reference/sql-api.md',
   'reference/views.md',
 ];
 
