@@ -1,4 +1,4 @@
--- Locks those candidates that nobody else has and for which a slot is free, and returns them in order with their slots.
+-- Locks the candidates that are not locked yet and have a free slot, and returns them in order with their slots.
 -- It also returns the groups that have run out of slots. p_given_groups and p_given_slots list the slots that this
 -- receive has given out already, the latest first. p_lost_slots are those that it could not take. Without a limit per
 -- group, there may be more than p_count candidates.
@@ -22,7 +22,7 @@ declare
   v_row record;
   v_candidate trunkline.candidate;
   v_group_id text;
-  v_count integer;
+  v_locked_in_group integer;
 begin
   for v_row in
     select grouped.group_id, cardinality(grouped.numbers) as wanted, free.slots, free.times, own.number
@@ -58,15 +58,16 @@ begin
       limit least(cardinality(free.slots), p_count)
     ) as own on true
   loop
-    v_count := case when v_row.group_id = v_group_id then v_count else 0 end + num_nonnulls(v_row.number);
+    v_locked_in_group := case when v_row.group_id = v_group_id then v_locked_in_group else 0 end
+      + num_nonnulls(v_row.number);
     v_group_id := v_row.group_id;
     if v_row.number is not null then
       v_candidate := p_candidates[v_row.number];
-      v_candidate.slot := coalesce(v_row.slots[v_count], 0);
-      v_candidate.taken_at := v_row.times[v_count];
+      v_candidate.slot := coalesce(v_row.slots[v_locked_in_group], 0);
+      v_candidate.taken_at := v_row.times[v_locked_in_group];
       locked[v_row.number] := v_candidate;
     end if;
-    if v_count = cardinality(v_row.slots) and v_count < v_row.wanted then
+    if v_locked_in_group = cardinality(v_row.slots) and v_locked_in_group < v_row.wanted then
       full_groups := full_groups || v_group_id;
     end if;
   end loop;
@@ -144,9 +145,8 @@ $$;
 -- Locks messages from lanes, in order, until p_claim has p_limit. Under a limit per group it takes a slot for each, and
 -- skips the groups that have none left. p_lost_slots has the _slot_hint of slots that it must not take.
 --
--- Each turn of the loop does one step: it locks some candidates, reads more, or takes the slots of those it has locked.
--- If another receive has taken one of those slots in between, all the messages become candidates again. That way the
--- earliest ones get the slots that remain.
+-- It reads candidates without locks, locks them, and repeats both until it has enough. Only then does it take their
+-- slots, all at once.
 create or replace function trunkline._claim_from_lanes(
   p_queue trunkline.queues,
   p_lanes trunkline.lane[],
@@ -161,96 +161,128 @@ language plpgsql
 set search_path = pg_catalog, pg_temp
 as $$
 declare
+  v_has_group_limit constant boolean := p_queue.max_in_flight_per_group is not null;
   v_missing integer := p_limit - coalesce(cardinality(p_claim.tids), 0);
+  v_dead_letter_budget bigint := trunkline._max_moved_bytes();
+
+  -- How far the lanes have been read.
   v_lane trunkline.lane;
   v_lane_number integer := 0;
-  -- How many messages to read from v_lane next, or null at its end.
-  v_count integer;
-  v_read trunkline.candidate[];
-  v_ties tid[];
-  v_candidates trunkline.candidate[] := '{}';
+  v_lane_has_more boolean := false;
+  v_read_size integer;
+  v_last_read trunkline.candidate[];
+  v_tids_at_lane_start tid[];
+
+  -- A message goes from v_candidates to v_locked. Reads leave out v_own_tids, which `skip locked` would not skip.
   v_candidate trunkline.candidate;
-  v_picked trunkline.candidate[];
-  v_examined integer;
+  v_candidates trunkline.candidate[] := '{}';
   v_locked trunkline.candidate[] := '{}';
-  v_own tid[] := coalesce(p_claim.tids, '{}');
+  v_own_tids tid[] := coalesce(p_claim.tids, '{}');
+
+  -- The group and the slot of each message in v_locked, the latest first.
   v_given_groups text[];
   v_given_slots smallint[];
-  -- Reads leave out the first list, so candidates are only compared with the second.
+  -- Reads leave out v_full_groups, so candidates are compared only with the groups that have filled up since.
   v_full_groups text[];
-  v_newly_full text[];
-  v_budget bigint := trunkline._max_moved_bytes();
-  v_step record;
-  v_lost bigint[];
+  v_newly_full_groups text[];
 begin
+  <<claiming>>
   loop
-    if v_missing > 0 and cardinality(v_candidates) > 0 then
-      v_picked := null;
-      v_examined := 0;
-      foreach v_candidate in array v_candidates loop
-        v_examined := v_examined + 1;
-        continue when v_candidate.group_id = any (v_newly_full);
-        v_picked := v_picked || v_candidate;
-        exit when cardinality(v_picked) = v_missing and p_queue.max_in_flight_per_group is not null;
-      end loop;
-      v_candidates := v_candidates[v_examined + 1:];
-      continue when v_picked is null;
+    <<gathering>>
+    while v_missing > 0 loop
+      if cardinality(v_candidates) = 0 then
+        <<read_candidates>>
+        declare
+          v_after_move record;
+        begin
+          exit gathering when v_dead_letter_budget <= 0;
+          if v_lane_has_more then
+            -- Several messages can have the same visible_at. So the read resumes at the time of the last one, and
+            -- leaves out those that it has already seen at that time.
+            v_candidate := v_last_read[cardinality(v_last_read)];
+            v_tids_at_lane_start := case when v_candidate.visible_at = v_lane.visible_from then v_tids_at_lane_start end
+              || array(select tid from unnest(v_last_read) where visible_at = v_candidate.visible_at);
+            v_lane.visible_from := v_candidate.visible_at;
+            v_read_size := least(2 * v_read_size, 1000);
+          elsif v_lane_number < cardinality(p_lanes) then
+            v_lane_number := v_lane_number + 1;
+            v_lane := p_lanes[v_lane_number];
+            v_tids_at_lane_start := null;
+            v_read_size := least(v_missing, case when v_lane.group_id <> '' then p_queue.max_in_flight_per_group end);
+          else
+            exit gathering;
+          end if;
+          v_full_groups := v_full_groups || v_newly_full_groups;
+          v_newly_full_groups := null;
+          v_last_read := trunkline._read_lane(
+            p_queue, v_lane, v_read_size, v_own_tids || v_tids_at_lane_start, v_full_groups, p_claimed_at
+          );
+          v_lane_has_more := cardinality(v_last_read) = v_read_size;
+          v_candidates := v_last_read;
 
-      v_step := trunkline._lock_candidates(
-        p_queue, v_picked, v_missing, v_given_groups, v_given_slots, p_lost_slots, p_claimed_at
-      );
-      v_newly_full := v_newly_full || v_step.full_groups;
-      v_locked := v_locked || v_step.locked;
-      v_missing := v_missing - cardinality(v_step.locked);
-      foreach v_candidate in array v_step.locked loop
-        v_own := v_own || v_candidate.tid;
-        v_given_groups := v_candidate.group_id || v_given_groups;
-        v_given_slots := v_candidate.slot || v_given_slots;
-      end loop;
-
-    elsif v_missing > 0 and v_budget > 0 and (v_count is not null or v_lane_number < cardinality(p_lanes)) then
-      if v_count is null then
-        v_lane_number := v_lane_number + 1;
-        v_lane := p_lanes[v_lane_number];
-        v_count := least(v_missing, case when v_lane.group_id <> '' then p_queue.max_in_flight_per_group end);
-        v_ties := null;
+          if p_queue.max_receive_count is not null then
+            v_after_move := trunkline._move_exhausted_candidates(p_queue, v_candidates, v_dead_letter_budget, p_now);
+            v_candidates := v_after_move.candidates;
+            v_dead_letter_budget := v_after_move.budget;
+            p_claim.dead_letter_queue_id := coalesce(v_after_move.dead_letter_queue_id, p_claim.dead_letter_queue_id);
+          end if;
+        end read_candidates;
       else
-        -- The next read starts at the time of the last message, which others can share.
-        v_candidate := v_read[cardinality(v_read)];
-        v_ties := case when v_candidate.visible_at = v_lane.visible_from then v_ties end
-          || array(select tid from unnest(v_read) where visible_at = v_candidate.visible_at);
-        v_lane.visible_from := v_candidate.visible_at;
-      end if;
-      v_full_groups := v_full_groups || v_newly_full;
-      v_newly_full := null;
-      v_read := trunkline._read_lane(p_queue, v_lane, v_count, v_own || v_ties, v_full_groups, p_claimed_at);
-      v_count := case when cardinality(v_read) = v_count then least(2 * v_count, 1000) end;
-      v_candidates := v_read;
-      if p_queue.max_receive_count is not null then
-        v_step := trunkline._move_exhausted_candidates(p_queue, v_read, v_budget, p_now);
-        v_candidates := v_step.candidates;
-        v_budget := v_step.budget;
-        p_claim.dead_letter_queue_id := coalesce(v_step.dead_letter_queue_id, p_claim.dead_letter_queue_id);
-      end if;
+        <<lock_candidates>>
+        declare
+          v_to_lock trunkline.candidate[];
+          v_examined integer := 0;
+          v_attempt record;
+        begin
+          foreach v_candidate in array v_candidates loop
+            v_examined := v_examined + 1;
+            continue when v_candidate.group_id = any (v_newly_full_groups);
+            v_to_lock := v_to_lock || v_candidate;
+            -- _lock_candidates applies its count to each group, so more candidates could lock too many messages.
+            exit when v_has_group_limit and cardinality(v_to_lock) = v_missing;
+          end loop;
+          v_candidates := v_candidates[v_examined + 1:];
+          continue gathering when v_to_lock is null;
 
-    else
-      exit when cardinality(v_locked) = 0 or p_queue.max_in_flight_per_group is null;
-      v_lost := trunkline._take_slots(p_queue.id, v_locked, p_claimed_at);
-      exit when v_lost is null;
-      p_lost_slots := p_lost_slots || v_lost;
+          v_attempt := trunkline._lock_candidates(
+            p_queue, v_to_lock, v_missing, v_given_groups, v_given_slots, p_lost_slots, p_claimed_at
+          );
+          v_newly_full_groups := v_newly_full_groups || v_attempt.full_groups;
+          v_locked := v_locked || v_attempt.locked;
+          v_missing := v_missing - cardinality(v_attempt.locked);
+          foreach v_candidate in array v_attempt.locked loop
+            v_own_tids := v_own_tids || v_candidate.tid;
+            v_given_groups := v_candidate.group_id || v_given_groups;
+            v_given_slots := v_candidate.slot || v_given_slots;
+          end loop;
+        end lock_candidates;
+      end if;
+    end loop gathering;
+    exit claiming when not v_has_group_limit or cardinality(v_locked) = 0;
+
+    <<take_slots>>
+    declare
+      v_newly_lost_slots bigint[];
+    begin
+      v_newly_lost_slots := trunkline._take_slots(p_queue.id, v_locked, p_claimed_at);
+      exit claiming when v_newly_lost_slots is null;
+
+      -- Another receive has taken one of the slots first. All the locked messages become candidates again, so that the
+      -- earliest of them get the slots that remain.
+      p_lost_slots := p_lost_slots || v_newly_lost_slots;
       v_candidates := v_locked || v_candidates;
       v_missing := v_missing + cardinality(v_locked);
       v_locked := '{}';
       v_given_groups := null;
       v_given_slots := null;
-      v_full_groups := v_full_groups || v_newly_full;
-      v_newly_full := null;
-    end if;
-  end loop;
+      v_full_groups := v_full_groups || v_newly_full_groups;
+      v_newly_full_groups := null;
+    end take_slots;
+  end loop claiming;
 
   foreach v_candidate in array v_locked loop
     p_claim.tids := p_claim.tids || v_candidate.tid;
-    if p_queue.max_in_flight_per_group is not null then
+    if v_has_group_limit then
       p_claim.slots := p_claim.slots || v_candidate.slot;
     end if;
   end loop;

@@ -1,5 +1,18 @@
 -- A lane is a range of messages that one index has in the order of visible_at. See docs/internals/receiving.md.
 
+-- Builds a lane. Without p_group_id, it has the messages of all groups. Inlined.
+create or replace function trunkline._lane(
+  p_index trunkline.lane_index,
+  p_from timestamptz,
+  p_until timestamptz,
+  p_level integer default 0,
+  p_group_id text default null
+)
+returns trunkline.lane
+language sql
+immutable
+return row(p_level, p_group_id, p_from, p_until, null, p_index)::trunkline.lane;
+
 -- Returns a random number from 0 to p_count - 1. random() would depend on the application's setseed(), and disturb it.
 create or replace function trunkline._roll(p_count integer)
 returns integer
@@ -54,9 +67,13 @@ $$;
 -- Returns lanes that together have all messages of these levels up to p_until, in the order in which to read them. With
 -- p_is_fair, a scan of the preferred messages goes before the scan of all.
 --
--- Under a limit per group, the scans start after the backlogs of the level's skipped groups, each of which has a lane of
--- its own. So that no lane starves, those take turns, and half of the time the other groups go before them. Their
--- preferred messages always go before a noisy group. The scans also come last, with the skipped groups' newer messages.
+-- Under a limit per group, the table passed_groups lists each level's skipped groups. The scans start after the
+-- backlogs of those groups, and each backlog is a lane of its own. So that no lane starves, the order is:
+--
+-- 1. Half of the time, the scans, without the skipped groups.
+-- 2. The backlogs, starting with a random one. If step 1 was left out, the preferred messages of the groups that are
+--    not skipped go before the first backlog of a noisy group.
+-- 3. The scans, including the newer messages of the skipped groups.
 create or replace function trunkline._lanes(
   p_queue trunkline.queues,
   p_progress trunkline.queue_progress,
@@ -75,7 +92,7 @@ declare
   v_scans trunkline.lane[];
   v_scan trunkline.lane;
   v_scan_from timestamptz;
-  v_group_ids text[];
+  v_skipped_groups text[];
   v_group_froms timestamptz[];
   v_noisy_groups text[];
   v_until timestamptz;
@@ -83,16 +100,18 @@ declare
 begin
   foreach v_level in array p_levels loop
     if p_queue.max_in_flight_per_group is not null then
-      select scan_from, group_ids, group_froms into v_scan_from, v_group_ids, v_group_froms
+      select scan_from, group_ids, group_froms into v_scan_from, v_skipped_groups, v_group_froms
       from (
         select * from trunkline.passed_groups where queue_id = p_queue.id and level = v_level
         order by version desc limit 1
       ) as latest
       where retention_seconds >= p_queue.message_retention_seconds;
     end if;
-    v_scan := row(
-      v_level, null, greatest(trunkline._level_start(p_queue, p_progress, v_level), v_scan_from), p_until, null,
-      case when v_level > 0 then 'precedence'::trunkline.lane_index else 'visible_at' end
+    v_scan := trunkline._lane(
+      p_index => case when v_level > 0 then 'precedence'::trunkline.lane_index else 'visible_at' end,
+      p_from => greatest(trunkline._level_start(p_queue, p_progress, v_level), v_scan_from),
+      p_until => p_until,
+      p_level => v_level
     );
     v_scans := array[v_scan];
     if p_is_fair then
@@ -101,27 +120,29 @@ begin
       v_scans := v_scan || v_scans;
     end if;
 
-    if v_group_ids <> '{}' then
+    if v_skipped_groups <> '{}' then
       v_noisy_groups := null;
       if trunkline._roll(2) = 0 then
         foreach v_scan in array v_scans loop
-          v_scan.skipped_groups := v_group_ids;
+          v_scan.skipped_groups := v_skipped_groups;
           v_lanes := v_lanes || v_scan;
         end loop;
       elsif p_is_fair then
-        v_scan.skipped_groups := v_group_ids;
+        v_scan.skipped_groups := v_skipped_groups;
         v_noisy_groups := trunkline._noisy_groups(p_queue.id);
       end if;
       v_until := least(p_until, v_scan_from - interval '1 microsecond');
-      v_turn := trunkline._roll(cardinality(v_group_ids));
-      for v_count in 1..cardinality(v_group_ids) loop
-        v_turn := v_turn % cardinality(v_group_ids) + 1;
-        if v_group_ids[v_turn] = any (v_noisy_groups) then
+      v_turn := trunkline._roll(cardinality(v_skipped_groups));
+      for v_count in 1..cardinality(v_skipped_groups) loop
+        v_turn := v_turn % cardinality(v_skipped_groups) + 1;
+        if v_skipped_groups[v_turn] = any (v_noisy_groups) then
           v_lanes := v_lanes || v_scan;
           v_noisy_groups := null;
         end if;
-        v_lanes := v_lanes
-          || row(v_level, v_group_ids[v_turn], v_group_froms[v_turn], v_until, null, 'limited')::trunkline.lane;
+        v_lanes := v_lanes || trunkline._lane(
+          'limited', p_from => v_group_froms[v_turn], p_until => v_until,
+          p_level => v_level, p_group_id => v_skipped_groups[v_turn]
+        );
       end loop;
     end if;
     v_lanes := v_lanes || v_scans;
@@ -228,7 +249,7 @@ declare
   v_count integer;
   v_candidate trunkline.candidate;
   v_full_groups text[] := '{}';
-  v_newly_full text[];
+  v_newly_full_groups text[];
 begin
   <<lanes>>
   foreach v_lane in array trunkline._lanes(p_queue, p_progress, v_levels, p_until) loop
@@ -238,19 +259,19 @@ begin
     v_read.visible_until := least(v_lane.visible_until, v_oldest.visible_from - interval '1 microsecond');
     v_count := 1;
     loop
-      v_newly_full := '{}';
+      v_newly_full_groups := '{}';
       foreach v_candidate in array trunkline._read_lane(p_queue, v_read, v_count, '{}', v_full_groups, p_now) loop
         v_read.visible_from := v_candidate.visible_at;
-        continue when v_candidate.group_id = any (v_newly_full);
+        continue when v_candidate.group_id = any (v_newly_full_groups);
         if not trunkline._is_group_full(p_queue, v_candidate.group_id, p_now) then
           v_oldest := v_lane;
           v_oldest.visible_from := v_candidate.visible_at;
           continue lanes;
         end if;
-        v_newly_full := v_newly_full || v_candidate.group_id;
+        v_newly_full_groups := v_newly_full_groups || v_candidate.group_id;
       end loop;
-      v_full_groups := v_full_groups || v_newly_full;
-      exit when v_newly_full = '{}' or v_lane.group_id is not null;
+      v_full_groups := v_full_groups || v_newly_full_groups;
+      exit when v_newly_full_groups = '{}' or v_lane.group_id is not null;
       v_count := least(2 * v_count, 1000);
     end loop;
   end loop;
@@ -272,7 +293,10 @@ declare
   v_lane trunkline.lane;
 begin
   for v_level in 0..2 loop
-    v_lane := row(v_level, p_group_id, trunkline._level_start(p_queue, v_progress, v_level), p_now, null, 'limited');
+    v_lane := trunkline._lane(
+      'limited', p_from => trunkline._level_start(p_queue, v_progress, v_level), p_until => p_now,
+      p_level => v_level, p_group_id => p_group_id
+    );
     if cardinality(trunkline._read_lane(p_queue, v_lane, 1, '{}', '{}', p_now)) > 0 then
       return true;
     end if;
