@@ -1,4 +1,4 @@
--- Measuring how much of its limits a queue uses, from limited_receives and the claims of open transactions.
+-- Measuring how much of its limits a queue uses, from limited_receives and the bookings of open transactions.
 
 -- Covers the varying time from a receive to a provider, which would otherwise see two bursts in one second.
 create or replace function trunkline._rate_margin()
@@ -97,7 +97,7 @@ declare
   v_row trunkline.limited_receives;
   v_first record;
   v_times timestamptz[];
-  v_claim trunkline.seat_claim;
+  v_booking trunkline.seat_claim;
   v_slots bigint := p_queue.max_in_flight;
   v_tokens bigint := ceil(p_queue.max_per_second);
 begin
@@ -146,15 +146,15 @@ begin
   end loop;
   v_room.recent := coalesce(p_known.recent + v_room.total - p_known.total, v_room.recent);
 
-  -- If the version's parity has changed, the snapshot already shows the claim's rows.
-  foreach v_claim in array p_claims loop
-    continue when not v_claim.parities[coalesce(v_room.versions[v_claim.seat], 0) % 2 + 1];
-    v_slots := v_slots - v_claim.figures[1];
-    if v_window is not null and v_claim.figures[3]
-      >= trunkline._claim_ticks(p_now - v_window - coalesce(v_times[v_claim.seat], p_queue.created_at))
+  -- If the version's parity has changed, the snapshot already shows the booking's rows.
+  foreach v_booking in array p_claims loop
+    continue when not v_booking.parities[coalesce(v_room.versions[v_booking.seat], 0) % 2 + 1];
+    v_slots := v_slots - v_booking.figures[1];
+    if v_window is not null and v_booking.figures[3]
+      >= trunkline._booking_ticks(p_now - v_window - coalesce(v_times[v_booking.seat], p_queue.created_at))
     then
-      v_tokens := v_tokens - coalesce(v_claim.figures[4], v_claim.figures[2]);
-      -- Nothing announces a rollback.
+      v_tokens := v_tokens - coalesce(v_booking.figures[4], v_booking.figures[2]);
+      -- A rollback would free this part of the rate without waking anyone, so look again soon.
       v_room.free_at := least(v_room.free_at, p_now + v_window / 10);
     end if;
   end loop;
@@ -182,7 +182,8 @@ end
 $$;
 
 -- Returns when the limits next allow a message that is due at p_due_at, or null if that is after p_until. A slot that
--- a delete frees is announced by its count delta. A later call finds one whose timeout ends, and a free seat.
+-- a delete frees is announced by its count delta. A slot that a timeout frees, or a seat that becomes free, is found
+-- only by a later call.
 create or replace function trunkline._due_within_limits(
   p_queue trunkline.queues, p_due_at timestamptz, p_until timestamptz, p_now timestamptz
 )
@@ -192,15 +193,15 @@ stable
 set search_path = pg_catalog, pg_temp
 as $$
 declare
-  v_claims constant trunkline.seat_claim[] := trunkline._read_claims(trunkline._limits_key(p_queue.receipt_key));
-  v_room trunkline.room := trunkline._measure_room(p_queue, 1, v_claims, p_now);
+  v_bookings constant trunkline.seat_claim[] := trunkline._read_bookings(trunkline._limits_key(p_queue.receipt_key));
+  v_room trunkline.room := trunkline._measure_room(p_queue, 1, v_bookings, p_now);
 begin
   p_due_at := greatest(p_due_at, v_room.free_at);
-  if p_due_at > p_until or cardinality(v_claims) = trunkline._seat_count() then
+  if p_due_at > p_until or cardinality(v_bookings) = trunkline._seat_count() then
     return null;
   elsif v_room.messages = 0 and p_due_at > p_now then
     p_queue.max_per_second := null;
-    v_room := trunkline._measure_room(p_queue, 1, v_claims, p_due_at);
+    v_room := trunkline._measure_room(p_queue, 1, v_bookings, p_due_at);
   end if;
   return case when v_room.messages > 0 then p_due_at end;
 end
@@ -219,17 +220,17 @@ set enable_seqscan = off set enable_bitmapscan = off set enable_sort = off
 as $$
 declare
   v_queue trunkline.queues := trunkline._require_queue(p_queue_id);
-  v_claims constant trunkline.seat_claim[] := trunkline._read_claims(trunkline._limits_key(v_queue.receipt_key));
+  v_bookings constant trunkline.seat_claim[] := trunkline._read_bookings(trunkline._limits_key(v_queue.receipt_key));
   v_rate constant double precision := v_queue.max_per_second;
 begin
   v_queue.max_per_second := null;
-  if (trunkline._measure_room(v_queue, 1, v_claims, p_now)).messages = 0 then
+  if (trunkline._measure_room(v_queue, 1, v_bookings, p_now)).messages = 0 then
     return 'max_in_flight';
   end if;
   v_queue.max_in_flight := null;
   v_queue.max_per_second := v_rate;
   return case
-    when v_rate / 20 >= (trunkline._measure_room(v_queue, 0, v_claims, p_now)).spare then 'max_per_second'
+    when v_rate / 20 >= (trunkline._measure_room(v_queue, 0, v_bookings, p_now)).spare then 'max_per_second'
     when v_queue.max_in_flight_per_group is null then null
     when trunkline._holds_back_group(v_queue, p_now) then 'max_in_flight_per_group'
   end;

@@ -1,5 +1,5 @@
 -- What a receive from a queue with limits does before and after it locks its messages. It takes room last, so that a
--- transaction which stays open has only as much as it has messages.
+-- transaction which stays open uses up the limits only for the messages that it really got.
 
 -- Estimates how many of p_wanted messages the limits allow. It keeps no lock and changes no row.
 --
@@ -12,7 +12,7 @@ set search_path = pg_catalog, pg_temp
 as $$
 declare
   v_key constant bigint := trunkline._limits_key(p_queue.receipt_key);
-  v_claims trunkline.seat_claim[];
+  v_bookings trunkline.seat_claim[];
   v_room trunkline.room;
   -- An assignment is cheaper than `perform`.
   v_wait_ms text;
@@ -32,9 +32,9 @@ begin
       return v_room;
     end if;
   end if;
-  v_claims := trunkline._read_claims(v_key);
+  v_bookings := trunkline._read_bookings(v_key);
   v_room := trunkline._measure_room(
-    p_queue, case when cardinality(v_claims) = trunkline._seat_count() then 0 else p_wanted end, v_claims, p_now
+    p_queue, case when cardinality(v_bookings) = trunkline._seat_count() then 0 else p_wanted end, v_bookings, p_now
   );
   if v_room.messages > 0
     and (v_room.lapsed_ids is not null or v_room.held_ids is not null and not v_room.is_settled)
@@ -83,7 +83,7 @@ begin
   return p_room;
 exception when no_data_found then
   p_room.counted_held := cardinality(p_room.held_ids);
-  return trunkline._measure_room(p_queue, p_room.messages, trunkline._read_claims(p_room.queue_key), p_now, p_room);
+  return trunkline._measure_room(p_queue, p_room.messages, trunkline._read_bookings(p_room.queue_key), p_now, p_room);
 end
 $$;
 
@@ -112,8 +112,8 @@ $$;
 -- Takes room for the leading messages in p_tids, which the caller has locked. Returns how many of them it may receive.
 -- p_now must become their received_at.
 --
--- It shows its claim first and measures afterwards, so of two concurrent receives at least one sees the other. One that
--- does not fit withdraws its claim and tries again.
+-- It shows its booking first and measures afterwards, so of two concurrent receives at least one sees the other. A
+-- receive that does not fit withdraws its booking and tries again.
 create or replace function trunkline._take_room(
   p_queue trunkline.queues, p_room trunkline.room, p_tids tid[], p_now timestamptz
 )
@@ -123,8 +123,8 @@ set search_path = pg_catalog, pg_temp
 as $$
 declare
   v_key constant bigint := p_room.queue_key;
-  v_claims trunkline.seat_claim[];
-  v_claim trunkline.seat_claim;
+  v_bookings trunkline.seat_claim[];
+  v_booking trunkline.seat_claim;
   v_last trunkline.limited_receives;
   v_count integer;
   v_seat integer;
@@ -171,17 +171,17 @@ begin
       if v_done then
         select * into v_last from trunkline.limited_receives where queue_key = v_key and seat = v_seat
         order by version desc;
-        v_last.claim := trunkline._raise_claim(v_last, p_room, v_count, v_at);
+        v_last.claim := trunkline._raise_booking(v_last, p_room, v_count, v_at);
       else
         v_last.version := v_last.claim_version;
         v_last.total := v_last.claim_total;
-        v_last.claim := array[v_count, v_count, trunkline._claim_ticks(v_at - v_last.claim_base)];
+        v_last.claim := array[v_count, v_count, trunkline._booking_ticks(v_at - v_last.claim_base)];
         -- Only a transaction's first receive can lack a total.
         if p_room.total is not null then
           v_last.claim := case when trunkline._count_seat() <= 100 then v_last.claim end;
         end if;
       end if;
-      v_done := trunkline._show_claim(v_key, v_seat, v_last.claim_version, v_last.claim);
+      v_done := trunkline._show_booking(v_key, v_seat, v_last.claim_version, v_last.claim);
 
       if v_attempt = 1 and p_room.spare >= 2 * v_count and current_setting('transaction_isolation') = 'read committed' then
         -- With plenty of room the ceiling is enough. These loops are faster than one query with an aggregate.
@@ -189,9 +189,9 @@ begin
         if p_room.spare > 200 and trunkline._is_quiet(v_key) then
           v_spare := v_spare - 8 * 15;
         else
-          v_claims := trunkline._read_claims(v_key);
-          foreach v_claim in array v_claims loop
-            v_spare := v_spare - greatest(v_claim.figures[1], v_claim.figures[2]);
+          v_bookings := trunkline._read_bookings(v_key);
+          foreach v_booking in array v_bookings loop
+            v_spare := v_spare - greatest(v_booking.figures[1], v_booking.figures[2]);
           end loop;
         end if;
         for v_other in 1..coalesce(array_upper(v_versions, 1), 0) loop
@@ -206,16 +206,16 @@ begin
         where queue_key = v_key and seat > coalesce(array_upper(v_versions, 1), 0) order by seat limit 1;
         v_done := v_done and not found and v_spare >= v_count;
       else
-        v_claims := trunkline._read_claims(v_key);
-        p_room := trunkline._measure_room(p_queue, v_count, v_claims, p_now, p_room);
+        v_bookings := trunkline._read_bookings(v_key);
+        p_room := trunkline._measure_room(p_queue, v_count, v_bookings, p_now, p_room);
         v_versions := p_room.versions;
         v_spare := p_room.spare;
         v_done := v_done and p_room.messages = v_count and (
           current_setting('transaction_isolation') like 'read %committed'
-          or trunkline._confirm_snapshot(p_queue, v_versions, v_claims)
+          or trunkline._confirm_snapshot(p_queue, v_versions, v_bookings)
         );
       end if;
-      if v_done is not true or cardinality(v_claims) = trunkline._seat_count() then
+      if v_done is not true or cardinality(v_bookings) = trunkline._seat_count() then
         raise no_data_found;
       end if;
     exception when no_data_found then
