@@ -102,7 +102,7 @@ describe('A batch handler', () => {
     await expect.poll(() => history).toContain('deleted again');
   });
 
-  it('leaves messages to others while it has no slot', async () => {
+  it('leaves messages to others while it has no ticket', async () => {
     const queueName = await openQueue();
     await send(queueName, ['first']);
     const [started, release] = [gate(), gate()];

@@ -259,7 +259,7 @@ it('works without the functions that a role with handwritten grants lacks', asyn
   expect(errors).toEqual([]);
 });
 
-it('runs several receives at once over HTTP, for no more messages than it has slots', async () => {
+it('runs several receives at once over HTTP, for no more messages than it has tickets', async () => {
   const queueName = await openQueue();
   await send(queueName, numbered(80));
   const source = openOverHttp(queueName);
@@ -317,7 +317,7 @@ it('starts an urgent message before a retry, and buffers neither', async () => {
   expect(messages.map(({ body }) => body)).toEqual(['2', 'retry', '1']);
 });
 
-it('repeats the turn of an overdue retry for which it had no free slot', async () => {
+it('repeats the turn of an overdue retry for which it had no free ticket', async () => {
   const queueName = await openQueue();
   await send(queueName, ['retry']);
   const [{ receiptHandle = '' } = {}] = await trunkline.receiveMessages({ queueName });

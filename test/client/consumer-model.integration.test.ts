@@ -234,14 +234,14 @@ it('starts the messages of a FIFO group, and those of a receive that came alone,
     busy: fc.uniqueArray(group, { maxLength: 2 }),
     received: fc.array(group, { maxLength: batchSize }),
     isAlone: fc.constantFrom(true, false, false, false),
-    hasFreeSlot: fc.boolean(),
+    hasFreeTicket: fc.boolean(),
   });
   const property = fc.property(fc.array(step, { minLength: 5 }), (steps) => {
     const busyGroups = new Set<string>();
     const waiting = new Waiting({ batchSize, canGiveBack: false, busyGroups, onDue() {} });
     const units: Delivery[][] = [];
     const batches: Delivery[][] = [];
-    for (const { busy, received, isAlone, hasFreeSlot } of steps) {
+    for (const { busy, received, isAlone, hasFreeTicket } of steps) {
       busyGroups.clear();
       for (const name of busy) {
         busyGroups.add(name);
@@ -250,11 +250,11 @@ it('starts the messages of a FIFO group, and those of a receive that came alone,
       const deliveries = received.map(
         (messageGroupId) => new Delivery({ messageGroupId, sequenceNumber: '1' } as Message, 0, 30),
       );
-      waiting.add(deliveries, { gatherMs: 300_000, hasSlots: true, isAlone });
+      waiting.add(deliveries, { gatherMs: 300_000, hasTickets: true, isAlone });
       for (const name of new Set(received)) {
         units.push(deliveries.filter(({ fifoGroup }) => isAlone || fifoGroup === name));
       }
-      batches.push(hasFreeSlot ? waiting.take() : []);
+      batches.push(hasFreeTicket ? waiting.take() : []);
     }
     busyGroups.clear();
     waiting.unblock();

@@ -1,8 +1,9 @@
 -- Returns how many of the claimed messages, from the first on, a Consumer may receive. A crash of its process costs
 -- each of them an attempt, whether or not its handler was called. So:
 --
--- - Only a first delivery that is not also the last attempt may wait in the buffer. Others need one of p_free_slots, as
---   do the messages of a queue with limits, which count against them while they wait.
+-- - Only a first delivery that is not also the last attempt may wait in the buffer. Others must start at once, as
+--   must the messages of a queue with limits, which count against them while they wait. p_free_slots is the number of
+--   messages that the Consumer can start at once.
 -- - A message comes alone if its previous receive was never answered, since it may be the one that killed the process.
 --   Except for a batch handler, so does one that has only a single attempt.
 -- - With p_is_isolating such a message is running, so no other gets its last retry. Null means that only other messages
@@ -35,7 +36,7 @@ begin
   for v_message in
     select
       judged.is_last,
-      judged.is_last or judged.receive_count > 0 or v_is_limited as needs_slot,
+      judged.is_last or judged.receive_count > 0 or v_is_limited as must_start,
       judged.is_unanswered or judged.is_last and judged.attempts = 0 and not p_is_batch as comes_alone,
       judged.is_last and judged.attempts > 0 and (judged.is_unanswered or p_is_isolating is true) as is_endangered,
       judged.bytes
@@ -60,7 +61,7 @@ begin
       limit 1
     ) as judged
   loop
-    p_free_slots := p_free_slots - v_message.needs_slot::integer;
+    p_free_slots := p_free_slots - v_message.must_start::integer;
     if v_is_cut or p_free_slots < 0 or v_bytes >= 2097152 or count > 0 and v_message.comes_alone
       or p_is_isolating is not false and v_message.is_endangered
     then

@@ -1,6 +1,7 @@
 import type { Message } from '../../client/index.ts';
 
-export interface Delivery {
+/** The messages that go to a target in one request. */
+export interface Dispatch {
   queue: { name: string; arn: string };
   messages: readonly [Message, ...Message[]];
   /** Aborts at the deadline, with an error that says so. */
@@ -13,12 +14,12 @@ export interface Delivery {
 export interface Target {
   /** It appears in the log, so it must hold no secret. */
   name: string;
-  /** The most messages in a delivery, if the target takes batches. */
+  /** The most messages in a dispatch, if the target takes batches. */
   batchSize?: number;
   /** A likely mistake in the options, which is logged at startup. */
   warning?: string;
   /** Settles at the latest when the signal aborts. The class of its error selects one of the `Rules`. */
-  deliver(delivery: Delivery): Promise<unknown>;
+  deliver(dispatch: Dispatch): Promise<unknown>;
 }
 
 /** A failure that may be due to a deploy, or to a message that crashes the application. */

@@ -42,7 +42,7 @@ export class Consumer<Transaction = never> extends EventEmitter<ConsumerEvents> 
     return this.#stopped === undefined ? 'running' : 'stopping';
   }
 
-  /** When a receive last succeeded, with or without messages. No receive is made while every slot is in use. */
+  /** When a receive last succeeded, with or without messages. No receive is made while `concurrency` is used up. */
   get lastReceiveAt(): Date | undefined {
     return this.#reporter.lastReceiveAt;
   }

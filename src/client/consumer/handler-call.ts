@@ -11,8 +11,8 @@ import { type Gate, gateKey, invocationLock, lambdaTurn } from './gate.ts';
 import type { Heartbeat } from './heartbeat.ts';
 import type { ConsumerSettings } from './options.ts';
 import type { Reporter } from './reporter.ts';
-import type { Slot } from './slots.ts';
 import type { TransactionOptions } from './source.ts';
+import type { Ticket } from './tickets.ts';
 import { maxWaitMs } from './waiting.ts';
 
 /** How long a handler has to finish after its signal aborts, before it is abandoned. */
@@ -26,8 +26,8 @@ export interface CallScope {
   /** Whether giving a message back costs it nothing. */
   canGiveBack: boolean;
   /**
-   * How long a call waits for the Lambda turn, if its slot does not include it. A call that gives up loses its place in
-   * the line, so the next one waits twice as long, or a transactional handler might never get a turn.
+   * How long a call waits for the Lambda turn, if its ticket does not include it. A call that gives up loses its place
+   * in the line, so the next one waits twice as long, or a transactional handler might never get a turn.
    */
   turnWaitMs: number;
   /** A wrapper has hidden from the consumer that its handler needs the Lambda turn. */
@@ -43,7 +43,7 @@ export class HandlerCall implements Gate {
   mustRollBack = false;
   abortReason: AbortReason | undefined;
   readonly #scope: CallScope;
-  readonly #slot: Slot;
+  readonly #ticket: Ticket;
   readonly #onStart: (() => void) | undefined;
   /** Made when somebody asks for the signal, since most handlers do not, and it is a tenth of what a message costs. */
   #controller: AbortController | undefined;
@@ -52,14 +52,19 @@ export class HandlerCall implements Gate {
   #verdict: Error | undefined;
   #timer: NodeJS.Timeout | undefined;
   #abandon: ((reason: unknown) => void) | undefined;
-  /** The wait for the Lambda turn, if the slot does not include it. */
+  /** The wait for the Lambda turn, if the ticket does not include it. */
   #turn: Promise<void> | undefined;
   #lastInvocation: Promise<void> | undefined;
   #hasLock = false;
 
-  constructor(deliveries: readonly Delivery[], slot: Slot, scope: CallScope, onStart?: () => void) {
+  constructor(
+    deliveries: readonly Delivery[],
+    ticket: Ticket,
+    scope: CallScope,
+    onStart?: () => void,
+  ) {
     this.deliveries = deliveries;
-    this.#slot = slot;
+    this.#ticket = ticket;
     this.#scope = scope;
     this.#onStart = onStart;
   }
@@ -103,7 +108,7 @@ export class HandlerCall implements Gate {
   }
 
   inTurn(invoke: () => Promise<void>): Promise<void> {
-    if (this.#slot.permits !== lambdaTurn()) {
+    if (this.#ticket.permits !== lambdaTurn()) {
       this.#turn ??= this.#waitForTurn();
     }
     // A wrapper may start several invocations, which must not overlap either.

@@ -148,7 +148,7 @@ export class Isolation {
     return [...this.#group.members].filter((member) => member !== this);
   }
 
-  /** A turn expires unless it is taken again, because a consumer without a free slot makes no receive to end it. */
+  /** A turn expires unless it is taken again, because a consumer without a free ticket makes no receive to end it. */
   #takeTurn(): void {
     if (this.#hasTurn) {
       this.#group.turn?.expiry.refresh();

@@ -135,7 +135,7 @@ export function isBatched<Transaction>(
 }
 
 export type ConsumerSettings = Required<Settings> & {
-  /** Whether receives may grow beyond `batchSize`, and beyond the free slots. */
+  /** Whether receives may grow beyond `batchSize`, and beyond the free tickets. */
   isAdaptive: boolean;
   isBatched: boolean;
   isTransactional: boolean;

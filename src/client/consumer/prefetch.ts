@@ -14,7 +14,7 @@ const earnedPerMessage = 0.1;
 /** The weight of a new sample in a moving average. */
 const sampleWeight = 0.2;
 
-/** Decides how many messages to receive before they have a slot, by the pace of the handlers and of the database. */
+/** Decides how many messages to receive before they have a ticket, by the pace of the handlers and of the database. */
 export class Prefetch {
   #handlerMs: number | undefined;
   #roundTripMs: number | undefined;

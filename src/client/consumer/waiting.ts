@@ -27,12 +27,12 @@ export interface WaitingOptions {
 export interface Arrival {
   /** How long the messages may wait for others to join their batch. */
   gatherMs: number;
-  /** Slots were reserved for them, so they go ahead of others. */
-  hasSlots: boolean;
+  /** Tickets were reserved for them, so they go ahead of others. */
+  hasTickets: boolean;
   isAlone: boolean;
 }
 
-/** The one place where a received message waits: for a slot, for the rest of its batch, or for its FIFO group. */
+/** The one place where a received message waits: for a ticket, for the rest of its batch, or for its FIFO group. */
 export class Waiting {
   bytes = 0;
   readonly #options: WaitingOptions;
@@ -46,7 +46,7 @@ export class Waiting {
     this.#options = options;
   }
 
-  /** How many slots, or places in a batch, the waiting messages need. */
+  /** How many tickets, or places in a batch, the waiting messages need. */
   get length(): number {
     return this.#options.batchSize === undefined
       ? this.#entries.length
@@ -66,14 +66,14 @@ export class Waiting {
     return this.#options.canGiveBack && this.#dueAtMs + maxWaitMs <= performance.now();
   }
 
-  add(deliveries: Delivery[], { gatherMs, hasSlots, isAlone }: Arrival): void {
+  add(deliveries: Delivery[], { gatherMs, hasTickets, isAlone }: Arrival): void {
     if (deliveries.length === 0) {
       return;
     }
     const { batchSize } = this.#options;
     const nowMs = performance.now();
     const entries: Entry[] = [];
-    // The receive has reserved one slot for a batch, and its last attempts must not wait for another.
+    // The receive has reserved one ticket for a batch, and its last attempts must not wait for another.
     const units = isAlone && batchSize !== undefined ? [deliveries] : byGroup(deliveries);
     for (const unit of units) {
       const isBlocked = this.#isBlocked(unit);
@@ -82,7 +82,7 @@ export class Waiting {
       (isBlocked ? this.#blocked : entries).push(entry);
       this.bytes += entry.bytes;
     }
-    const isFirst = batchSize === undefined ? hasSlots : isAlone;
+    const isFirst = batchSize === undefined ? hasTickets : isAlone;
     this.#entries = isFirst ? entries.concat(this.#entries) : this.#entries.concat(entries);
     if (batchSize !== undefined && !isAlone && (gatherMs === 0 || this.length >= batchSize)) {
       // Only a full batch is ready, since a response that missed its deadline can bring more than there was room for.
@@ -110,7 +110,7 @@ export class Waiting {
     }
   }
 
-  /** Removes the messages for one slot, if any are ready. */
+  /** Removes the messages for one ticket, if any are ready. */
   take(): Delivery[] {
     const taken: Delivery[] = [];
     const size = this.isDue ? (this.#options.batchSize ?? 1) : 0;

@@ -97,17 +97,17 @@ export class Exchanges {
 }
 
 /**
- * A message that was delivered before must get one of the free slots. Apart from that the order stays, because it has
+ * A message that was delivered before must get one of the free tickets. Apart from that the order stays, because it has
  * the urgent messages first.
  */
-function inStartingOrder(messages: Message[], freeSlots: number): Message[] {
-  let spareSlots = freeSlots - messages.filter(({ receiveCount }) => receiveCount > 1).length;
+function inStartingOrder(messages: Message[], freeTickets: number): Message[] {
+  let spareTickets = freeTickets - messages.filter(({ receiveCount }) => receiveCount > 1).length;
   const starting: Message[] = [];
   const buffered: Message[] = [];
   for (const message of messages) {
     const isRetry = message.receiveCount > 1;
-    (isRetry || spareSlots > 0 ? starting : buffered).push(message);
-    spareSlots -= isRetry ? 0 : 1;
+    (isRetry || spareTickets > 0 ? starting : buffered).push(message);
+    spareTickets -= isRetry ? 0 : 1;
   }
   return starting.concat(buffered);
 }

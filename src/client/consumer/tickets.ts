@@ -4,12 +4,12 @@ import type { TransactionPermits } from './source.ts';
 type Permits = TransactionPermits['permits'];
 
 /** The right to run one handler: a share of `concurrency`, and a permit if the handler needs one. */
-export interface Slot {
+export interface Ticket {
   readonly permits: Permits | undefined;
 }
 
-export interface SlotListener {
-  /** A permit that the session was waiting for has become a spare slot. */
+export interface TicketListener {
+  /** A permit that the session was waiting for has become a spare ticket. */
   onGranted(): void;
   /** The pool could not be asked for more connections. Resolves when it is time to try again. */
   onError(error: unknown): Promise<void>;
@@ -19,14 +19,14 @@ export interface SlotListener {
  * A session's room for handlers. Permits are shared with other sessions: those of transactional handlers stand for the
  * connections of a pool, and Lambda handlers have a single one per process. Sessions get them in the order of asking.
  */
-export class Slots {
-  /** The most slots that were ever taken at once. */
+export class Tickets {
+  /** The most tickets that were ever taken at once. */
   peak = 0;
   readonly #concurrency: number;
   readonly #transactions: TransactionPermits | undefined;
-  readonly #listener: SlotListener;
+  readonly #listener: TicketListener;
   /** Taken, but not given to a handler or a receive yet. */
-  readonly #spare: Slot[] = [];
+  readonly #spare: Ticket[] = [];
   #permits: Permits | undefined;
   #taken = 0;
   #isInLine = false;
@@ -35,7 +35,7 @@ export class Slots {
   constructor(
     concurrency: number,
     transactions: TransactionPermits | undefined,
-    listener: SlotListener,
+    listener: TicketListener,
   ) {
     this.#concurrency = Math.floor(concurrency);
     this.#transactions = transactions;
@@ -48,17 +48,17 @@ export class Slots {
     return this.#spare.length + Math.max(available, 0);
   }
 
-  /** Whether holding a slot without using it would keep another session waiting. */
+  /** Whether holding a ticket without using it would keep another session waiting. */
   get isShared(): boolean {
     return this.#permits !== undefined;
   }
 
-  /** From now on, each slot includes the Lambda turn, unless it already stands for a connection. */
+  /** From now on, each ticket includes the Lambda turn, unless it already stands for a connection. */
   includeTurn(): void {
     this.#permits ??= lambdaTurn();
   }
 
-  take(): Slot | undefined {
+  take(): Ticket | undefined {
     if (this.#spare.length > 0 || this.free === 0) {
       return this.#spare.pop();
     }
@@ -66,19 +66,19 @@ export class Slots {
     return this.#add();
   }
 
-  release(slot: Slot): void {
+  release(ticket: Ticket): void {
     this.#taken -= 1;
-    slot.permits?.release();
+    ticket.permits?.release();
   }
 
-  /** Keeps slots for `take` until `releaseSpare`, so that no other session comes between. */
-  keep(slots: readonly Slot[]): void {
-    this.#spare.push(...slots);
+  /** Keeps tickets for `take` until `releaseSpare`, so that no other session comes between. */
+  keep(tickets: readonly Ticket[]): void {
+    this.#spare.push(...tickets);
   }
 
   releaseSpare(): void {
-    for (const slot of this.#spare.splice(0)) {
-      this.release(slot);
+    for (const ticket of this.#spare.splice(0)) {
+      this.release(ticket);
     }
   }
 
@@ -90,18 +90,18 @@ export class Slots {
     this.#isInLine = true;
     void this.#permits?.acquire()?.then(() => {
       this.#isInLine = false;
-      const slot = this.#add();
+      const ticket = this.#add();
       if (this.#taken > this.#concurrency) {
-        this.release(slot);
+        this.release(ticket);
       } else {
-        this.#spare.push(slot);
+        this.#spare.push(ticket);
       }
       this.#listener.onGranted();
     });
     void this.#askForConnections(Math.min(wanted, this.#concurrency - this.#taken), signal);
   }
 
-  #add(): Slot {
+  #add(): Ticket {
     this.#taken += 1;
     this.peak = Math.min(Math.max(this.peak, this.#taken), this.#concurrency);
     return { permits: this.#permits };
