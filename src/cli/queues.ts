@@ -121,7 +121,10 @@ async function readBacklogsOf(pool: Pool, prefix: string): Promise<QueueBacklog[
   }));
 }
 
-/** Returns what the table has no column for, unless a problem already says it. */
+/**
+ * Returns the notes below the table that say that a queue is paused, at a limit or retrying messages. A pause or limit
+ * that is listed among the queue's problems gets no note, or it would be printed twice.
+ */
 function describeState(queue: QueueBacklog): string[] {
   const { queueName, pausedAt, pausedBy, limitedBy, retrying, problems } = queue;
   const lacks = (name: QueueProblem['problem']): boolean =>

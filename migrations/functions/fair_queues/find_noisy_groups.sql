@@ -68,7 +68,8 @@ $$;
 -- Finds out which groups of a standard queue are noisy (_judge_groups) and flags messages accordingly, up to p_limit
 -- (_flag_messages). Returns whether another call has more to do at once.
 --
--- It flags in calls after the one that found a noisy group, because sends under way then may not know the group yet.
+-- The call that finds a noisy group flags nothing. Sends that are running at that moment still store unflagged
+-- messages, which an immediate scan would miss.
 create or replace function trunkline._find_noisy_groups(
   p_queue_id bigint,
   p_limit integer,
@@ -121,8 +122,10 @@ begin
   if v_noisy is null then
     delete from trunkline.preference_scans as scan where scan.queue_id = p_queue_id;
   elsif v_known is null or cardinality(v_noisy) = 1 and v_earliest <> v_noisy[1] then
-    -- What the earliest group sent while it was noisy would wait for the whole backlog of the one that remains. A scan
-    -- whenever a group leaves would flag a backlog that the sample misses again and again.
+    -- This row makes _flag_messages scan the backlog. The scan starts over when the group that was noisy first has
+    -- become quiet and one noisy group remains, or its unflagged messages would wait for that group's whole backlog.
+    -- It must not start over whenever a group becomes quiet. A group also seems quiet when the sample misses its
+    -- backlog, and every such miss would flag that backlog as preferred.
     insert into trunkline.preference_scans (queue_id) values (p_queue_id)
     on conflict (queue_id) do update set before_id = null;
   end if;

@@ -25,7 +25,8 @@ declare
 begin
   select * into v_queue from trunkline.queues where account_id = v_account_id and name = queue_name;
   if not found then
-    -- A join with a view passes the names of all accounts' queues.
+    -- The reporting views list the queues of every account. A query that calls this function for each of their rows
+    -- would fail if the name of another account's queue raised an error.
     if exists (select from trunkline.queues where name = queue_name) then
       return;
     end if;

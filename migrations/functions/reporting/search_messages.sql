@@ -96,7 +96,8 @@ declare
   v_last_id bigint;
 begin
   perform trunkline._check_message_filter(p_filter);
-  -- An ID that takes a whole scan is left to the steps.
+  -- Most message IDs lead to their row, so the search is narrowed to it. Locating any other ID would read the whole
+  -- queue in one call, so the bounded scan below looks for it instead.
   if v_message_id is not null and trunkline._scan_limit(v_message_id) < 9223372036854775807 then
     v_located_id := (case
       when trunkline._is_archive_state(p_filter ->> 'state')
@@ -106,7 +107,7 @@ begin
     v_range := v_range * case when v_located_id is null then 'empty' else int8range(v_located_id, v_located_id, '[]') end;
   end if;
   if v_is_fifo_group then
-    -- Skips the deleted messages that an old snapshot keeps.
+    -- Starting at the group's head avoids reading the deleted messages that an old snapshot keeps.
     v_range := v_range * int8range(
       (
         select head_id
