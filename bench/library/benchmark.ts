@@ -2,38 +2,56 @@ import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { Benchmark, Run } from '../harness/benchmark.ts';
 import { Comparison } from '../harness/comparison.ts';
+import { delayResponses } from '../harness/delaying-proxy.ts';
 import { compiledBench, peersDirectory } from '../harness/paths.ts';
 import { Peers } from '../harness/peers.ts';
 import { describePgque } from '../harness/pgque.ts';
 import { openClient } from '../harness/postgres.ts';
 import { startTrunkline } from '../harness/trunkline-server.ts';
 import { cells } from './delayed/cells.ts';
-import { measureDelayed } from './delayed/measure.ts';
+import { delayMs, measureDelayed } from './delayed/measure.ts';
 import { type LibraryProcess, startLibrary } from './library-process.ts';
 
 const ours = 'Trunkline';
 const warmUpCount = 1_000;
-/** About what the libraries reach, so that a round takes roughly as long as asked for. */
-const singleSendsPerSecond = 1_500;
 
-type LoopbackCell = (
+interface Senders {
+  title: string;
+  senders: number;
+  /** About what the libraries reach, so that a round takes roughly as long as asked for. */
+  perSecond: number;
+}
+
+const oneSender: Senders = { title: 'Send one at a time', senders: 1, perSecond: 1_500 };
+const manySenders: Senders = { title: 'Send from 50 callers', senders: 50, perSecond: 3_000 };
+
+type LibraryCell = (
   run: Run,
   libraries: readonly LibraryProcess[],
   peers: Peers,
   comparison: Comparison,
 ) => Promise<void>;
 
+const measureConcurrentSends: LibraryCell = measureSends.bind(null, manySenders);
+
 /** Single sends come last, because they leave their messages in the queues. */
-const loopbackCells: Record<string, LoopbackCell> = {
+const loopbackCells: Record<string, LibraryCell> = {
   bulk: measureBulk,
-  single: measureSingleSends,
+  single: measureSends.bind(null, oneSender),
+  concurrent: measureConcurrentSends,
 };
 
 /** The Consumer with a handler that does nothing, and bulk and single sends, against job queues in the same database. */
 export const library: Benchmark = {
   seconds: 2,
   quickSeconds: 0.5,
-  cells: ['loopback', ...Object.keys(loopbackCells), 'delayed', ...Object.keys(cells)],
+  cells: [
+    'loopback',
+    ...Object.keys(loopbackCells),
+    'delayed',
+    'concurrent-delayed',
+    ...Object.keys(cells),
+  ],
   async run(run) {
     const peers = new Peers([ours, 'plain loops']);
     const wants = (name: string) => run.only?.includes(name) ?? true;
@@ -44,7 +62,10 @@ export const library: Benchmark = {
       .filter(([name]) => wants('loopback') || wants(name))
       .map(([, cell]) => cell);
     const comparisons = [
-      ...(loopback.length > 0 ? [await measureOnLoopback(run, loopback, peers)] : []),
+      ...(loopback.length > 0 ? [await compareLibraries(run, loopback, peers, false)] : []),
+      ...(wants('delayed') || wants('concurrent-delayed')
+        ? [await compareLibraries(run, [measureConcurrentSends], peers, true)]
+        : []),
       ...(delayed.length > 0 ? [await measureDelayed(run, delayed, peers)] : []),
     ];
     for (const comparison of comparisons) {
@@ -62,14 +83,15 @@ export const library: Benchmark = {
   },
 };
 
-async function measureOnLoopback(
+async function compareLibraries(
   run: Run,
-  wanted: LoopbackCell[],
+  wanted: LibraryCell[],
   peers: Peers,
+  isDelayed: boolean,
 ): Promise<Comparison> {
-  const libraries = await startLibraries(run, peers);
+  const libraries = await startLibraries(run, peers, isDelayed);
   const comparison = new Comparison(
-    'Messages/s of the library',
+    `Messages/s of the library${isDelayed ? `, with each database response delayed by ${delayMs} ms` : ''}`,
     ours,
     libraries.map(({ name }) => name).filter((name) => name !== ours),
   );
@@ -112,22 +134,23 @@ async function measureBulk(
 }
 
 /** Every library sends the same number of messages, so all have the same backlog in each round. */
-async function measureSingleSends(
+async function measureSends(
+  { title, senders, perSecond }: Senders,
   run: Run,
   libraries: readonly LibraryProcess[],
   peers: Peers,
   comparison: Comparison,
 ): Promise<void> {
-  const count = Math.ceil(singleSendsPerSecond * run.seconds);
+  const count = Math.ceil(perSecond * run.seconds);
   // Round 0 warms up.
   for (let round = 0; round <= run.rounds; round += 1) {
     for (const queue of libraries) {
       const step = round === 0 ? 'warm-up' : `round ${round} of ${run.rounds}`;
-      run.progress(`Single sends, ${step}: ${queue.name}, ${count} messages`);
+      run.progress(`${title}, ${step}: ${queue.name}, ${count} messages`);
       await peers.attempt(queue.name, async () => {
-        const seconds = await queue.perform('send', count);
+        const seconds = await queue.perform('send', count, senders);
         if (round > 0) {
-          comparison.record('Send one at a time', queue.name, count / seconds);
+          comparison.record(title, queue.name, count / seconds);
         }
       });
     }
@@ -142,30 +165,38 @@ async function measure(queue: LibraryProcess, count: number) {
 }
 
 /** Each on a database of its own. Trunkline's has a server for the maintenance, as it would in use. */
-async function startLibraries(run: Run, peers: Peers): Promise<LibraryProcess[]> {
-  const oursUrl = await run.postgres.createDatabase('library_trunkline');
+async function startLibraries(
+  run: Run,
+  peers: Peers,
+  isDelayed: boolean,
+): Promise<LibraryProcess[]> {
+  const createDatabase = (name: string): Promise<string> =>
+    run.postgres.createDatabase(`${isDelayed ? 'remote' : 'library'}_${name}`);
+  const start = async (name: string, module: string, url: string): Promise<LibraryProcess> => {
+    const ownUrl = isDelayed ? await delayResponses(url, delayMs, run.closeAtEnd) : url;
+    return await startLibrary(name, module, ownUrl, run.closeAtEnd);
+  };
+  const oursUrl = await createDatabase('trunkline');
   await startTrunkline(oursUrl, run.closeAtEnd);
-  const libraries = [
-    await startLibrary(ours, compiledBench('library/trunkline.js'), oursUrl, run.closeAtEnd),
-  ];
+  const libraries = [await start(ours, compiledBench('library/trunkline.js'), oursUrl)];
   for (const peer of ['pg-boss', 'graphile-worker', 'bullmq']) {
     if (existsSync(resolve(peersDirectory, 'node_modules', peer))) {
       run.progress(`Starting ${peer}`);
-      const url = await run.postgres.createDatabase(`library_${peer.replace('-', '_')}`);
+      const url = await createDatabase(peer.replace('-', '_'));
       const module = resolve(peersDirectory, `${peer}.mjs`);
       await peers.attempt(peer, async () => {
-        libraries.push(await startLibrary(peer, module, url, run.closeAtEnd));
+        libraries.push(await start(peer, module, url));
       });
     }
   }
   const { pgque } = run;
   if (pgque !== undefined) {
     run.progress('Starting PgQue');
-    const url = await run.postgres.createDatabase('library_pgque');
+    const url = await createDatabase('pgque');
     await peers.attempt('PgQue', async () => {
       await (await openClient(url, run.closeAtEnd)).query(pgque);
       const module = compiledBench('library/pgque.js');
-      libraries.push(await startLibrary('PgQue', module, url, run.closeAtEnd));
+      libraries.push(await start('PgQue', module, url));
     });
   }
   return libraries;

@@ -7,6 +7,7 @@ import type { Adapter, AdapterModule } from './adapter.ts';
 export interface Task {
   what: keyof Adapter;
   count: number;
+  /** For `send`, the number of concurrent senders. */
   setup: unknown;
 }
 
@@ -17,19 +18,29 @@ const { open }: AdapterModule = await import(pathToFileURL(modulePath).href);
 const event: object = JSON.parse(messageBody);
 const adapter = await open(connectionString, () => ({ event, headers: nextValues() }));
 
-async function sendOneByOne(count: number): Promise<void> {
-  if (adapter.send === undefined) {
+/** Each sender awaits one send before it starts the next. */
+async function sendOneByOne(count: number, senders: number): Promise<void> {
+  const { send } = adapter;
+  if (send === undefined) {
     throw new Error(`${modulePath} has no single send.`);
   }
-  for (let sent = 0; sent < count; sent += 1) {
-    await adapter.send();
-  }
+  let started = 0;
+  await Promise.all(
+    Array.from({ length: senders }, async () => {
+      while (started < count) {
+        started += 1;
+        await send();
+      }
+    }),
+  );
 }
 
 async function perform({ what, count, setup }: Task, queue: Adapter): Promise<Answer> {
   const startedAtMs = performance.now();
   try {
-    const ownSeconds = await (what === 'send' ? sendOneByOne(count) : queue[what](count, setup));
+    const ownSeconds = await (what === 'send'
+      ? sendOneByOne(count, Number(setup))
+      : queue[what](count, setup));
     const seconds = (performance.now() - startedAtMs) / 1000;
     return { seconds: typeof ownSeconds === 'number' ? ownSeconds : seconds };
   } catch (error) {

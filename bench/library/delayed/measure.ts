@@ -9,7 +9,7 @@ import { startTrunkline } from '../../harness/trunkline-server.ts';
 import { type LibraryProcess, startLibrary } from '../library-process.ts';
 import type { Cell, Setup } from './cells.ts';
 
-const delayMs = 2;
+export const delayMs = 2;
 const ours = 'Trunkline';
 const graphile = 'Graphile Worker';
 const loops = 'plain loops';
