@@ -24,8 +24,6 @@ declare
   v_is_watched boolean;
   v_folded_through bigint;
   v_precedences integer[];
-  -- Such a receive must not lock exhausted messages, or overlapping transactions would keep maintenance from them.
-  v_defers constant boolean := (p_queue).max_receive_count is not null and trunkline._defers_dead_letters();
 begin
   select
     trunkline._receive_start(progress, (p_queue).message_retention_seconds),
@@ -87,23 +85,44 @@ begin
     end if;
   end if;
 
-  -- Most receives need only this statement. A null stands for an exhausted message.
-  v_claim.tids := v_claim.tids || array(
-    select case when not trunkline._is_exhausted(message, (p_queue).max_receive_count) then message.ctid end
-    from trunkline.messages as message
-    where message.queue_id = (p_queue).id
-      and message.visible_at > '-infinity'
-      and message.visible_at >= v_start
-      and message.visible_at <= v_now
-      and message.sent_at > v_now - make_interval(secs => (p_queue).message_retention_seconds)
-      and (message.ctid = any (v_claim.tids)) is not true
-    order by message.visible_at
-    limit case when v_defers then 0 else p_limit - coalesce(cardinality(v_claim.tids), 0) end
-    for update skip locked
-  );
-  if v_defers or num_nulls(variadic v_claim.tids) > 0 then
-    v_claim.tids := array_remove(v_claim.tids, null);
+  if (p_queue).max_receive_count is null then
+    -- Sharing the statement below would add 2.5% to the instructions of this receive.
+    v_claim.tids := v_claim.tids || array(
+      select message.ctid
+      from trunkline.messages as message
+      where message.queue_id = (p_queue).id
+        and message.visible_at > '-infinity'
+        and message.visible_at >= v_start
+        and message.visible_at <= v_now
+        and message.sent_at > v_now - make_interval(secs => (p_queue).message_retention_seconds)
+        and (message.ctid = any (v_claim.tids)) is not true
+      order by message.visible_at
+      limit p_limit - coalesce(cardinality(v_claim.tids), 0)
+      for update skip locked
+    );
+  elsif trunkline._defers_dead_letters() then
+    -- Such a receive must not lock exhausted messages, or overlapping transactions would keep maintenance from them.
+    v_claim.tids := coalesce(v_claim.tids, '{}');
     v_claim := trunkline._claim_oldest(p_queue, p_limit, v_claim, v_now, p_now);
+  else
+    -- A null stands for an exhausted message.
+    v_claim.tids := v_claim.tids || array(
+      select case when not trunkline._is_exhausted(message, (p_queue).max_receive_count) then message.ctid end
+      from trunkline.messages as message
+      where message.queue_id = (p_queue).id
+        and message.visible_at > '-infinity'
+        and message.visible_at >= v_start
+        and message.visible_at <= v_now
+        and message.sent_at > v_now - make_interval(secs => (p_queue).message_retention_seconds)
+        and (message.ctid = any (v_claim.tids)) is not true
+      order by message.visible_at
+      limit p_limit - coalesce(cardinality(v_claim.tids), 0)
+      for update skip locked
+    );
+    if num_nulls(variadic v_claim.tids) > 0 then
+      v_claim.tids := array_remove(v_claim.tids, null);
+      v_claim := trunkline._claim_oldest(p_queue, p_limit, v_claim, v_now, p_now);
+    end if;
   end if;
   if v_is_watched is not true and v_claim.tids <> '{}' then
     perform trunkline._watch_queue((p_queue).id, v_folded_through);
