@@ -95,7 +95,7 @@ it("shares a job's sends with their own times, on a consumer's pool", async () =
   const { trunkline, whileFull } = open();
   await startConsumer({
     source: new DatabaseSource(trunkline, 'other'),
-    handler() {},
+    async handler() {},
   }).consumer.stop();
   const job = trunkline.defineJob('q', { async handler() {} });
   const sendAt = new Date(Date.now() + 600_000);
