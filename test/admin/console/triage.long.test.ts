@@ -1,3 +1,4 @@
+import type { Locator } from 'playwright-core';
 import { describe, expect, it } from 'vitest';
 import { hasBrowser, useBrowser } from '../../support/browser.ts';
 import { useDatabase } from '../../support/database.ts';
@@ -14,7 +15,23 @@ async function bodiesIn(queue: string): Promise<string[]> {
   return (await pool.query(text, [queue])).rows.map(({ body }) => body);
 }
 
-describe.skipIf(!hasBrowser)('The console in a browser', () => {
+/** A notice disappears after a few seconds, which a slow test can miss. So the page records it as it appears. */
+async function clickForNotice(button: Locator, notice: string | RegExp): Promise<void> {
+  const seen = await button.page().evaluateHandle<string[]>(`(() => {
+    const texts = [];
+    const box = document.querySelector('.notices');
+    new MutationObserver(() => texts.push(box.textContent))
+      .observe(box, { childList: true, characterData: true, subtree: true });
+    return texts;
+  })()`);
+  await button.click();
+  await expect
+    .poll(async () => (await seen.jsonValue()).join('\n'), { timeout: 60_000 })
+    .toMatch(notice);
+}
+
+// Each step has its own deadline. On a busy machine, their sum can exceed the usual limit for a test.
+describe.skipIf(!hasBrowser)('The console in a browser', { timeout: 600_000 }, () => {
   it("shows and redrives only a queue's own dead letters, and warns of a short retention", async () => {
     await createQueue(pool, 'shared', { MessageRetentionPeriod: 3_600 });
     await createSource(pool, 'billing', 'shared');
@@ -46,8 +63,10 @@ describe.skipIf(!hasBrowser)('The console in a browser', () => {
       .toBe(0);
     await expectNoBarriers(page);
     await page.getByRole('button', { name: 'Redrive 2 messages' }).click();
-    await page.getByRole('dialog').getByRole('button', { name: 'Redrive 2 messages' }).click();
-    await page.getByText('2 messages redriven.').waitFor();
+    await clickForNotice(
+      page.getByRole('dialog').getByRole('button', { name: 'Redrive 2 messages' }),
+      '2 messages redriven.',
+    );
     expect(await bodiesIn('shared')).toEqual(['from shipping']);
   });
 
@@ -67,8 +86,10 @@ describe.skipIf(!hasBrowser)('The console in a browser', () => {
     await send(pool, 'busy', 'order free');
     const page = await browser.open(`${await consoleUrl(database)}queues/busy/messages?text=order`);
     await page.getByRole('button', { name: 'Discard all matches' }).click();
-    await page.getByRole('button', { name: 'Discard 1 message' }).click();
-    await page.getByText('1 message discarded.').waitFor();
+    await clickForNotice(
+      page.getByRole('button', { name: 'Discard 1 message' }),
+      '1 message discarded.',
+    );
     await page.getByRole('button', { name: 'Discard all matches' }).click();
     expect(await page.getByRole('button', { name: 'Discard 0 messages' }).isDisabled()).toBe(true);
   });
@@ -124,8 +145,10 @@ describe.skipIf(!hasBrowser)('The console in a browser', () => {
     expect(timeline).not.toContain('again');
     await page.getByLabel('Select all').check();
     await page.getByLabel('Selected messages').getByRole('button', { name: 'Move' }).click();
-    await page.getByRole('button', { name: 'Move 4 messages' }).click();
-    await page.getByText(/to invoices.*not moved to retired.*to stock.*1 message stayed/).waitFor();
+    await clickForNotice(
+      page.getByRole('button', { name: 'Move 4 messages' }),
+      /to invoices.*not moved to retired.*to stock.*1 message stayed/,
+    );
     expect((await receiveOne(pool, 'invoices')).body).toBe('for invoices');
     expect((await receiveOne(pool, 'stock')).body).toBe('for stock');
   });

@@ -132,24 +132,23 @@ describe('A message that an open transaction has deleted', () => {
       'held-repeats.fifo',
       Messages[0]?.ReceiptHandle,
     ]);
-    let refused = 0;
+    const { rows } = await application.query('select pg_backend_pid() as pid');
     let isOver = false;
-    const repeats = Array.from({ length: 15 }, async () => {
-      while (!isOver) {
-        await sqs.receiveMessage(attempt).catch(() => {
-          refused += 1;
-        });
-      }
+    const repeats = Promise.allSettled(
+      Array.from({ length: 15 }, () => sqs.receiveMessage(attempt)),
+    ).finally(() => {
+      isOver = true;
     });
-    await expect.poll(() => refused).toBeGreaterThan(0);
-    const before = refused;
-    for (let sent = 0; sent < 10; sent += 1) {
+    // A receive that waited for the lock in PostgreSQL would keep its connection meanwhile.
+    do {
+      const blocked = await database.pool.query(
+        `select query from pg_stat_activity where $1 = any (pg_blocking_pids(pid)) and query like '%receive%'`,
+        [rows[0].pid],
+      );
+      expect(blocked.rows).toEqual([]);
       await sqs.sendMessage({ QueueUrl: otherUrl, MessageBody: 'beside' });
-    }
-    // Had they all connections, ten would be refused while each send waits for one.
-    expect(refused - before).toBeLessThan(50);
-    isOver = true;
-    await Promise.all(repeats);
+    } while (!isOver);
+    expect(await repeats).toMatchObject(Array(15).fill({ reason: retryable }));
     await application.query('rollback');
     sqs.destroy();
   });
