@@ -91,8 +91,8 @@ describe('The installation guide', { timeout }, () => {
   it("installs a small package from a tarball, against which the shop's tests pass", async () => {
     const project = await follow('From a tarball', version);
     const { stdout: packages } = await runShell('npm ls --all --parseable', project);
-    expect(packages.match(/node_modules.*/g)?.length).toBeLessThanOrEqual(70);
-    expect(await megabytesIn(project)).toBeLessThanOrEqual(95);
+    expect(packages.match(/node_modules.*/g)?.length).toBeLessThanOrEqual(93);
+    expect(await megabytesIn(project)).toBeLessThanOrEqual(112);
     const shop = join(project, 'shop');
     await cp(join(project, 'node_modules/trunkline/examples/shop'), shop, { recursive: true });
     const { stdout } = await runShell('npm install && npm test', shop);

@@ -1,10 +1,19 @@
 import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { copyFile, mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
+import {
+  copyFile,
+  mkdir,
+  mkdtemp,
+  readFile,
+  rename,
+  rm,
+  symlink,
+  writeFile,
+} from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { promisify } from 'node:util';
-import { afterAll, beforeAll, expect, inject, it } from 'vitest';
+import { afterAll, beforeAll, expect, inject, it, onTestFinished } from 'vitest';
 import { runCommand, startServerProcess } from '../support/compiled-server.ts';
 import { useDatabase } from '../support/database.ts';
 import { createQueue, receive, send } from '../support/plain-requests.ts';
@@ -90,6 +99,17 @@ it('brings a server that starts, and a command with the parts of the AWS SDK tha
   );
   expect(copied.exitCode, copied.errors).toBe(0);
   expect(await receive(url, 'new')).toMatchObject([{ Body: 'hello' }]);
+});
+
+it('does not load node-pg-migrate for a schema that is up to date', async () => {
+  const link = join(project, 'node_modules/node-pg-migrate');
+  await rename(link, `${link}-hidden`);
+  onTestFinished(() => rename(`${link}-hidden`, link));
+  const command = join(project, 'node_modules/trunkline/dist/cli/main.js');
+  const result = await runCommand({ main: command, command }, ['migrate'], {
+    DATABASE_URL: database.url,
+  });
+  expect(result.exitCode, result.errors).toBe(0);
 });
 
 it('runs a job with the library and pg alone', async () => {
