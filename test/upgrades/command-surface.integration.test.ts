@@ -1,21 +1,27 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import pTimeout from 'p-timeout';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { temporaryDirectory } from '../server/embedded/temporary-directory.ts';
 import { runCli } from '../support/command.ts';
-import { startServerProcess, useCompiledServer } from '../support/compiled-server.ts';
 import { useDatabase } from '../support/database.ts';
-import { useServer } from '../support/server.ts';
-import { expectReleasedFacts, flatten } from './releases.ts';
+import { openServer, useServer } from '../support/server.ts';
+import { expectReleasedFacts, flatten } from './records.ts';
 
-const compiled = useCompiledServer();
 const [main, second] = [useDatabase(), useDatabase()];
 const copyTarget = useServer(useDatabase());
+
+/** These tests run dozens of commands, so the time limit that ends a hang applies to each command instead. */
+const runWithTimeout: typeof runCli = (words, ...rest) =>
+  pTimeout(runCli(words, ...rest), {
+    milliseconds: 90_000,
+    message: `trunkline ${words.join(' ')} did not finish.`,
+  });
 
 /** Returns the arguments and options of a command and its subcommands, with their types, defaults and choices. */
 async function describeCommand(command: string): Promise<string[]> {
   const words = [...command.split(' ').slice(1), '--help'];
-  const { output } = await runCli(words);
+  const { output } = await runWithTimeout(words);
   const positionals = output.split('\n')[0]?.match(/(?<=[<[])[\w-]+/g) ?? [];
   const facts = [
     command,
@@ -42,7 +48,7 @@ async function describeCommand(command: string): Promise<string[]> {
   return facts;
 }
 
-it('keeps the commands and their options', async () => {
+it('keeps the commands and their options', { timeout: 0 }, async () => {
   vi.stubEnv('YARGS_DISABLE_WRAP', 'true');
   onTestFinished(() => void vi.unstubAllEnvs());
   const isRepeated = (fact: string): boolean => /^trunkline .+ --(help|version|json):/.test(fact);
@@ -52,7 +58,7 @@ it('keeps the commands and their options', async () => {
   );
 });
 
-it('keeps the fields that commands print with --json', async () => {
+it('keeps the fields that commands print with --json', { timeout: 0 }, async () => {
   const facts: string[] = [];
   let databases: Record<string, string> = { DATABASE_URL: main.url };
   async function run(command: string, words: string[] = [], input = ''): Promise<string> {
@@ -60,7 +66,7 @@ it('keeps the fields that commands print with --json', async () => {
       ...databases,
       TRUNKLINE_ENCRYPTION_KEY: Buffer.alloc(32, 1).toString('base64'),
     };
-    const { output, errors } = await runCli(
+    const { output, errors } = await runWithTimeout(
       [...command.split(' '), ...words, '--json'],
       environment,
       input,
@@ -88,12 +94,15 @@ it('keeps the fields that commands print with --json', async () => {
   await run('purge', ['orders', '--yes']);
   await run('doctor');
 
-  const server = await startServerProcess(compiled, databases);
+  const server = await openServer(main.url);
   const endpoints = ['--from', server.url, '--to', copyTarget.url];
-  await run('redrive', ['failed']);
-  await run('copy', endpoints);
-  await run('copy --move-messages', [...endpoints, '--queues', 'events.fifo']);
-  await server.kill('SIGTERM');
+  try {
+    await run('redrive', ['failed']);
+    await run('copy', endpoints);
+    await run('copy --move-messages', [...endpoints, '--queues', 'events.fifo']);
+  } finally {
+    await server.close();
+  }
 
   const { accessKeyId } = JSON.parse(await run('keys create', ['shop']));
   await run('keys set-policy', [accessKeyId, '--allow', 'send', '--queues', 'orders']);

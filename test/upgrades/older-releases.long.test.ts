@@ -4,7 +4,8 @@ import { thisRelease } from '../../src/postgres/migrate/release.ts';
 import { useDatabase } from '../support/database.ts';
 import { useServer } from '../support/server.ts';
 import { buildCommit, isInHistory } from './released-build.ts';
-import { releases, testUpgradeFrom } from './released-upgrades.ts';
+import { testUpgradeFrom } from './released-upgrades.ts';
+import { releases } from './releases.ts';
 import { bySender, Traffic } from './traffic.ts';
 
 const firstRolling = releases.findIndex(

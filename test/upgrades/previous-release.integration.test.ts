@@ -1,4 +1,5 @@
 import { describe } from 'vitest';
-import { releases, testUpgradeFrom } from './released-upgrades.ts';
+import { testUpgradeFrom } from './released-upgrades.ts';
+import { releases } from './releases.ts';
 
 describe.each(releases.slice(-1))('from $version', testUpgradeFrom);

@@ -12,9 +12,9 @@ import { startServerProcess, useCompiledServer } from '../support/compiled-serve
 import { useDatabase } from '../support/database.ts';
 import { createQueue, receive, send } from '../support/plain-requests.ts';
 import { requireDefined } from '../support/values.ts';
+import { expectReleasedFacts, flatten } from './records.ts';
 import { extractCommit, isInHistory } from './released-build.ts';
-import { releases } from './released-upgrades.ts';
-import { expectReleasedFacts, flatten, releasesDirectory } from './releases.ts';
+import { releases, releasesDirectory } from './releases.ts';
 
 const database = useDatabase();
 const upgraded = useDatabase({ isMigrated: false });

@@ -14,6 +14,7 @@ import { callerOf, startAdminPort } from '../admin/console/console-port.ts';
 import { useDatabase } from '../support/database.ts';
 import { everyService } from '../support/maintenance-services.ts';
 import { useServer } from '../support/server.ts';
+import { readSupportedStatements, recordStatements, type Statement } from './records.ts';
 import {
   collectStatements,
   exerciseAccessKeys,
@@ -24,13 +25,9 @@ import {
   findMentions,
   StatementRecorder,
 } from './release-statements.ts';
-import { readRecord, recordIfReleasing, releasedVersions, versionsRecording } from './releases.ts';
+import { isRecording, releases } from './releases.ts';
 import { exerciseSns } from './sns-statements.ts';
-import {
-  describeStatement,
-  findFault,
-  type StatementDescription,
-} from './statement-description.ts';
+import { describeStatement, findFault } from './statement-description.ts';
 import { exerciseTopicAdmin } from './topic-admin-statements.ts';
 
 const recorder = new StatementRecorder();
@@ -38,8 +35,7 @@ const database = useDatabase();
 const server = useServer(database);
 const client = new Client({ connectionString: database.url });
 
-type Statements = Record<string, StatementDescription>;
-const present: Statements = {};
+const present: Statement[] = [];
 
 /** Of servers: the library calls only public functions, and commands and tests need their own version's schema. */
 function readServerSource(): string {
@@ -51,9 +47,9 @@ function readServerSource(): string {
     .join('\n');
 }
 
-async function findFaults(statements: Statements): Promise<string[]> {
+async function findFaults(statements: readonly Statement[]): Promise<string[]> {
   const faults: string[] = [];
-  for (const [text, description] of Object.entries(statements)) {
+  for (const { text, ...description } of statements) {
     faults.push((await findFault(client, text, description)) ?? '');
   }
   return faults.filter((fault) => fault !== '');
@@ -90,15 +86,17 @@ beforeAll(async () => {
   }, 20_000);
   recorder.stop();
   for (const text of await collectStatements(client, recorder.texts)) {
-    present[text] = await describeStatement(client, text);
+    present.push({ text, ...(await describeStatement(client, text)) });
   }
-  recordIfReleasing('statements.json', JSON.stringify(present, null, 2));
+  if (isRecording) {
+    recordStatements(present);
+  }
 });
 
 afterAll(() => client.end());
 
 it('records the statements of servers, the library and SQL users', () => {
-  const texts = Object.keys(present);
+  const texts = present.map(({ text }) => text);
   expect(texts.filter((text) => text.includes('_send_fifo_messages'))).toHaveLength(1);
   expect(
     texts.filter((text) => /^select \* from trunkline.send_message\(/.test(text)).length,
@@ -108,20 +106,17 @@ it('records the statements of servers, the library and SQL users', () => {
 });
 
 describe('The present schema', () => {
-  const supported = releasedVersions.filter(
-    (version) => compareVersions(version, thisRelease.oldestServerVersion) >= 0,
-  );
-
   it('does not shut out the previous release', () => {
-    expect(supported).toContain(releasedVersions.at(-1));
+    const supported = releases.filter(
+      ({ version }) => compareVersions(version, thisRelease.oldestServerVersion) >= 0,
+    );
+    expect(supported).toContain(releases.at(-1));
   });
 
-  const distinct = supported.filter(
-    (version, index) => index === 0 || versionsRecording('statements.json').includes(version),
-  );
-
-  it.each(distinct)('accepts every statement of release %s', async (version) => {
-    expect(await findFaults(JSON.parse(readRecord(version, 'statements.json')))).toEqual([]);
+  it('accepts every statement of the supported releases', async () => {
+    const statements = readSupportedStatements();
+    expect(statements).not.toEqual([]);
+    expect(await findFaults(statements)).toEqual([]);
   });
 
   it.each([

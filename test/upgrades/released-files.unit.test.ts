@@ -7,15 +7,17 @@ import {
   withRelease,
 } from '../../src/postgres/migrate/released-files.ts';
 import { readSchemaFiles, type SchemaFiles } from '../../src/postgres/migrate/schema-files.ts';
-import { releasedVersions } from './releases.ts';
+import { isRecording, releases } from './releases.ts';
 
 it('has a record of every release', async () => {
   const files = await readSchemaFiles(thisRelease.migrationsDirectory);
   const record = withRelease(await readReleasedFiles(thisRelease), thisRelease.version, files);
-  if (process.env['RECORD_RELEASE'] === 'true') {
+  if (isRecording) {
     await writeFile(releasedFilesPath(thisRelease), `${JSON.stringify(record, null, 2)}\n`);
   }
-  expect(Object.keys(record)).toEqual(expect.arrayContaining(releasedVersions));
+  expect(Object.keys(record)).toEqual(
+    expect.arrayContaining(releases.map(({ version }) => version)),
+  );
 });
 
 it('counts a file as changed when one that shares a function with it changes or disappears', () => {

@@ -8,32 +8,8 @@ import { openSession } from '../support/sessions.ts';
 import { addBacklog } from './backlog.ts';
 import { makeRelease } from './made-up-release.ts';
 import { buildCommit, isInHistory, type ReleasedBuild } from './released-build.ts';
+import type { Released } from './releases.ts';
 import { bySender, Traffic } from './traffic.ts';
-
-interface Released {
-  version: string;
-  commit: string;
-}
-
-/** Oldest first. */
-export const releases: Released[] = [
-  { version: '0.1.0', commit: '837c1f8b3dd8386854e66ff46de040b016f94e7c' },
-  { version: '0.2.0', commit: '99756644a8d1af06caa9b854243cb19cbe71f65a' },
-  { version: '0.3.0', commit: '506a00f21ae60695a4346dc6d5a4160b9353a18e' },
-  { version: '0.4.0', commit: '3aaa50ce70b29e9536fc1743aa50585c8de50990' },
-  { version: '0.5.0', commit: '6f0af00b5864fb29c2359d2facf681765bbf5119' },
-  { version: '0.5.1', commit: 'a432ec7dca551bfae3de26b2d85925e4dffa08e0' },
-  { version: '0.6.0', commit: 'd344db711147d3b9a3e42963ac62b7c813532e93' },
-  { version: '0.7.0', commit: 'b9cc6fdd7f62e55b3097484f99494e8b1786ec4b' },
-  { version: '0.8.0', commit: '1ba0110116e22f7e7af82a88e3e438f2b51fc7d5' },
-  { version: '0.9.0', commit: '8f1c9f9ea5e99f73e40dc99e117daf7c219f8af6' },
-  { version: '0.9.1', commit: '41d7e46a1d4afda45a5d1bc35fd5472930655403' },
-  { version: '0.10.0', commit: '43b3f054cc7922a7ec8a4b88d82851b0e6f67a6e' },
-  { version: '0.11.0', commit: '7420f89a5e3204e8da1d68d89976dfcb81783a91' },
-  { version: '0.12.0', commit: '90be80f41a010f6aea185425fe56bfe0caa752ef' },
-  { version: '0.13.0', commit: '11d28e9be16c3485967384e1de4de0540f9bdd40' },
-  { version: '0.13.1', commit: '6ac59751fec9dcc8fc456ed478bb863ab21ae775' },
-];
 
 /** Defines the tests of a rolling upgrade from a release, which is built from the git history. */
 export function testUpgradeFrom(previous: Released): void {

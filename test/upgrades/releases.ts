@@ -1,83 +1,31 @@
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { compareVersions } from 'compare-versions';
-import { expect } from 'vitest';
-import { thisRelease } from '../../src/postgres/migrate/release.ts';
-import { requireDefined } from '../support/values.ts';
 
-export const releasesDirectory = join(import.meta.dirname, 'releases');
+export const releasesDirectory: string = join(import.meta.dirname, 'releases');
+
+/** Whether this is a run of `npm run release:record`. */
+export const isRecording: boolean = process.env['RECORD_RELEASE'] === 'true';
+
+export interface Released {
+  version: string;
+  commit: string;
+}
 
 /** Oldest first. */
-export const releasedVersions: string[] = readdirSync(releasesDirectory)
-  .filter((name) => /^\d+\.\d+\.\d+/.test(name))
-  .sort(compareVersions);
-
-/** A release has no file that would be a copy, so its record is the latest one up to its version. */
-function findRecord(versions: readonly string[], file: string): string | undefined {
-  return versions.map((version) => join(releasesDirectory, version, file)).findLast(existsSync);
-}
-
-/** Returns the versions that have a file of their own. Each also stands for the later ones without it. */
-export function versionsRecording(file: string): string[] {
-  return releasedVersions.filter((version) => findRecord([version], file) !== undefined);
-}
-
-export function readRecord(version: string, file: string): string {
-  const versions = releasedVersions.filter((other) => compareVersions(other, version) <= 0);
-  return readFileSync(requireDefined(findRecord(versions, file)), 'utf8');
-}
-
-/** Writes a record of the current version, unless it equals the one before. Does nothing without RECORD_RELEASE. */
-export function recordIfReleasing(file: string, content: string): void {
-  if (process.env['RECORD_RELEASE'] !== 'true') {
-    return;
-  }
-  const directory = join(releasesDirectory, thisRelease.version);
-  mkdirSync(directory, { recursive: true });
-  const earlier = findRecord(
-    releasedVersions.filter((version) => compareVersions(version, thisRelease.version) < 0),
-    file,
-  );
-  // The formatter rewrites JSON after it is recorded.
-  const normalize = (text: string): string =>
-    file.endsWith('.json') ? JSON.stringify(JSON.parse(text)) : text.trim();
-  if (earlier !== undefined && normalize(readFileSync(earlier, 'utf8')) === normalize(content)) {
-    rmSync(join(directory, file), { force: true });
-  } else {
-    writeFileSync(join(directory, file), `${content}\n`);
-  }
-}
-
-/** Expects every fact that a release recorded in this file to still hold. New facts are fine. */
-export function expectReleasedFacts(file: string, facts: Iterable<string>): void {
-  const current = new Set(facts);
-  // A field that was null when it was recorded may have any type.
-  const paths = new Set([...current].map((fact) => fact.split(': ')[0]));
-  recordIfReleasing(file, [...current].sort().join('\n'));
-  const versions = versionsRecording(file);
-  expect(versions, `releases that recorded ${file}`).not.toEqual([]);
-  for (const version of versions) {
-    const released = readRecord(version, file).trim().split('\n');
-    expect(
-      released.filter((fact) => !current.has(fact) && !paths.has(fact)),
-      `lost since ${version}`,
-    ).toEqual([]);
-  }
-}
-
-/** Flattens JSON into facts such as `prefix.items[].name: string`. */
-export function flatten(
-  path: string,
-  value: unknown,
-  describe: (leaf: unknown) => string = (leaf) => typeof leaf,
-): string[] {
-  if (value === null) {
-    return [path];
-  }
-  if (typeof value !== 'object') {
-    return [`${path}: ${describe(value)}`];
-  }
-  return Object.entries(value).flatMap(([key, member]) =>
-    flatten(Array.isArray(value) ? `${path}[]` : `${path}.${key}`, member, describe),
-  );
-}
+export const releases: Released[] = [
+  { version: '0.1.0', commit: '837c1f8b3dd8386854e66ff46de040b016f94e7c' },
+  { version: '0.2.0', commit: '99756644a8d1af06caa9b854243cb19cbe71f65a' },
+  { version: '0.3.0', commit: '506a00f21ae60695a4346dc6d5a4160b9353a18e' },
+  { version: '0.4.0', commit: '3aaa50ce70b29e9536fc1743aa50585c8de50990' },
+  { version: '0.5.0', commit: '6f0af00b5864fb29c2359d2facf681765bbf5119' },
+  { version: '0.5.1', commit: 'a432ec7dca551bfae3de26b2d85925e4dffa08e0' },
+  { version: '0.6.0', commit: 'd344db711147d3b9a3e42963ac62b7c813532e93' },
+  { version: '0.7.0', commit: 'b9cc6fdd7f62e55b3097484f99494e8b1786ec4b' },
+  { version: '0.8.0', commit: '1ba0110116e22f7e7af82a88e3e438f2b51fc7d5' },
+  { version: '0.9.0', commit: '8f1c9f9ea5e99f73e40dc99e117daf7c219f8af6' },
+  { version: '0.9.1', commit: '41d7e46a1d4afda45a5d1bc35fd5472930655403' },
+  { version: '0.10.0', commit: '43b3f054cc7922a7ec8a4b88d82851b0e6f67a6e' },
+  { version: '0.11.0', commit: '7420f89a5e3204e8da1d68d89976dfcb81783a91' },
+  { version: '0.12.0', commit: '90be80f41a010f6aea185425fe56bfe0caa752ef' },
+  { version: '0.13.0', commit: '11d28e9be16c3485967384e1de4de0540f9bdd40' },
+  { version: '0.13.1', commit: '6ac59751fec9dcc8fc456ed478bb863ab21ae775' },
+];

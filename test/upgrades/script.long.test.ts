@@ -3,7 +3,7 @@ import { readdirSync } from 'node:fs';
 import { describe } from 'vitest';
 import { createRole, type Recording, readShifted, restoreDump } from './fixtures.ts';
 import { buildCommit, isInHistory } from './released-build.ts';
-import { releases } from './released-upgrades.ts';
+import { releases } from './releases.ts';
 import { testScriptedUpgrade } from './scripted-upgrade.ts';
 
 type Fixture = Recording & { dump?: string; dumps?: { main: string } };

@@ -12,7 +12,7 @@ import { type Program, startProgram } from '../support/programs.ts';
 import { StoppablePostgres } from '../support/stoppable-postgres.ts';
 import { requireDefined } from '../support/values.ts';
 import { isInHistory } from '../upgrades/released-build.ts';
-import { releases } from '../upgrades/released-upgrades.ts';
+import { releases } from '../upgrades/releases.ts';
 import { type Mail, MailService } from './mail-service.ts';
 import { addShop, buildRelease, type Release } from './releases.ts';
 import { Warehouse } from './warehouse.ts';
