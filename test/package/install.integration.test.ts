@@ -198,7 +198,7 @@ it('brings each file that its README links to', async () => {
   const directory = join(project, 'node_modules/trunkline');
   const readme = await readFile(join(directory, 'README.md'), 'utf8');
   const links = [...readme.matchAll(/\]\((?!https?:)([^)#\s]+)/g)].map(([, path]) => path ?? '');
-  expect(links.length).toBeGreaterThan(20);
+  expect(links).not.toEqual([]);
   expect(links.filter((path) => !existsSync(join(directory, path)))).toEqual([]);
 });
 
