@@ -1,4 +1,4 @@
-// A process of consumer-model.test.ts. Each message's body says what its first handler call does.
+// A process of consumer-model.integration.test.ts. Each message's body says what its first handler call does.
 import { appendFileSync, mkdirSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import pg from 'pg';

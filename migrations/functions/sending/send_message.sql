@@ -1,8 +1,8 @@
 -- Validates and sends one message.
 --
 -- Wrapping a message in arrays costs more than storing it, so the usual message is checked and stored without them.
--- Everything else, and with it every error, is left to _send_to_queue. test/sql/public/single-sends.test.ts checks that
--- the two agree.
+-- Everything else, and with it every error, is left to _send_to_queue.
+-- test/sql/public/single-sends.integration.test.ts checks that the two agree.
 create or replace function trunkline._send_message(
   p_queue_name text,
   p_body text,

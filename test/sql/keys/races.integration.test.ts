@@ -16,7 +16,8 @@ import { useManualClock } from './manual-clock.ts';
 const database = useDatabase();
 const { pool } = database;
 
-// The clock stands still, so that no message becomes overdue on a busy machine. overdue.test.ts covers those.
+// The clock stands still, so that no message becomes overdue on a busy machine.
+// overdue.integration.test.ts covers those.
 useManualClock(pool);
 
 const actions = {

@@ -8,7 +8,7 @@ import { call, createQueue, send } from '../../support/sql-api-calls.ts';
 import { createPair, transferAll } from '../../support/transfers.ts';
 import { outcomesOf, sample } from './reports.ts';
 
-// The cases that outcomes-model.test.ts does not reach.
+// The cases that outcomes-model.integration.test.ts does not reach.
 
 const database = useDatabase();
 const { pool } = database;
