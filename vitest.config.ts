@@ -33,6 +33,12 @@ const scalingTests = testsContaining(/\/(run-length|model-harness|fuzz)\.ts'/);
 /** `npm test` runs these over the JSON protocol, and the integration project repeats them over Query. */
 const protocolTests = testsContaining(/describeOverBothProtocols\(/);
 
+const costTests = testFiles.filter((file) => file.endsWith('.cost.test.ts'));
+const longCostTests = costTests.filter(
+  (file) => file.includes('.long.') || scalingTests.includes(file),
+);
+const quickCostTests = costTests.filter((file) => !file.includes('.long.'));
+
 export default defineConfig({
   test: {
     globalSetup: './test/support/build.ts',
@@ -65,6 +71,7 @@ export default defineConfig({
           ...withDatabase,
           name: 'long',
           include: ['test/**/*.long.test.ts', ...scalingTests],
+          exclude: costTests,
           env: { TEST_FULL: 'true' },
         },
       },
@@ -72,7 +79,7 @@ export default defineConfig({
         test: {
           ...withDatabase,
           name: 'costs',
-          include: ['test/**/*.cost.test.ts'],
+          include: process.env.TEST_FULL === 'true' ? longCostTests : quickCostTests,
           // A session rereads the catalog when another test creates a database, which would add to its page counts.
           fileParallelism: false,
           sequence: { groupOrder: 1 },

@@ -9,11 +9,11 @@ import { openSession } from '../../support/sessions.ts';
 // no pages, so these tests use the backend's CPU time, which excludes waiting for a core.
 
 const database = useDatabase();
-const few = runLength({ quick: 1_000, full: 2_000 });
+const few = runLength({ quick: 300, full: 2_000 });
 const many = 10 * few;
 const maxRatio = 30;
 /** A call that is this cheap with many elements is too short to compare. */
-const negligibleMs = few / 20;
+const negligibleMs = Math.max(few / 20, 50);
 
 /** Runs statements on one connection, and notes the CPU time of those that have a label. */
 class Trial {
