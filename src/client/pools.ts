@@ -1,5 +1,4 @@
 import { types } from 'node:util';
-import type { PgClient } from './executors/pg.ts';
 
 const ownerKey = Symbol.for('trunkline.pool');
 const driverPoolKey = Symbol.for('trunkline.driverPool');
@@ -17,7 +16,10 @@ const overflowOptions = {
 
 export interface Client extends NodeJS.EventEmitter {
   processID?: unknown;
-  query(statement: string | object, values?: readonly unknown[]): ReturnType<PgClient['query']>;
+  query(
+    statement: string | object,
+    values?: readonly unknown[],
+  ): Promise<{ rows: Record<string, unknown>[] }>;
   release(destroy?: Error | boolean): void;
   end(): Promise<void>;
   getTransactionStatus?(): string | null;
@@ -50,18 +52,25 @@ export function isFull(pool: Pool): boolean {
  * to checkouts may give each caller its own database, role or transaction.
  */
 export function isPlainPool(pool: Pool): boolean {
+  return (
+    hasOriginal(pool, 'query') &&
+    hasOriginal(pool, 'connect') &&
+    pool.listenerCount('release') === 0 &&
+    pool.listeners('acquire').every((listener) => ownListenerKey in listener)
+  );
+}
+
+/** Whether the method is the one that `pg` defines. */
+export function hasOriginal(pool: object, method: 'query' | 'connect'): boolean {
   let base = Object.getPrototypeOf(pool);
   while (base !== null && !Object.hasOwn(base, '_pulseQueue')) {
     base = Object.getPrototypeOf(base);
   }
-  // A function that was assigned to the prototype does not have a method's syntax.
-  const isOriginal = (name: string): boolean =>
-    Reflect.get(pool, name) === base?.[name] && String(base?.[name]).startsWith(name);
   return (
     !types.isProxy(pool) &&
-    ['query', 'connect'].every(isOriginal) &&
-    pool.listenerCount('release') === 0 &&
-    pool.listeners('acquire').every((listener) => ownListenerKey in listener)
+    Reflect.get(pool, method) === base?.[method] &&
+    // A function that was assigned to the prototype does not have a method's syntax.
+    String(base?.[method]).startsWith(method)
   );
 }
 

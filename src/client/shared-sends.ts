@@ -1,6 +1,6 @@
 import { sqlStateOf } from './database-error.ts';
 import type { Executor } from './executor.ts';
-import { Checkout } from './executors/pg.ts';
+import { Checkout, connectTo } from './executors/pg.ts';
 import { isOneMessage, mergeSendParameters, type SendParameters } from './message-to-send.ts';
 import { type Client, isFull, isPlainPool, type Pool } from './pools.ts';
 import { readCommitted } from './read-committed.ts';
@@ -61,7 +61,7 @@ export class SharedSends implements Executor {
     const waiting = this.#waitingByQueue.get(queueName) ?? new Set();
     this.#waitingByQueue.set(queueName, waiting.add(send));
     try {
-      const client = await this.#pool.connect();
+      const client = await connectTo(this.#pool);
       if (waiting.delete(send)) {
         // An application can open a transaction on a pool of one with pool.query('begin').
         const isInTransaction = (client.getTransactionStatus?.() ?? 'I') !== 'I';

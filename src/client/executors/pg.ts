@@ -1,4 +1,5 @@
 import type { Connection, Executor } from '../executor.ts';
+import { hasOriginal } from '../pools.ts';
 import { StatementNames } from '../statement-names.ts';
 import { abortable } from '../waits.ts';
 import { closeClient, letStatementsEnd } from './pg-close.ts';
@@ -29,10 +30,43 @@ export function fromPgPool(pool: PgPool): Connection<PgClient> {
   return {
     query: (text, values) => names.run(text, (named) => pool.query({ text, values, ...named })),
     async transaction(work) {
-      const checkout = new Checkout(await pool.connect(), pool);
+      const checkout = new Checkout(await connectTo(pool), pool);
       return await checkout.transaction(work).finally(() => checkout.release());
     },
   };
+}
+
+/**
+ * Like `pool.connect()`, but rejects if the connection breaks during the handover. `pg` can read a termination together
+ * with the previous response, before the promise's caller can listen for errors, and that would crash the process.
+ */
+export async function connectTo<Lent extends PgClient>(pool: {
+  connect(callback?: (error: Error | undefined, client: PgClient) => void): Promise<Lent>;
+}): Promise<Lent> {
+  if (!hasOriginal(pool, 'connect')) {
+    // A replacement may not take a callback.
+    return await pool.connect();
+  }
+  let failure: Error | undefined;
+  const onError = (error: Error): void => {
+    failure ??= error;
+  };
+  const client = await new Promise<Lent>((resolve, reject) => {
+    void pool.connect((error, lent) => {
+      if (error) {
+        reject(error);
+      } else {
+        lent.on('error', onError);
+        resolve(lent as Lent);
+      }
+    });
+  });
+  client.removeListener('error', onError);
+  if (failure !== undefined) {
+    client.release(failure);
+    throw failure;
+  }
+  return client;
 }
 
 /** A client from its checkout to its release. */

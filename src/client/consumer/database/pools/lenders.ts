@@ -2,7 +2,7 @@ import { type EventEmitter, once } from 'node:events';
 import { type DatabaseLike, toConnection } from '../../../database.ts';
 import type { Connection, Executor } from '../../../executor.ts';
 import { fromKysely, type KyselyExecutor } from '../../../executors/kysely.ts';
-import { Checkout } from '../../../executors/pg.ts';
+import { Checkout, connectTo } from '../../../executors/pg.ts';
 import { fromPostgresJs } from '../../../executors/postgres-js.ts';
 import { type Client, isPgPool, type Pool, poolOf } from '../../../pools.ts';
 import { runInTransaction } from '../../../transaction.ts';
@@ -101,7 +101,7 @@ async function useInTransaction(session: Executor, use: Use): Promise<boolean> {
 }
 
 async function lendFromPg(pool: Pool, use: Use): Promise<void> {
-  const checkout = new Checkout(await pool.connect(), pool);
+  const checkout = new Checkout(await connectTo(pool), pool);
   checkout.mustClose = !(await useInTransaction(checkout.client, use));
   checkout.release();
 }

@@ -1,7 +1,7 @@
 import { backgroundOf } from '../../../background.ts';
 import { sqlStateOf } from '../../../database-error.ts';
 import type { Executor } from '../../../executor.ts';
-import { Checkout } from '../../../executors/pg.ts';
+import { Checkout, connectTo } from '../../../executors/pg.ts';
 import { type Client, isFull, onCheckout, overflowFor, type Pool } from '../../../pools.ts';
 import { StatementNames } from '../../../statement-names.ts';
 import { abortable, endsWithin, pause } from '../../../waits.ts';
@@ -124,7 +124,7 @@ export class PgConnections implements Connections {
   async #connect(): Promise<Client> {
     this.#connecting += 1;
     try {
-      return await this.#pool.connect();
+      return await connectTo(this.#pool);
     } finally {
       this.#connecting -= 1;
     }
@@ -164,7 +164,7 @@ export class PgConnections implements Connections {
       return await pooled;
     }
     this.#overflow ??= overflowFor(pool);
-    const attempts = [pooled, this.#overflow.connect()];
+    const attempts = [pooled, connectTo(this.#overflow)];
     const first = await Promise.any(attempts).catch(() => pooled);
     for (const attempt of attempts) {
       attempt.then((client) => client === first || client.release()).catch(() => {});
