@@ -134,3 +134,66 @@ it.each([
     expect(errors).toEqual([]);
   },
 );
+
+it.each([
+  { isFifo: false, end: 'commit', effects: ['a', 'c'] },
+  { isFifo: true, end: 'rollback', effects: ['a', 'b', 'c'] },
+] as const)(
+  'commits the rest of a transactional batch before the $end of a cancel (FIFO: $isFifo)',
+  async ({ isFifo, end, effects }) => {
+    const { queueName, options, cancel } = await openWith(['a', 'b', 'c'], isFifo);
+    const table = `effects_of_${end}`;
+    await database.pool.query(`create table ${table} (body text)`);
+    const party = await openParty(database);
+    await party.begin();
+    const { saw, errors } = startConsumer({
+      ...options,
+      batchSize: 3,
+      async transactionalBatchHandler(messages, transaction) {
+        await transaction.query(`insert into ${table} select unnest($1::text[])`, [
+          messages.map(({ body }) => body),
+        ]);
+        if (messages.length === 3) {
+          await cancel(messages.find(({ body }) => body === 'b') as Message, party.client);
+        }
+      },
+    });
+    await Promise.all([saw('deleted a'), saw('deleted c')]);
+    await party[end]();
+    await expect.poll(() => counts(queueName)).toEqual({ visible: 0, inFlight: 0 });
+    const { rows } = await database.pool.query(`select body from ${table} order by body`);
+    expect(rows.map(({ body }) => body)).toEqual(effects);
+    expect(errors).toEqual([]);
+  },
+);
+
+it("keeps a transactional batch's own lock_timeout for its commit", async () => {
+  const { options } = await openWith(['a', 'b']);
+  await database.pool.query(`
+    create table commits (setting text);
+    create function note_setting() returns trigger language plpgsql
+      as $$ begin update commits set setting = current_setting('lock_timeout'); return null; end $$;
+    create constraint trigger at_commit after insert on commits initially deferred
+      for each row execute function note_setting()`);
+  const { saw } = startConsumer({
+    ...options,
+    batchSize: 2,
+    async transactionalBatchHandler(_messages, transaction) {
+      await transaction.query(`set local lock_timeout = '7s'; insert into commits default values`);
+    },
+  });
+  await saw('deleted b');
+  expect((await database.pool.query('table commits')).rows).toEqual([{ setting: '7s' }]);
+});
+
+it('gives other messages back while a cancel is uncommitted', async () => {
+  const { queueName, options, cancel } = await openWith(['a', 'b']);
+  const messages = await trunkline.receiveMessages({ queueName, maxNumberOfMessages: 2 });
+  const party = await openParty(database);
+  await party.begin();
+  await cancel(messages[1] as Message, party.client);
+  const released = options.source.release(messages, 0, new AbortController());
+  await expect.poll(() => counts(queueName)).toEqual({ visible: 1, inFlight: 1 });
+  await party.commit();
+  expect(await released).toBe(1);
+});

@@ -1,5 +1,6 @@
 import { ReceiptHandleExpiredError } from '../error.ts';
 import { abortable, endsWithin, pauseAfterFailure, TimeoutError } from '../waits.ts';
+import { isLockTimeout } from './database/lock-waits.ts';
 import type { Delivery } from './delivery.ts';
 import {
   type AbortReason,
@@ -42,6 +43,8 @@ export class HandlerCall implements Gate {
   hasStarted = false;
   mustRollBack = false;
   abortReason: AbortReason | undefined;
+  /** The messages of a batch that another transaction has locked, if that made the batch roll back. */
+  locked: Delivery[] = [];
   readonly #scope: CallScope;
   readonly #ticket: Ticket;
   readonly #onStart: (() => void) | undefined;
@@ -191,6 +194,9 @@ export class HandlerCall implements Gate {
         }
         if (hasFailed) {
           heartbeat.add(this.deliveries);
+          if (this.deliveries.length > 1 && isLockTimeout(error)) {
+            await this.#findLocked();
+          }
           throw error;
         }
         if (error instanceof TimeoutError && canGiveBack) {
@@ -238,6 +244,13 @@ export class HandlerCall implements Gate {
     if (result !== undefined) {
       throw result;
     }
+  }
+
+  async #findLocked(): Promise<void> {
+    // A lost message must not be extended, since it may be another consumer's by now.
+    const held = this.deliveries.filter((delivery) => !delivery.isLost(performance.now()));
+    await this.#scope.heartbeat.confirm(held);
+    this.locked = held.filter(({ isLocked }) => isLocked);
   }
 
   #setRunning(isRunning: boolean): void {

@@ -9,6 +9,7 @@ import { statements } from '../../statements.ts';
 import type { Trunkline } from '../../trunkline.ts';
 import { abortable } from '../../waits.ts';
 import type { TransactionOptions } from '../source.ts';
+import { withShortLockTimeout } from './lock-waits.ts';
 import type { Connections } from './pools/connections.ts';
 
 /** Queue names and receipt handles consist of such characters. */
@@ -113,6 +114,9 @@ export class DeletingTransactions {
           const mayBypass = !isOverridden(trunkline.deleteMessage, trunkline.deleteMessageBatch);
           if (withCommit && only && mayBypass && needsNoEscaping.test(queueName + only)) {
             withCommit(`select trunkline.delete_message('${queueName}', '${only}')`);
+          } else if (only === undefined && mayBypass) {
+            // One message with an uncommitted cancel must not make the whole batch time out.
+            await deleteIn(withShortLockTimeout(executor));
           } else {
             await deleteIn(executor);
           }

@@ -36,6 +36,20 @@ where (select set_config('lock_timeout', '${lockTimeoutMs}', true)) is not null`
   };
 }
 
+/** Gives each statement one short wait for locks, and then restores the setting for the rest of its transaction. */
+export function withShortLockTimeout(transaction: Executor): Executor {
+  return {
+    query: (text, values) =>
+      transaction.query(
+        `with previous as materialized (select current_setting('lock_timeout') as setting)
+select limited.*, set_config('lock_timeout', (select setting from previous), true) as restored
+from (${text}) as limited
+where (select set_config('lock_timeout', '${lockTimeoutMs}', true) from previous) is not null`,
+        values,
+      ),
+  };
+}
+
 /**
  * Halves the messages after each lock timeout, until the signal aborts, so that one with an uncommitted cancel does not
  * keep the others in the queue. A FIFO group has one lock, and stays together to keep its order.
