@@ -155,6 +155,8 @@ function prepareIfEphemeral(environment: NodeJS.ProcessEnv): void {
     return;
   }
   environment['TRUNKLINE_PURGE_COOLDOWN_SECONDS'] ||= '0';
+  // Loading node-pg-migrate would otherwise leave an empty cache in the temporary directory.
+  environment['JITI_FS_CACHE'] ||= 'false';
   for (const name of Object.keys(environment)) {
     if (/^(DATABASE_URL|TRUNKLINE_DATABASES|TRUNKLINE_DIRECT_DATABASE_URL)(_FILE)?$/.test(name)) {
       if (environment[name]) {
