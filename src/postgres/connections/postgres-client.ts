@@ -227,6 +227,8 @@ export class PostgresPool extends Pool {
       Client: PostgresClient,
       connectionTimeoutMillis: waitMs && Math.max(waitMs, connectMs),
     });
+    // A connection can break before its borrower has added a listener. The borrower's next query then fails.
+    this.on('connect', (client) => client.on('error', () => {}));
     this.on('release', (error, client) => {
       if (error?.message === 'Query read timeout' && client instanceof PostgresClient) {
         client.suspectHost();
