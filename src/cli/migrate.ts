@@ -5,7 +5,8 @@ import { previewMigration } from '../postgres/migrate/migration-plan.ts';
 import { storeConfigEverywhere } from '../postgres/stores/resolve-config.ts';
 import { type CommandDatabase, withDatabases, withEachDatabase } from './command-database.ts';
 import { CommandError } from './command-error.ts';
-import { remark, report } from './output.ts';
+import { host } from './host.ts';
+import { endWithReader, remark, report } from './output.ts';
 
 /** The command that brings the schema up to date, as the start of a server does. */
 export function migrateCommand(parser: Argv<{ json: boolean }>) {
@@ -33,6 +34,7 @@ export function migrateCommand(parser: Argv<{ json: boolean }>) {
         const text = `The schema${place} is up to date.`;
         return 'sql' in result ? result.sql || `-- ${text}` : text;
       });
+      host().stdout.on('error', endWithReader);
       report(json, results.length === 1 ? results[0] : results, texts.join('\n'));
     },
   );

@@ -2,11 +2,13 @@ import { randomBytes } from 'node:crypto';
 import { expect, it, onTestFinished } from 'vitest';
 import { commandsFor, runCli } from '../support/command.ts';
 import { useDatabase } from '../support/database.ts';
+import { startProgram, useCompiledPackage } from '../support/programs.ts';
 import { onlyItem } from '../support/values.ts';
 
 /** `trunkline migrate`, on a database that no server has used. */
 
 const database = useDatabase({ isMigrated: false });
+const compiled = useCompiledPackage();
 const { run } = commandsFor(database);
 
 async function hasSchema(): Promise<boolean> {
@@ -36,6 +38,17 @@ it('is what other commands ask for', async () => {
     exitCode: 1,
     errors: expect.stringContaining('The database has no schema trunkline yet. To set it up,'),
   });
+});
+
+it('ends quietly when the reader of --dry-run closes the pipe', async () => {
+  const script = 'node dist/cli/main.js migrate --dry-run | head -c 2';
+  const program = startProgram('bash', ['-o', 'pipefail', '-c', script], {
+    cwd: compiled.directory,
+    databaseUrl: database.url,
+  });
+  await program.ended;
+  expect(program.output()).not.toContain('EPIPE');
+  expect(program.child.exitCode).toBe(0);
 });
 
 it('shows what would run, runs it, and has nothing left to run', async () => {
