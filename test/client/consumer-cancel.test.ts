@@ -197,3 +197,22 @@ it('gives other messages back while a cancel is uncommitted', async () => {
   await party.commit();
   expect(await released).toBe(1);
 });
+
+it('starts the next batch while the cancel of an earlier one is uncommitted', async () => {
+  const { options, cancel } = await openWith(['a', 'b', 'c', 'd']);
+  const party = await openParty(database);
+  await party.begin();
+  const { history, errors } = startConsumer({
+    ...options,
+    batchSize: 2,
+    concurrency: 1,
+    async transactionalBatchHandler(messages) {
+      for (const message of messages.filter(({ body }) => body === 'b')) {
+        await cancel(message, party.client);
+      }
+    },
+  });
+  await expect.poll(() => history).toContain('deleted d');
+  await party.commit();
+  expect(errors).toEqual([]);
+});
