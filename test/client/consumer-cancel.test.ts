@@ -108,7 +108,7 @@ it.each([
     const party = await openParty(database);
     await party.begin();
     const [canceled, finish] = [gate(), gate()];
-    const { saw, errors } = startConsumer({
+    const { saw, history, errors } = startConsumer({
       ...options,
       batchSize: 2,
       async batchHandler(messages) {
@@ -129,8 +129,9 @@ it.each([
     await expect.poll(hiddenUntil).toBeGreaterThan(await hiddenUntil());
     finish.open();
     await expect.poll(() => counts(queueName)).toEqual({ visible: 0, inFlight: 1 });
+    await expect.poll(() => history).toContain('deleted a');
     await party[end]();
-    await Promise.all([saw('deleted a'), saw(event)]);
+    await saw(event);
     expect(errors).toEqual([]);
   },
 );
@@ -214,5 +215,44 @@ it('starts the next batch while the cancel of an earlier one is uncommitted', as
   });
   await expect.poll(() => history).toContain('deleted d');
   await party.commit();
+  expect(errors).toEqual([]);
+});
+
+it('goes on while several deletes wait for a cancel, on one connection between them', async () => {
+  const { queueName, options, cancel } = await openWith(['first']);
+  const party = await openParty(database);
+  await party.begin();
+  const { history, errors } = startConsumer({
+    ...options,
+    concurrency: 4,
+    requestTimeoutMs: 80_000,
+    // A batch's delete cannot get past the others in a receive.
+    batchSize: 1,
+    async batchHandler([message]) {
+      if (message?.body.startsWith('canceled')) {
+        await cancel(message, party.client);
+      }
+    },
+  });
+  const waiters = async () => {
+    // One sample could fall between two attempts.
+    let most = 0;
+    for (let sample = 0; sample < 10; sample += 1) {
+      const { rows } = await database.pool.query(
+        `select from pg_stat_activity, pg_sleep(0.02) where datname = current_database() and wait_event_type = 'Lock'`,
+      );
+      most = Math.max(most, rows.length);
+    }
+    return most;
+  };
+  for (const round of [1, 2, 3]) {
+    await sendToGroups(queueName, [`canceled ${round}`], 1);
+    await expect.poll(() => history).toContain(`handled canceled ${round}`);
+    await sendToGroups(queueName, [`other ${round}`], 1);
+    await expect.poll(() => history).toContain(`deleted other ${round}`);
+  }
+  await expect.poll(waiters).toBe(1);
+  await party.rollback();
+  await expect.poll(() => counts(queueName)).toEqual({ visible: 0, inFlight: 0 });
   expect(errors).toEqual([]);
 });

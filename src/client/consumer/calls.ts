@@ -73,7 +73,11 @@ export class Calls {
    * Repeats a call until the source responds or the consumer stops. The call must be harmless if the message has since
    * been received again. One that keeps waiting for a lock is given up, because the lock may never be released.
    */
-  async retry<Result>(call: Call<Result>, onError: (error: unknown) => void): Promise<Result> {
+  async retry<Result>(
+    call: Call<Result>,
+    onError: (error: unknown) => void,
+    onLocked?: () => void,
+  ): Promise<Result> {
     let isUnanswered = false;
     const setUnanswered = (value: boolean): void => {
       if (value !== isUnanswered) {
@@ -87,6 +91,7 @@ export class Calls {
         let isLocked = false;
         const onLockWait = (): void => {
           isLocked = true;
+          onLocked?.();
         };
         try {
           return await this.run(({ signal }) => call({ signal, onLockWait }));

@@ -1,5 +1,6 @@
 import type { Message } from '../message.ts';
-import type { MessageSource } from './source.ts';
+import type { Calls } from './calls.ts';
+import type { CallOptions, MessageSource } from './source.ts';
 
 /** How many messages one statement deletes at most. */
 const batchSize = 500;
@@ -12,19 +13,26 @@ export interface Deletion {
   reject(error: unknown): void;
 }
 
+interface DeletionsOptions {
+  source: Pick<MessageSource, 'delete'>;
+  calls: Calls;
+  onError(error: unknown): void;
+  /** Called when flushed messages have their result. */
+  onSettled(): void;
+  onChange(): void;
+}
+
 /** Gathers handled messages, until a receive takes them along or they are flushed in calls of their own. */
 export class Deletions {
-  readonly #deleteAll: MessageSource['delete'];
-  readonly #onChange: () => void;
+  readonly #options: DeletionsOptions;
   readonly #gathered: Deletion[] = [];
   readonly #queued: Deletion[] = [];
-  #running = 0;
+  readonly #running = new Set<readonly Deletion[]>();
   #flushed = 0;
   #timer: NodeJS.Timeout | undefined;
 
-  constructor(deleteAll: MessageSource['delete'], onChange: () => void) {
-    this.#deleteAll = deleteAll;
-    this.#onChange = onChange;
+  constructor(options: DeletionsOptions) {
+    this.#options = options;
   }
 
   /** How many messages were flushed and are not deleted yet. */
@@ -36,7 +44,7 @@ export class Deletions {
   delete(message: Message): Promise<boolean> {
     return new Promise((resolve, reject) => {
       this.#gathered.push({ message, resolve, reject });
-      this.#onChange();
+      this.#options.onChange();
     });
   }
 
@@ -69,26 +77,51 @@ export class Deletions {
       this.#queued.push(deletion);
     }
     this.#flushed += deletions.length;
-    while (this.#queued.length > 0 && this.#running < batchesAtOnce) {
+    while (this.#queued.length > 0 && this.#running.size < batchesAtOnce) {
       void this.#run(this.#queued.splice(0, batchSize));
     }
   }
 
   async #run(batch: readonly Deletion[]): Promise<void> {
-    this.#running += 1;
+    const { source, calls, onError, onSettled, onChange } = this.#options;
+    let pending = batch;
+    const leavePending = (rest: readonly Deletion[]): void => {
+      this.#flushed -= pending.length - rest.length;
+      pending = rest;
+      onSettled();
+      onChange();
+    };
+    const onPartialResult = (results: ReadonlyMap<Message, boolean>): void => {
+      for (const { message, resolve } of pending.filter(({ message }) => results.has(message))) {
+        resolve(results.get(message) === true);
+      }
+      leavePending(pending.filter(({ message }) => !results.has(message)));
+    };
+    // A batch that waits for a lock also makes room, because the next one may not need that lock.
+    const makeRoom = (): void => {
+      this.#running.delete(batch);
+      this.flush([]);
+    };
+    let sent = batch;
+    const send = (call: CallOptions): Promise<boolean[]> => {
+      sent = pending;
+      return source.delete(
+        sent.map(({ message }) => message),
+        { ...call, onPartialResult },
+      );
+    };
+    this.#running.add(batch);
     try {
-      const outcomes = await this.#deleteAll(batch.map(({ message }) => message));
-      for (const [index, { resolve }] of batch.entries()) {
+      const outcomes = await calls.retry(send, onError, makeRoom);
+      for (const [index, { resolve }] of sent.entries()) {
         resolve(outcomes[index] === true);
       }
     } catch (error) {
-      for (const { reject } of batch) {
+      for (const { reject } of pending) {
         reject(error);
       }
     }
-    this.#running -= 1;
-    this.#flushed -= batch.length;
-    this.flush([]);
-    this.#onChange();
+    leavePending([]);
+    makeRoom();
   }
 }

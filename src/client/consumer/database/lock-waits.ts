@@ -1,6 +1,5 @@
 import { sqlStateOf } from '../../database-error.ts';
 import type { Executor } from '../../executor.ts';
-import type { Message } from '../../message.ts';
 
 /** Shorter than the grace period of a stop, so that no statement of a stopped consumer is left waiting for a lock. */
 const lockTimeoutMs = 750;
@@ -17,12 +16,16 @@ export function isLockTimeout(error: unknown): boolean {
  * is not safe: the request could reach a commit that waits for replication, which PostgreSQL would then complete
  * without the standby. A lock timeout cannot interrupt a commit.
  */
-export function withShortLockWaits(executor: Executor, isWanted: () => boolean): Executor {
+export function withShortLockWaits(
+  executor: Executor,
+  isWanted: () => boolean,
+  timeoutMs: number = lockTimeoutMs,
+): Executor {
   return {
     async query(text, values) {
       // PostgreSQL evaluates a condition that refers to no column first, and only once.
       const limited = `select * from (${text}) as limited
-where (select set_config('lock_timeout', '${lockTimeoutMs}', true)) is not null`;
+where (select set_config('lock_timeout', '${timeoutMs}', true)) is not null`;
       for (;;) {
         try {
           return await executor.query(limited, values);
@@ -48,42 +51,4 @@ where (select set_config('lock_timeout', '${lockTimeoutMs}', true) from previous
         values,
       ),
   };
-}
-
-/**
- * Halves the messages after each lock timeout, until the signal aborts, so that one with an uncommitted cancel does not
- * keep the others in the queue. A FIFO group has one lock, and stays together to keep its order.
- */
-export async function unlockedFirst(
-  messages: readonly Message[],
-  signal: AbortSignal | undefined,
-  run: (part: readonly Message[]) => Promise<boolean[]>,
-): Promise<boolean[]> {
-  const results = new Map<Message, boolean | undefined>();
-  const parts = [messages];
-  for (let part = parts.shift(); part !== undefined; part = parts.shift()) {
-    try {
-      const outcomes = await run(part);
-      for (const [index, message] of part.entries()) {
-        results.set(message, outcomes[index]);
-      }
-    } catch (error) {
-      if (!isLockTimeout(error) || signal === undefined || signal.aborted) {
-        throw error;
-      }
-      parts.push(...halve(part));
-    }
-  }
-  return messages.map((message) => results.get(message) === true);
-}
-
-function halve(messages: readonly Message[]): Message[][] {
-  const lockOf = (message: Message): string | undefined =>
-    message.sequenceNumber === undefined ? message.receiptHandle : message.messageGroupId;
-  const locks = [...new Set(messages.map(lockOf))];
-  const first = new Set(locks.slice(0, locks.length / 2));
-  return [
-    messages.filter((message) => first.has(lockOf(message))),
-    messages.filter((message) => !first.has(lockOf(message))),
-  ].filter((half) => half.length > 0);
 }
