@@ -1,10 +1,12 @@
 import { expect, it } from 'vitest';
 import { useDatabase } from '../../support/database.ts';
 import { pagesOf } from '../../support/pages.ts';
+import { runLength } from '../../support/run-length.ts';
 import { openSession } from '../../support/sessions.ts';
 import { createQueue, send } from '../../support/sql-api-calls.ts';
 
 const database = useDatabase();
+const size = runLength({ quick: 200, full: 1_000 });
 const { pool } = database;
 
 async function fill(queue: string, count: number): Promise<string[]> {
@@ -26,7 +28,7 @@ it('cancels a delayed message without reading the backlog', async () => {
   };
   await cancel();
   const alone = await cancel();
-  await fill(queue, 50_000);
+  await fill(queue, 50 * size);
   await cancel();
   expect(await cancel()).toBeLessThan(alone + 50);
 });
@@ -40,7 +42,7 @@ it.each([{}, { FifoQueue: true, ContentBasedDeduplication: true }])(
       const values = [from, await fill(from, count), to];
       return (await pagesOf(session, 'trunkline.redrive_messages($1, $2, $3)', values)) / count;
     };
-    const few = await pagesPerMessage(1_000);
-    expect(await pagesPerMessage(10_000)).toBeLessThan(1.5 * few);
+    const few = await pagesPerMessage(size);
+    expect(await pagesPerMessage(10 * size)).toBeLessThan(1.5 * few);
   },
 );
