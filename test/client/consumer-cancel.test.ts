@@ -1,4 +1,5 @@
 import { once } from 'node:events';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { DatabaseSource, type Message, type TransactionLike } from '../../src/client/index.ts';
 import { gate, startConsumer } from '../support/consuming.ts';
@@ -255,4 +256,25 @@ it('goes on while several deletes wait for a cancel, on one connection between t
   await party.rollback();
   await expect.poll(() => counts(queueName)).toEqual({ visible: 0, inFlight: 0 });
   expect(errors).toEqual([]);
+});
+
+it('receives past more locked deletes than its concurrency, but not without bound', async () => {
+  const { options, cancel } = await openWith([...'abcdefghijklmnopqrstuvwxyz']);
+  const party = await openParty(database);
+  await party.begin();
+  let handled = 0;
+  const { consumer } = startConsumer({
+    ...options,
+    concurrency: 1,
+    batchSize: 1,
+    requestTimeoutMs: 80_000,
+    async handler(message) {
+      await cancel(message, party.client);
+      handled += 1;
+    },
+  });
+  await expect.poll(() => handled).toBeGreaterThan(2);
+  await sleep(4_000);
+  expect(handled).toBeLessThan(8);
+  await Promise.all([consumer.stop(), party.commit()]);
 });

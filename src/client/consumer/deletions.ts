@@ -28,6 +28,7 @@ export class Deletions {
   readonly #gathered: Deletion[] = [];
   readonly #queued: Deletion[] = [];
   readonly #running = new Set<readonly Deletion[]>();
+  readonly #locked = new Set<readonly Deletion[]>();
   #flushed = 0;
   #timer: NodeJS.Timeout | undefined;
 
@@ -38,6 +39,10 @@ export class Deletions {
   /** How many messages were flushed and are not deleted yet. */
   get flushed(): number {
     return this.#flushed;
+  }
+
+  get isWaitingForLock(): boolean {
+    return this.#locked.size > 0;
   }
 
   /** Resolves to false when the message was no longer the consumer's. */
@@ -97,10 +102,13 @@ export class Deletions {
       }
       leavePending(pending.filter(({ message }) => !results.has(message)));
     };
-    // A batch that waits for a lock also makes room, because the next one may not need that lock.
-    const makeRoom = (): void => {
-      this.#running.delete(batch);
-      this.flush([]);
+    // A batch that waits for a lock makes room, because the next one may not need that lock.
+    const onLockWait = (): void => {
+      if (this.#running.delete(batch)) {
+        this.#locked.add(batch);
+        this.flush([]);
+        onChange();
+      }
     };
     let sent = batch;
     const send = (call: CallOptions): Promise<boolean[]> => {
@@ -112,7 +120,7 @@ export class Deletions {
     };
     this.#running.add(batch);
     try {
-      const outcomes = await calls.retry(send, onError, makeRoom);
+      const outcomes = await calls.retry(send, onError, onLockWait);
       for (const [index, { resolve }] of sent.entries()) {
         resolve(outcomes[index] === true);
       }
@@ -121,7 +129,9 @@ export class Deletions {
         reject(error);
       }
     }
+    this.#running.delete(batch);
+    this.#locked.delete(batch);
     leavePending([]);
-    makeRoom();
+    this.flush([]);
   }
 }
