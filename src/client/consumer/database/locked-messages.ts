@@ -8,7 +8,7 @@ const searchTimeoutMs = 100;
 
 /** Keeps a message with an uncommitted cancel from holding up the rest of its statement, or the rest of its pool. */
 export class LockedMessages {
-  /** However many messages are locked, one connection waits for them. */
+  /** Once the locked messages have been found, their retries share one connection. */
   readonly #connection = new Semaphore(1);
 
   /** Finds the locked messages by halving, and then retries them until the signal aborts. */
