@@ -1,7 +1,13 @@
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { expect, it, onTestFinished, vi } from 'vitest';
-import { DatabaseSource, type Message, type TransactionLike } from '../../src/client/index.ts';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import {
+  DatabaseSource,
+  DeadLetterError,
+  type Message,
+  RetryLaterError,
+  type TransactionLike,
+} from '../../src/client/index.ts';
 import { gate, startConsumer } from '../support/consuming.ts';
 import { openParty } from '../support/sessions.ts';
 import { useConsumedQueues } from './consumed-queues.ts';
@@ -194,11 +200,32 @@ it('gives other messages back while a cancel is uncommitted', async () => {
   const party = await openParty(database);
   await party.begin();
   await cancel(messages[1] as Message, party.client);
-  const released = options.source.release(messages, 0, new AbortController());
-  await expect.poll(() => counts(queueName)).toEqual({ visible: 1, inFlight: 1 });
+  const onLocked = vi.fn();
+  const { signal } = new AbortController();
+  expect(await options.source.release(messages, 0, { signal, onLocked })).toBe(1);
+  expect(onLocked.mock.calls).toEqual([[messages[1]]]);
+  expect(await counts(queueName)).toEqual({ visible: 1, inFlight: 1 });
   await party.commit();
-  expect(await released).toBe(1);
 });
+
+it.each([false, true])(
+  'finds locked messages, and changes no others (FIFO: %s)',
+  async (isFifo) => {
+    const { queueName, options, cancel } = await openWith(['a', 'b'], isFifo);
+    const messages = await trunkline.receiveMessages({ queueName, maxNumberOfMessages: 2 });
+    const timeouts = async () =>
+      (await database.pool.query('select visible_at::text from trunkline.messages order by 1'))
+        .rows;
+    const before = await timeouts();
+    const party = await openParty(database);
+    await party.begin();
+    await cancel(messages[1] as Message, party.client);
+    expect(await options.source.findLocked(messages)).toEqual([messages[1]]);
+    await party.rollback();
+    expect(await options.source.findLocked(messages)).toEqual([]);
+    expect(await timeouts()).toEqual(before);
+  },
+);
 
 it('starts the next batch while the cancel of an earlier one is uncommitted', async () => {
   const { options, cancel } = await openWith(['a', 'b', 'c', 'd']);
@@ -219,62 +246,77 @@ it('starts the next batch while the cancel of an earlier one is uncommitted', as
   expect(errors).toEqual([]);
 });
 
-it('goes on while several deletes wait for a cancel, on one connection between them', async () => {
-  const { queueName, options, cancel } = await openWith(['first']);
-  const party = await openParty(database);
-  await party.begin();
-  const { history, errors } = startConsumer({
-    ...options,
-    concurrency: 4,
-    requestTimeoutMs: 80_000,
-    // A batch's delete cannot get past the others in a receive.
-    batchSize: 1,
-    async batchHandler([message]) {
-      if (message?.body.startsWith('canceled')) {
-        await cancel(message, party.client);
+const endings = [
+  { ending: 'returns', error: undefined, event: 'deleted' },
+  { ending: 'fails', error: new Error('Failed'), event: 'deadLettered' },
+  { ending: 'dead-letters', error: new DeadLetterError('Refused'), event: 'deadLettered' },
+  { ending: 'postpones', error: new RetryLaterError(60), event: 'released' },
+] as const;
+
+describe.each([
+  { isBatched: false, isFifo: false },
+  { isBatched: true, isFifo: true },
+])('with uncommitted cancels (FIFO batches: $isBatched)', ({ isBatched, isFifo }) => {
+  it.each(endings)('frees the slot of a handler that $ending', async ({ error, event }) => {
+    const bodies = [...'abcdefghijkl'];
+    const { queueName, options, cancel } = await openWith(bodies, isFifo);
+    const party = await openParty(database);
+    await party.begin();
+    const handled: string[] = [];
+    const handler = async (message: Message) => {
+      await cancel(message, party.client);
+      handled.push(message.body);
+      if (error) {
+        throw error;
       }
-    },
+    };
+    const { consumer, errors } = startConsumer({
+      ...options,
+      concurrency: 1,
+      batchSize: 1,
+      stopTimeoutMs: 10_000,
+      ...(isBatched
+        ? { batchHandler: ([message]: Message[]) => handler(message as Message) }
+        : { handler }),
+    });
+    const ended: string[] = [];
+    consumer.on(event, ({ body }: Message) => ended.push(body));
+    await expect.poll(() => handled.toSorted()).toEqual(bodies);
+    expect(ended).toEqual([]);
+    // The stop has to wait for the postponed outcomes.
+    await Promise.all([consumer.stop(), sleep(50).then(() => party.rollback())]);
+    expect(ended.sort()).toEqual(bodies);
+    expect(await counts(queueName)).toMatchObject({ visible: 0 });
+    expect(errors).toEqual([]);
   });
-  const waiters = async () => {
-    // One sample could fall between two attempts.
-    let most = 0;
-    for (let sample = 0; sample < 10; sample += 1) {
-      const { rows } = await database.pool.query(
-        `select from pg_stat_activity, pg_sleep(0.02) where datname = current_database() and wait_event_type = 'Lock'`,
-      );
-      most = Math.max(most, rows.length);
-    }
-    return most;
-  };
-  for (const round of [1, 2, 3]) {
-    await sendToGroups(queueName, [`canceled ${round}`], 1);
-    await expect.poll(() => history).toContain(`handled canceled ${round}`);
-    await sendToGroups(queueName, [`other ${round}`], 1);
-    await expect.poll(() => history).toContain(`deleted other ${round}`);
-  }
-  await expect.poll(waiters).toBe(1);
-  await party.rollback();
-  await expect.poll(() => counts(queueName)).toEqual({ visible: 0, inFlight: 0 });
-  expect(errors).toEqual([]);
 });
 
-it('receives past more locked deletes than its concurrency, but not without bound', async () => {
-  const { options, cancel } = await openWith([...'abcdefghijklmnopqrstuvwxyz']);
+it('stops receiving, and waits on two connections, while a lock blocks every delete', async () => {
+  const { queueName, options } = await openWith([...'abcdefghijklmnopqrstuvwxyz']);
+  await database.pool.query(`
+    create function wait_for_lock() returns trigger language plpgsql
+      as $$ begin perform pg_advisory_xact_lock_shared(1); return old; end $$;
+    create trigger waits before delete on trunkline.messages for each row execute function wait_for_lock()`);
   const party = await openParty(database);
   await party.begin();
-  let handled = 0;
-  const { consumer } = startConsumer({
-    ...options,
-    concurrency: 1,
+  await party.client.query('select pg_advisory_xact_lock(1)');
+  const handler = vi.fn(async () => {});
+  const { errors } = startConsumer({
+    source: options.source,
+    maintenance: false,
+    concurrency: 4,
     batchSize: 1,
-    requestTimeoutMs: 80_000,
-    async handler(message) {
-      await cancel(message, party.client);
-      handled += 1;
-    },
+    handler,
   });
-  await expect.poll(() => handled).toBeGreaterThan(2);
-  await sleep(4_000);
-  expect(handled).toBeLessThan(8);
-  await Promise.all([consumer.stop(), party.commit()]);
+  await sleep(2_000);
+  const { rowCount } = await database.pool.query(
+    `select from pg_stat_activity
+    where datname = current_database() and wait_event_type = 'Lock' and query like '%delete_message%'`,
+  );
+  expect(rowCount).toBeLessThanOrEqual(2);
+  expect(handler.mock.calls.length).toBeLessThan(13);
+  await party.commit();
+  await expect.poll(() => counts(queueName)).toEqual({ visible: 0, inFlight: 0 });
+  expect(handler).toHaveBeenCalledTimes(26);
+  expect(errors).toEqual([]);
 });

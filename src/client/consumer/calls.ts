@@ -1,5 +1,5 @@
 import { setMaxListeners } from 'node:events';
-import { pauseAfterFailure, TimeoutError } from '../waits.ts';
+import { pause, pauseAfterFailure, TimeoutError } from '../waits.ts';
 import { isRefusal } from './refusal.ts';
 import type { CallOptions } from './source.ts';
 
@@ -73,11 +73,7 @@ export class Calls {
    * Repeats a call until the source responds or the consumer stops. The call must be harmless if the message has since
    * been received again. One that keeps waiting for a lock is given up, because the lock may never be released.
    */
-  async retry<Result>(
-    call: Call<Result>,
-    onError: (error: unknown) => void,
-    onLocked?: () => void,
-  ): Promise<Result> {
+  async retry<Result>(call: Call<Result>, onError: (error: unknown) => void): Promise<Result> {
     let isUnanswered = false;
     const setUnanswered = (value: boolean): void => {
       if (value !== isUnanswered) {
@@ -91,7 +87,6 @@ export class Calls {
         let isLocked = false;
         const onLockWait = (): void => {
           isLocked = true;
-          onLocked?.();
         };
         try {
           return await this.run(({ signal }) => call({ signal, onLockWait }));
@@ -110,6 +105,11 @@ export class Calls {
     } finally {
       setUnanswered(false);
     }
+  }
+
+  /** Returns early when the consumer has stopped. */
+  pause(durationMs: number): Promise<void> {
+    return pause(durationMs, this.#closing.signal);
   }
 
   /** Aborts pending calls, so that they hold no connection, and rejects new ones. */

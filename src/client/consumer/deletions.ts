@@ -1,39 +1,33 @@
 import type { Message } from '../message.ts';
-import type { Calls } from './calls.ts';
-import type { CallOptions, MessageSource } from './source.ts';
 
 /** How many messages one statement deletes at most. */
 const batchSize = 500;
 /** With two, the database works on one batch while the answer to another is on its way. */
 const batchesAtOnce = 2;
 
+/** Whether the message was deleted, or else that the source has skipped it. */
+type DeleteResult = boolean | 'locked';
+type DeleteAll = (messages: readonly Message[]) => Promise<DeleteResult[]>;
+
 export interface Deletion {
   message: Message;
-  resolve(isDeleted: boolean): void;
+  resolve(result: DeleteResult): void;
   reject(error: unknown): void;
-}
-
-interface DeletionsOptions {
-  source: Pick<MessageSource, 'delete'>;
-  calls: Calls;
-  onError(error: unknown): void;
-  /** Called when flushed messages have their result. */
-  onSettled(): void;
-  onChange(): void;
 }
 
 /** Gathers handled messages, until a receive takes them along or they are flushed in calls of their own. */
 export class Deletions {
-  readonly #options: DeletionsOptions;
+  readonly #deleteAll: DeleteAll;
+  readonly #onChange: () => void;
   readonly #gathered: Deletion[] = [];
   readonly #queued: Deletion[] = [];
-  readonly #running = new Set<readonly Deletion[]>();
-  readonly #locked = new Set<readonly Deletion[]>();
+  #running = 0;
   #flushed = 0;
   #timer: NodeJS.Timeout | undefined;
 
-  constructor(options: DeletionsOptions) {
-    this.#options = options;
+  constructor(deleteAll: DeleteAll, onChange: () => void) {
+    this.#deleteAll = deleteAll;
+    this.#onChange = onChange;
   }
 
   /** How many messages were flushed and are not deleted yet. */
@@ -41,15 +35,11 @@ export class Deletions {
     return this.#flushed;
   }
 
-  get isWaitingForLock(): boolean {
-    return this.#locked.size > 0;
-  }
-
   /** Resolves to false when the message was no longer the consumer's. */
-  delete(message: Message): Promise<boolean> {
+  delete(message: Message): Promise<DeleteResult> {
     return new Promise((resolve, reject) => {
       this.#gathered.push({ message, resolve, reject });
-      this.#options.onChange();
+      this.#onChange();
     });
   }
 
@@ -82,56 +72,26 @@ export class Deletions {
       this.#queued.push(deletion);
     }
     this.#flushed += deletions.length;
-    while (this.#queued.length > 0 && this.#running.size < batchesAtOnce) {
+    while (this.#queued.length > 0 && this.#running < batchesAtOnce) {
       void this.#run(this.#queued.splice(0, batchSize));
     }
   }
 
   async #run(batch: readonly Deletion[]): Promise<void> {
-    const { source, calls, onError, onSettled, onChange } = this.#options;
-    let pending = batch;
-    const leavePending = (rest: readonly Deletion[]): void => {
-      this.#flushed -= pending.length - rest.length;
-      pending = rest;
-      onSettled();
-      onChange();
-    };
-    const onPartialResult = (results: ReadonlyMap<Message, boolean>): void => {
-      for (const { message, resolve } of pending.filter(({ message }) => results.has(message))) {
-        resolve(results.get(message) === true);
-      }
-      leavePending(pending.filter(({ message }) => !results.has(message)));
-    };
-    // A batch that waits for a lock makes room, because the next one may not need that lock.
-    const onLockWait = (): void => {
-      if (this.#running.delete(batch)) {
-        this.#locked.add(batch);
-        this.flush([]);
-        onChange();
-      }
-    };
-    let sent = batch;
-    const send = (call: CallOptions): Promise<boolean[]> => {
-      sent = pending;
-      return source.delete(
-        sent.map(({ message }) => message),
-        { ...call, onPartialResult },
-      );
-    };
-    this.#running.add(batch);
+    this.#running += 1;
     try {
-      const outcomes = await calls.retry(send, onError, onLockWait);
-      for (const [index, { resolve }] of sent.entries()) {
-        resolve(outcomes[index] === true);
+      const outcomes = await this.#deleteAll(batch.map(({ message }) => message));
+      for (const [index, { resolve }] of batch.entries()) {
+        resolve(outcomes[index] ?? false);
       }
     } catch (error) {
-      for (const { reject } of pending) {
+      for (const { reject } of batch) {
         reject(error);
       }
     }
-    this.#running.delete(batch);
-    this.#locked.delete(batch);
-    leavePending([]);
+    this.#running -= 1;
+    this.#flushed -= batch.length;
     this.flush([]);
+    this.#onChange();
   }
 }

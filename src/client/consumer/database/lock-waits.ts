@@ -3,6 +3,14 @@ import type { Executor } from '../../executor.ts';
 
 /** Shorter than the grace period of a stop, so that no statement of a stopped consumer is left waiting for a lock. */
 const lockTimeoutMs = 750;
+/** For a statement that can go on without a locked message. It outlasts the lock of a heartbeat. */
+export const briefLockTimeoutMs = 100;
+
+export interface LockWaitOptions {
+  /** Whether to retry after a lock timeout. */
+  mayWait?: () => boolean;
+  lockTimeoutMs?: number | undefined;
+}
 
 /** SQLSTATE lock_not_available, however an ORM wraps it. */
 export function isLockTimeout(error: unknown): boolean {
