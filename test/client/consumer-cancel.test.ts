@@ -175,23 +175,100 @@ it.each([
   },
 );
 
-it("keeps a transactional batch's own lock_timeout for its commit", async () => {
+it.each([
+  { isFifo: false, end: 'commit', event: 'stale a', total: 11 },
+  { isFifo: true, end: 'rollback', event: 'deleted a', total: 2 },
+] as const)(
+  'frees the rows and the slot of a transactional handler before the $end of its cancel',
+  async ({ isFifo, end, event, total }) => {
+    const { queueName, options, cancel } = await openWith(['a'], isFifo);
+    const table = `totals_of_${end}`;
+    await database.pool.query(
+      `create table ${table} as select unnest('{a,b}'::text[]) as body, 0 as total`,
+    );
+    const party = await openParty(database);
+    await party.begin();
+    let updated: Promise<unknown> | undefined;
+    const { saw, history, errors } = startConsumer({
+      ...options,
+      concurrency: 1,
+      async transactionalHandler(message, transaction) {
+        await transaction.query(`update ${table} set total = total + 1 where body = $1`, [
+          message.body,
+        ]);
+        if (updated === undefined) {
+          await cancel(message, party.client);
+          updated = party.client.query(`update ${table} set total = total + 10 where body = 'a'`);
+          const group = isFifo && { messageGroupId: 'other', messageDeduplicationId: 'other' };
+          await trunkline.sendMessage({ queueName, messageBody: 'b', ...group });
+        }
+      },
+    });
+    await saw('deleted b');
+    await updated;
+    await party[end]();
+    await saw(event);
+    const { rows } = await database.pool.query(`select sum(total)::int as total from ${table}`);
+    expect(rows).toEqual([{ total }]);
+    expect([...errors, ...history.filter((each) => each.startsWith('failed'))]).toEqual([]);
+  },
+);
+
+it("keeps a transactional batch's work while a table is locked", async () => {
   const { options } = await openWith(['a', 'b']);
-  await database.pool.query(`
-    create table commits (setting text);
-    create function note_setting() returns trigger language plpgsql
-      as $$ begin update commits set setting = current_setting('lock_timeout'); return null; end $$;
-    create constraint trigger at_commit after insert on commits initially deferred
-      for each row execute function note_setting()`);
-  const { saw } = startConsumer({
-    ...options,
-    batchSize: 2,
-    async transactionalBatchHandler(_messages, transaction) {
-      await transaction.query(`set local lock_timeout = '7s'; insert into commits default values`);
+  const party = await openParty(database);
+  await party.begin();
+  const transactionalBatchHandler = vi.fn().mockImplementationOnce(async () => {
+    await party.client.query('lock table trunkline.messages');
+    void sleep(1_000).then(() => party.commit());
+  });
+  await startConsumer({ ...options, batchSize: 2, transactionalBatchHandler }).saw('deleted b');
+  expect(transactionalBatchHandler).toHaveBeenCalledTimes(1);
+});
+
+it('does not log a canceled handler that fails before its next heartbeat', async () => {
+  const { options, cancel } = await openWith(['a']);
+  const logs = [vi.spyOn(console, 'error'), vi.spyOn(console, 'warn')];
+  onTestFinished(() => void vi.restoreAllMocks());
+  const { consumer, saw } = startConsumer({
+    source: options.source,
+    async handler(message) {
+      await cancel(message);
+      throw new Error('The order does not exist.');
     },
   });
-  await saw('deleted b');
-  expect((await database.pool.query('table commits')).rows).toEqual([{ setting: '7s' }]);
+  consumer.removeAllListeners('failed');
+  await saw('stale a');
+  expect(logs.flatMap((log) => log.mock.calls)).toEqual([]);
+});
+
+it('ends the failures of a canceled batch one at a time, also with an overridden source', async () => {
+  const { queueName, options, cancel } = await openWith([...'abcde']);
+  const party = await openParty(database);
+  await party.begin();
+  let running = 0;
+  const overlaps: number[] = [];
+  class Counting extends DatabaseSource<typeof database.pool> {
+    override recordError(...given: Parameters<typeof options.source.recordError>) {
+      overlaps.push(running++);
+      return super.recordError(...given).finally(() => sleep(20).then(() => running--));
+    }
+  }
+  const { history } = startConsumer({
+    source: new Counting(trunkline, queueName),
+    batchSize: 5,
+    backoff: () => 60,
+    async batchHandler(messages) {
+      for (const message of messages) {
+        await cancel(message, party.client);
+      }
+      throw new Error('Failed');
+    },
+  });
+  await expect.poll(() => history).toHaveLength(5);
+  await sleep(300);
+  await party.rollback();
+  await expect.poll(() => overlaps).toEqual([0, 0, 0, 0, 0]);
 });
 
 it('gives other messages back while a cancel is uncommitted', async () => {

@@ -85,7 +85,12 @@ set search_path = pg_catalog, pg_temp
 as $$
 declare
   v_queue constant trunkline.queues := trunkline._find_queue(p_queue_name, 'receive');
+  v_ignored text;
 begin
+  -- A Consumer asks through a setting, which an older schema ignores and which needs no new privilege.
+  if current_setting('trunkline.yield_to_cancels', true) = 'on' then
+    v_ignored := trunkline._yield_to_cancels(v_queue, p_receipt_handles);
+  end if;
   return case
     when v_queue.is_fifo then trunkline._delete_fifo_messages(v_queue, p_receipt_handles)
     else trunkline._delete_messages(v_queue, p_receipt_handles)

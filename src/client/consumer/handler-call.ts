@@ -1,6 +1,6 @@
 import { ReceiptHandleExpiredError } from '../error.ts';
 import { abortable, endsWithin, pauseAfterFailure, TimeoutError } from '../waits.ts';
-import { isLockTimeout } from './database/lock-waits.ts';
+import { isOpenCancel } from './database/lock-waits.ts';
 import type { Delivery } from './delivery.ts';
 import {
   type AbortReason,
@@ -43,8 +43,8 @@ export class HandlerCall implements Gate {
   hasStarted = false;
   mustRollBack = false;
   abortReason: AbortReason | undefined;
-  /** The messages of a batch that another transaction has locked, if that made the batch roll back. */
-  locked: Delivery[] = [];
+  /** The messages whose uncommitted cancel has made the transaction roll back. */
+  locked: readonly Delivery[] = [];
   readonly #scope: CallScope;
   readonly #ticket: Ticket;
   readonly #onStart: (() => void) | undefined;
@@ -188,15 +188,16 @@ export class HandlerCall implements Gate {
         if (this.isRefused || error instanceof NotStartedError) {
           throw new NotStartedError();
         }
+        if (!(error instanceof HandlerFailure) && isOpenCancel(error)) {
+          await this.#findLocked();
+          throw error;
+        }
         const hasFailed = this.hasStarted || error instanceof ReceiptHandleExpiredError;
         if (error instanceof TimeoutError || !(hasFailed || this.abortReason)) {
           reporter.error(error, 'transaction');
         }
         if (hasFailed) {
           heartbeat.add(this.deliveries);
-          if (this.deliveries.length > 1 && isLockTimeout(error)) {
-            await this.#findLocked();
-          }
           throw error;
         }
         if (error instanceof TimeoutError && canGiveBack) {
@@ -247,10 +248,13 @@ export class HandlerCall implements Gate {
   }
 
   async #findLocked(): Promise<void> {
+    this.#scope.heartbeat.add(this.deliveries);
     // A lost message must not be extended, since it may be another consumer's by now.
     const held = this.deliveries.filter((delivery) => !delivery.isLost(performance.now()));
     await this.#scope.heartbeat.confirm(held);
-    this.locked = held.filter(({ isLocked }) => isLocked);
+    const locked = held.filter(({ isLocked }) => isLocked);
+    // If the cancel has just ended, they all go back, because none of them has failed.
+    this.locked = locked.length > 0 ? locked : this.deliveries;
   }
 
   #setRunning(isRunning: boolean): void {

@@ -36,6 +36,7 @@ export class LockedMessages {
   readonly #options: LockedMessagesOptions;
   readonly #postponed = new Set<Postponed>();
   #isPolling = false;
+  #lastResumed: Promise<unknown> = Promise.resolve();
 
   constructor(options: LockedMessagesOptions) {
     this.#options = options;
@@ -105,8 +106,15 @@ export class LockedMessages {
       if (entry.deliveries.length === 0) {
         this.#postponed.delete(entry);
       }
-      if (unlocked.length > 0) {
+      if (unlocked.length === 0) {
+        continue;
+      }
+      // Deletes share a statement. The other calls take turns, or a bulk cancel would fill the application's pool.
+      if (entry.during === 'delete') {
         onResumed(entry.resume(unlocked));
+      } else {
+        this.#lastResumed = this.#lastResumed.then(() => entry.resume(unlocked));
+        onResumed(this.#lastResumed);
       }
     }
   }

@@ -9,7 +9,7 @@ import { statements } from '../../statements.ts';
 import type { Trunkline } from '../../trunkline.ts';
 import { abortable } from '../../waits.ts';
 import type { TransactionOptions } from '../source.ts';
-import { withShortLockTimeout } from './lock-waits.ts';
+import { yieldingToCancels, yieldSetting } from './lock-waits.ts';
 import type { Connections } from './pools/connections.ts';
 
 /** Queue names and receipt handles consist of such characters. */
@@ -85,10 +85,17 @@ export class DeletingTransactions {
     const receiptHandles = messages.map(({ receiptHandle }) => receiptHandle);
     const [handle, another] = receiptHandles;
     const only = another === undefined ? handle : undefined;
-    const deleteIn = (executor: Executor): Promise<void> =>
-      only === undefined
+    const mayBypass = !isOverridden(trunkline.deleteMessage, trunkline.deleteMessageBatch);
+    const deleteIn = async (transaction: Executor): Promise<void> => {
+      // An override may run statements of its own, which cannot be wrapped.
+      if (!mayBypass) {
+        await transaction.query(`set local ${yieldSetting} = on`, []);
+      }
+      const executor = mayBypass ? yieldingToCancels(transaction) : transaction;
+      await (only === undefined
         ? trunkline.deleteMessageBatch({ queueName, receiptHandles }, executor)
-        : trunkline.deleteMessage({ queueName, receiptHandle: only }, executor);
+        : trunkline.deleteMessage({ queueName, receiptHandle: only }, executor));
+    };
     try {
       const committed = this.#connections.transaction(
         async (transaction, executor, withCommit) => {
@@ -111,12 +118,10 @@ export class DeletingTransactions {
           if (messages.some((message) => (this.#extendedAtMs.get(message) ?? 0) > beganAtMs)) {
             await requireReadCommitted(executor);
           }
-          const mayBypass = !isOverridden(trunkline.deleteMessage, trunkline.deleteMessageBatch);
           if (withCommit && only && mayBypass && needsNoEscaping.test(queueName + only)) {
-            withCommit(`select trunkline.delete_message('${queueName}', '${only}')`);
-          } else if (only === undefined && mayBypass) {
-            // One message with an uncommitted cancel must not make the whole batch time out.
-            await deleteIn(withShortLockTimeout(executor));
+            withCommit(
+              `set local ${yieldSetting} = on; select trunkline.delete_message('${queueName}', '${only}')`,
+            );
           } else {
             await deleteIn(executor);
           }

@@ -47,16 +47,20 @@ where (select set_config('lock_timeout', '${timeoutMs}', true)) is not null`;
   };
 }
 
-/** Gives each statement one short wait for locks, and then restores the setting for the rest of its transaction. */
-export function withShortLockTimeout(transaction: Executor): Executor {
+/** With this setting, a delete fails instead of waiting for an uncommitted cancel. */
+export const yieldSetting = 'trunkline.yield_to_cancels';
+
+export function yieldingToCancels(transaction: Executor): Executor {
   return {
     query: (text, values) =>
       transaction.query(
-        `with previous as materialized (select current_setting('lock_timeout') as setting)
-select limited.*, set_config('lock_timeout', (select setting from previous), true) as restored
-from (${text}) as limited
-where (select set_config('lock_timeout', '${lockTimeoutMs}', true) from previous) is not null`,
+        `select * from (${text}) as yielding where (select set_config('${yieldSetting}', 'on', true)) is not null`,
         values,
       ),
   };
+}
+
+/** SQLSTATE object_in_use, which such a delete raises. */
+export function isOpenCancel(error: unknown): boolean {
+  return sqlStateOf(error) === '55006';
 }

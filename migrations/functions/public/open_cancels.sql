@@ -1,0 +1,36 @@
+-- Returns the advisory lock that uncommitted cancels share. Queues share 32 of them, so a transaction holds a bounded
+-- number.
+create or replace function trunkline._cancel_lock(p_queue_id bigint)
+returns bigint
+language sql
+immutable
+return hashtextextended('trunkline cancels', p_queue_id & 31);
+
+-- While a cancel is uncommitted, locks the messages of a transactional handler, or raises 55006 after half a second.
+-- It polls, because waiting for the lock would deadlock with an application that cancels a job and then changes a row
+-- that the handler has written. Unlike a lock timeout, it does not discard the handler's work during a migration.
+create or replace function trunkline._yield_to_cancels(p_queue trunkline.queues, p_handles text[])
+returns void
+language plpgsql
+set search_path = pg_catalog, pg_temp
+as $$
+declare
+  v_lock constant bigint := trunkline._cancel_lock((p_queue).id);
+begin
+  for v_attempt in 1..25 loop
+    -- The lock is released within the same expression, where nothing can interrupt it.
+    if (case when pg_try_advisory_lock(v_lock) then pg_advisory_unlock(v_lock) else false end) then
+      return;
+    end if;
+    -- No queue allows this visibility timeout, so the call only locks.
+    if 'busy' <> all (
+      trunkline._extend_for_consumer((p_queue).name, p_handles, array_fill(2147483647, array[cardinality(p_handles)]))
+    ) then
+      return;
+    end if;
+    perform pg_sleep(0.02);
+  end loop;
+  raise exception 'An uncommitted cancel has locked a message of the queue %.', (p_queue).name
+    using errcode = 'object_in_use';
+end
+$$;
