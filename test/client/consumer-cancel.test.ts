@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { PoolClient } from 'pg';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import {
   DatabaseSource,
@@ -210,6 +211,51 @@ it.each([
     await saw(event);
     const { rows } = await database.pool.query(`select sum(total)::int as total from ${table}`);
     expect(rows).toEqual([{ total }]);
+    expect([...errors, ...history.filter((each) => each.startsWith('failed'))]).toEqual([]);
+  },
+);
+
+it.each([
+  { canceled: 0, isBatched: false, runs: ['a', 'b', 'c'] },
+  { canceled: 1, isBatched: false, runs: ['a', 'a', 'c'] },
+  { canceled: 2, isBatched: true, runs: ['ab', 'ab'] },
+])(
+  'fails nothing under repeatable read when message $canceled of a group is canceled',
+  async ({ canceled, isBatched, runs }) => {
+    const queueName = await openWithAttempts(1, { FifoQueue: true });
+    const ids: string[] = [];
+    for (const messageBody of 'abc') {
+      const request = {
+        queueName,
+        messageBody,
+        messageGroupId: 'group',
+        messageDeduplicationId: messageBody,
+      };
+      ids.push((await trunkline.sendMessage(request)).messageId);
+    }
+    const seen: string[] = [];
+    const handler = async (given: Message | Message[], transaction: PoolClient) => {
+      await transaction.query('set transaction isolation level repeatable read; select');
+      if (
+        seen.push(
+          [given]
+            .flat()
+            .map(({ body }) => body)
+            .join(''),
+        ) === 1
+      ) {
+        await trunkline.cancelMessages({ queueName, messageIds: [ids[canceled] as string] });
+      }
+    };
+    const { history, errors } = startConsumer({
+      source: new DatabaseSource(trunkline, queueName),
+      concurrency: 1,
+      ...(isBatched
+        ? { batchSize: 2, transactionalBatchHandler: handler }
+        : { transactionalHandler: handler }),
+    });
+    await expect.poll(() => counts(queueName)).toEqual({ visible: 0, inFlight: 0 });
+    expect(seen).toEqual(runs);
     expect([...errors, ...history.filter((each) => each.startsWith('failed'))]).toEqual([]);
   },
 );

@@ -6,7 +6,7 @@ language sql
 immutable
 return hashtextextended('trunkline cancels', p_queue_id & 31);
 
--- While a cancel is uncommitted, locks the messages of a transactional handler, or raises 55006 after half a second.
+-- While a cancel is uncommitted, locks the messages of a transactional handler, or raises 55TQ1 after half a second.
 -- It polls, because waiting for the lock would deadlock with an application that cancels a job and then changes a row
 -- that the handler has written. Unlike a lock timeout, it does not discard the handler's work during a migration.
 create or replace function trunkline._yield_to_cancels(p_queue trunkline.queues, p_handles text[])
@@ -31,6 +31,6 @@ begin
     perform pg_sleep(0.02);
   end loop;
   raise exception 'An uncommitted cancel has locked a message of the queue %.', (p_queue).name
-    using errcode = 'object_in_use';
+    using errcode = '55TQ1';
 end
 $$;

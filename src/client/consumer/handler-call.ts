@@ -18,6 +18,8 @@ import { maxWaitMs } from './waiting.ts';
 
 /** How long a handler has to finish after its signal aborts, before it is abandoned. */
 export const abortGraceMs = 1_000;
+/** A handler can cause the conflict of its own delete, and must then use an attempt. */
+const conflictRetries = 2;
 
 /** What all calls of a session share. */
 export interface CallScope {
@@ -182,15 +184,29 @@ export class HandlerCall implements Gate {
         // The delete locks the messages, and a heartbeat would block on them.
         heartbeat.remove(this.deliveries);
       };
+      let hasConflict = false;
+      const onConflict = (): void => {
+        hasConflict = true;
+      };
       try {
-        return await abortable(deleteWith(work, { signal, mayGiveBack: canGiveBack }), signal);
+        return await abortable(
+          deleteWith(work, { signal, mayGiveBack: canGiveBack, onConflict }),
+          signal,
+        );
       } catch (error) {
         if (this.isRefused || error instanceof NotStartedError) {
           throw new NotStartedError();
         }
         if (!(error instanceof HandlerFailure) && isOpenCancel(error)) {
-          await this.#findLocked();
+          const locked = (await this.#confirm()).filter(({ isLocked }) => isLocked);
+          // If the cancel has just ended, they all go back, because none of them has failed.
+          this.locked = locked.length > 0 ? locked : this.deliveries;
           throw error;
+        }
+        // Above read committed, a cancel causes a conflict. The heartbeat keeps a canceled message from running again.
+        if (hasConflict && failures < conflictRetries) {
+          await this.#confirm();
+          continue;
         }
         const hasFailed = this.hasStarted || error instanceof ReceiptHandleExpiredError;
         if (error instanceof TimeoutError || !(hasFailed || this.abortReason)) {
@@ -247,14 +263,13 @@ export class HandlerCall implements Gate {
     }
   }
 
-  async #findLocked(): Promise<void> {
+  /** Sends a heartbeat after a rollback, and returns the messages that it has checked. */
+  async #confirm(): Promise<Delivery[]> {
     this.#scope.heartbeat.add(this.deliveries);
     // A lost message must not be extended, since it may be another consumer's by now.
     const held = this.deliveries.filter((delivery) => !delivery.isLost(performance.now()));
     await this.#scope.heartbeat.confirm(held);
-    const locked = held.filter(({ isLocked }) => isLocked);
-    // If the cancel has just ended, they all go back, because none of them has failed.
-    this.locked = locked.length > 0 ? locked : this.deliveries;
+    return held;
   }
 
   #setRunning(isRunning: boolean): void {

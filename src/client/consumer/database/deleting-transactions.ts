@@ -17,6 +17,7 @@ const needsNoEscaping = /^[\w.+/-]+$/;
 
 /** SQLSTATE active_sql_transaction, which SET TRANSACTION raises after the transaction's first query. */
 const tooLateToSetLevel = '25001';
+const serializationFailure = '40001';
 
 export type Work = (transaction: unknown) => Promise<void>;
 type Client = Pick<Trunkline, 'deleteMessage' | 'deleteMessageBatch'>;
@@ -86,15 +87,18 @@ export class DeletingTransactions {
     const [handle, another] = receiptHandles;
     const only = another === undefined ? handle : undefined;
     const mayBypass = !isOverridden(trunkline.deleteMessage, trunkline.deleteMessageBatch);
+    let isDeleting = false;
     const deleteIn = async (transaction: Executor): Promise<void> => {
       // An override may run statements of its own, which cannot be wrapped.
       if (!mayBypass) {
         await transaction.query(`set local ${yieldSetting} = on`, []);
       }
       const executor = mayBypass ? yieldingToCancels(transaction) : transaction;
+      isDeleting = true;
       await (only === undefined
         ? trunkline.deleteMessageBatch({ queueName, receiptHandles }, executor)
         : trunkline.deleteMessage({ queueName, receiptHandle: only }, executor));
+      isDeleting = false;
     };
     try {
       const committed = this.#connections.transaction(
@@ -132,6 +136,10 @@ export class DeletingTransactions {
       await abortable(committed, signal);
     } catch (error) {
       // The delete that went with the commit fails with the driver's own error.
+      isDeleting ||= String(Object(error).where).includes('_delete_from_queue');
+      if (isDeleting && sqlStateOf(error) === serializationFailure) {
+        options.onConflict?.();
+      }
       throw Object(error).severity === undefined ? error : toTrunklineError(error);
     } finally {
       for (const message of messages) {

@@ -60,7 +60,7 @@ export function yieldingToCancels(transaction: Executor): Executor {
   };
 }
 
-/** SQLSTATE object_in_use, which such a delete raises. */
+/** Such a delete has a SQLSTATE of its own, so that no error of the application is taken for it. */
 export function isOpenCancel(error: unknown): boolean {
-  return sqlStateOf(error) === '55006';
+  return sqlStateOf(error) === '55TQ1';
 }
