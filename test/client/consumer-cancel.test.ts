@@ -260,6 +260,36 @@ it.each([
   },
 );
 
+it('uses an attempt if every delete of a transactional handler conflicts', async () => {
+  const { queueName, options } = await openWith(['a']);
+  let runs = 0;
+  const { history } = startConsumer({
+    source: options.source,
+    async transactionalHandler({ receiptHandle }, transaction) {
+      runs += 1;
+      await transaction.query('set transaction isolation level repeatable read; select');
+      await trunkline.changeMessageVisibility({ queueName, receiptHandle, visibilityTimeout: 60 });
+    },
+  });
+  await expect.poll(() => history.join()).toContain('failed a');
+  expect(runs).toBe(3);
+});
+
+it('deletes a message after its cancel rolls back, even if the poll never returns', async () => {
+  const { options, cancel } = await openWith(['a']);
+  const poll = vi.spyOn(options.source, 'findLocked').mockReturnValue(new Promise(() => {}));
+  const party = await openParty(database);
+  await party.begin();
+  const { history } = startConsumer({
+    ...options,
+    requestTimeoutMs: 1_000,
+    handler: (message) => cancel(message, party.client),
+  });
+  await expect.poll(() => poll).toHaveBeenCalled();
+  await party.rollback();
+  await expect.poll(() => history).toContain('deleted a');
+});
+
 it("keeps a transactional batch's work while a table is locked", async () => {
   const { options } = await openWith(['a', 'b']);
   const party = await openParty(database);

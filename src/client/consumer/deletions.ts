@@ -5,7 +5,7 @@ const batchSize = 500;
 /** With two, the database works on one batch while the answer to another is on its way. */
 const batchesAtOnce = 2;
 
-/** Whether the message was deleted, or else that the source has skipped it. */
+/** Whether the message was deleted, or `locked` if the source skipped it. */
 type DeleteResult = boolean | 'locked';
 type DeleteAll = (messages: readonly Message[]) => Promise<DeleteResult[]>;
 
