@@ -63,6 +63,11 @@ it('validates a send as the handler will see it', async () => {
   expect(await anything.parse('{"Message": "1"}')).toEqual({ Message: '1' });
 });
 
+const unlimited = z
+  .number()
+  .nullable()
+  .transform((limit) => limit ?? Number.POSITIVE_INFINITY);
+
 it.each<[string, z.ZodType, unknown]>([
   ['due: Invalid Date', z.object({ due: z.coerce.date() }), { due: new Date('31/12/2026') }],
   [
@@ -71,6 +76,13 @@ it.each<[string, z.ZodType, unknown]>([
     [{ total: 1 }, { total: Number.NaN }],
   ],
   ['a: Infinity', z.coerce.number(), Number.POSITIVE_INFINITY],
+  [
+    'a: due: Invalid Date',
+    z.object({ due: z.coerce.date() }).transform(({ due }) => ({ at: due })),
+    { due: new Date('31/12/2026') },
+  ],
+  ['a: -Infinity', unlimited, Number.NEGATIVE_INFINITY],
+  ['a: NaN', z.coerce.number().max(10), Number.NaN],
 ])('refuses a value that would be coerced from null (%s)', async (reason, schema, value) => {
   await expect(defineQueue('a', { schema }).serialize(value)).rejects.toMatchObject({
     code: 'InvalidMessageContents',
@@ -84,6 +96,15 @@ it('sends a null that was given, that stays null, or that the schema drops', asy
   expect(await defineQueue('a', { schema }).serialize(value)).toBe(
     '{"given":null,"kept":null,"dropped":[null]}',
   );
+});
+
+it('sends an Infinity that the schema restores, also under another name', async () => {
+  const limits = z.object({ limit: unlimited });
+  const renamed = limits.transform(({ limit }) => ({ max: limit, limit: 0, id: Math.random() }));
+  for (const schema of [limits, renamed]) {
+    const { serialize } = defineQueue<{ limit: number | null }, unknown>('a', { schema });
+    expect(await serialize({ limit: Number.POSITIVE_INFINITY })).toBe('{"limit":null}');
+  }
 });
 
 it('rejects what is not a Standard Schema', () => {

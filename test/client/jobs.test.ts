@@ -133,6 +133,13 @@ const define = (options: object, name = 'a') => trunkline.defineJob(name, { hand
 
 it.for<[string, () => unknown]>([
   ["A job's name", () => define({}, 'send email')],
+  ["'email.send'. Write defineJob('email-send'", () => define({}, 'email.send')],
+  ["1000, not '3'", () => define({ attempts: '3' })],
+  [
+    "archiveRetentionSeconds is '90d'",
+    () => applyQueues(database.url, { jobs: [define({ archiveRetentionSeconds: '90d' })] }),
+  ],
+  ['write send(undefined, tx)', () => define({}).send(database.pool)],
   ['no option retryLimit', () => define({ retryLimit: 1 })],
   ['needs either', () => define({ transactionalHandler: handler })],
   ['whole number of attempts', () => define({ attempts: 0 })],

@@ -8,7 +8,8 @@ import type { JobSendOptions } from './types.ts';
 
 // A transaction in the wrong place throws, because ignoring it would commit the job by itself.
 
-const usage = 'The transaction is the last argument: send(value, tx) or send(value, options, tx).';
+const usage =
+  'The transaction is the last argument: send(value, tx) or send(value, options, tx). Without a value, write send(undefined, tx).';
 const sendOptions = entryMembers.sendMessageBatch.replace('messageBody, ', '').replaceAll('?', '');
 
 /** Tells the options of a send from its transaction. Either may be omitted. */

@@ -5,7 +5,7 @@ import { TrunklineError } from '../error.ts';
 import type { Message } from '../message.ts';
 import { markQueueOf } from '../mistakes/handler-queues.ts';
 import { checkOptions } from '../mistakes/unknown-options.ts';
-import { findLostValues, isReplacedIn } from './lost-values.ts';
+import { findLostValues, findReplaced, warnOfEmptied } from './lost-values.ts';
 import {
   describeIssues,
   type StandardSchema,
@@ -123,12 +123,13 @@ function define<Kind extends 'queue' | 'topic', Input, Output>(
     if (body === undefined) {
       throw reject('The value has no JSON form.');
     }
-    const lost = body.includes('null') ? findLostValues(value) : [];
+    const { nulled, emptied } = findLostValues(value);
     const result = await validate(body);
-    const issues = result.issues ?? lost.filter((each) => isReplacedIn(result.value, each));
+    const issues = result.issues ?? (await findReplaced(nulled, body, result.value, validate));
     if (result.issues || issues.length > 0) {
       throw reject(describeIssues(issues));
     }
+    warnOfEmptied(name, emptied);
     return body;
   }
 
@@ -194,7 +195,7 @@ function escapeCharacter(character: string): string {
   return `\\u${character.charCodeAt(0).toString(16)}`;
 }
 
-function isEnvelope(value: unknown): value is { Message: string } {
+export function isEnvelope(value: unknown): value is { Message: string } {
   const { Type, TopicArn, Message }: Record<string, unknown> = Object(value);
   return Type === 'Notification' && typeof TopicArn === 'string' && typeof Message === 'string';
 }

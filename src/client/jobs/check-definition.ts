@@ -1,0 +1,44 @@
+import { inspect } from 'node:util';
+import { optionMembers } from '../mistakes/members.ts';
+import { requireKnownOptions } from './known-options.ts';
+import type { JobOptions } from './types.ts';
+
+const validName = /^(?=.{1,80}$)[\w-]+(\.fifo)?$/;
+
+/** The database and the Consumer check the ranges of the options that they know by the same names. */
+export function checkDefinition(name: string, options: JobOptions): void {
+  if (typeof name !== 'string' || !validName.test(name)) {
+    const similar = typeof name === 'string' ? name.replace(/[^\w-]+/g, '-') : '';
+    const example = /\w/.test(similar) && validName.test(similar) ? similar : 'send-email';
+    throw new TypeError(
+      `A job's name has up to 80 letters, digits, hyphens and underscores, so it cannot be ${show(name)}. Write defineJob('${example}', { handler }).`,
+    );
+  }
+  const job = `The job ${name}`;
+  requireKnownOptions(job, options, optionMembers.defineJob);
+  const { handler, transactionalHandler, attempts = 1, backoff, deadLetterQueueName } = options;
+  const handlers = [handler, transactionalHandler].filter((each) => each !== undefined);
+  if (handlers.length !== 1 || typeof handlers[0] !== 'function') {
+    throw new TypeError(`${job} needs either { handler } or { transactionalHandler }.`);
+  }
+  if (!Number.isInteger(attempts) || attempts < 1 || attempts > 1_000) {
+    throw new RangeError(
+      `${job} needs a whole number of attempts, from 1 to 1000, not ${show(attempts)}.`,
+    );
+  }
+  if (typeof (deadLetterQueueName ?? '') !== 'string') {
+    throw new TypeError(
+      `${job} needs a string as its deadLetterQueueName, such as other.name, not ${show(deadLetterQueueName)}.`,
+    );
+  }
+  if (backoff !== undefined && typeof backoff !== 'function') {
+    throw new TypeError(
+      `${job} needs a function as its backoff, such as exponentialBackoff({ baseSeconds: 60 }), not ${show(backoff)}.`,
+    );
+  }
+}
+
+/** Quotes a refused value briefly. */
+export function show(value: unknown): string {
+  return inspect(value, { depth: 0, breakLength: Infinity, maxStringLength: 100 });
+}
