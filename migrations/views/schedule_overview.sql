@@ -41,5 +41,5 @@ comment on column trunkline.schedule_overview.last_error is 'Why it is failing.'
 comment on column trunkline.schedule_overview.created_by is 'Owner, whose privileges apply.';
 comment on column trunkline.schedule_overview.created_at is 'Creation time.';
 comment on column trunkline.schedule_overview.is_overdue is 'Whether the next attempt is over two minutes late.';
-comment on column trunkline.schedule_overview.skipped_runs is 'Runs omitted by missed_runs, at most 100 per outage.';
+comment on column trunkline.schedule_overview.skipped_runs is 'Runs omitted by missed_runs or behind a job''s waiting run, at most 100 per outage.';
 comment on column trunkline.schedule_overview.last_skipped_at is 'Due time last omitted.';

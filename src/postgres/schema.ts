@@ -769,8 +769,10 @@ export interface TrunklineSchedules {
   group_id: string | null;
   is_blocked: Generated<boolean>;
   is_indirect: boolean;
+  is_job: boolean | null;
   last_due_at: Timestamp | null;
   last_error: string | null;
+  last_message_id: string | null;
   last_sent_at: Timestamp | null;
   last_skipped_at: Timestamp | null;
   missed_runs: string | null;

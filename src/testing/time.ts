@@ -28,6 +28,8 @@ export async function advanceTime(
   const totalSeconds = skippedSeconds + seconds;
   await shiftTimes(client, totalSeconds, 'trunkline.schedules');
   await planCronRuns(client, skippedSeconds);
+  // Nothing can receive a job's run during the skip, so its schedule would omit all the others.
+  await client.query('update trunkline.schedules set is_job = false where is_job');
   // One call for each due time, because a late call would merge or skip missed runs. Each starts behind the
   // dead rows of the previous ones.
   await client.query(
@@ -54,6 +56,7 @@ export async function advanceTime(
     end $$;
     reset enable_seqscan`,
   );
+  await client.query('update trunkline.schedules set is_job = true where not is_job');
   await shiftTimes(client, -totalSeconds, 'trunkline.schedules');
   // An empty delta wakes the receives that are waiting.
   await client.query(

@@ -133,3 +133,28 @@ it('sets the deadline of a job, and keeps it when the option is omitted or inval
     'trunkline:finish-within': '2h',
   });
 });
+
+it('names the other jobs that have messages waiting, in one line', async () => {
+  const jobs = ['gone-a', 'gone-b', 'gone-empty', 'renamed'].map((name) => define(name));
+  await applyQueues(url, { jobs, queues: { plain: {} } });
+  for (const queueName of ['gone-a', 'gone-b', 'renamed', 'plain', 'failed-jobs']) {
+    await trunkline.sendMessage({ queueName, messageBody: '{}', delaySeconds: day });
+  }
+  expect((await deploy('renamed', { deadLetterQueueName: 'other' })).notices).toEqual([
+    expect.stringContaining('Other jobs have messages waiting: gone-a, gone-b. '),
+  ]);
+  for (const queueName of ['gone-a', 'gone-b', 'renamed']) {
+    await trunkline.purgeQueue({ queueName });
+  }
+});
+
+it("says nothing about a job's other schedules, and mentions no file", async () => {
+  await applyQueues(url, { jobs: [define('extra')], queues: { unlisted: {} } });
+  for (const queueName of ['extra', 'unlisted']) {
+    await trunkline.createSchedule({ scheduleName: queueName, queueName, cron, messageBody: '{}' });
+  }
+  expect((await deploy('extra', { cron })).notices).toEqual([]);
+  const notices: string[] = [];
+  await applyQueues(url, { queues: { unlisted: {} } }, { log: (line) => notices.push(line) });
+  expect(notices).toEqual([expect.stringMatching(/is not declared.*deleteSchedule/)]);
+});

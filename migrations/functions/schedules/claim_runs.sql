@@ -97,13 +97,13 @@ begin
     select
       row(
         ctid, target, case when target like '%.fifo' then group_id end, due_at, null,
-        p_now + least(greatest((p_now - failing_since) / 4, '1 second'), '5 minutes'), null, false
+        p_now + least(greatest((p_now - failing_since) / 4, '1 second'), '5 minutes'), null, false, null
       )::trunkline.schedule_run as run,
       target || ' ' || is_indirect::text || coalesce(created_by, '') as sender,
       1 + (octet_length(body) + coalesce(octet_length(attributes::text), 0)) / 2000
         + case when target like '%.fifo' then 19 when topic_name is not null then 3 else 0 end as weight,
       account_id, queue_name, topic_name, created_by, is_indirect, cron, time_zone, missed_runs, failing_since,
-      is_blocked, attempt_at, due_at, created_at
+      is_blocked, attempt_at, due_at, created_at, case when is_job then last_message_id end as previous_id
     from trunkline.schedules,
       lateral (select account_id || coalesce(' queue ' || queue_name, ' topic ' || topic_name) as target) as named
     where attempt_at <= p_now
@@ -150,6 +150,12 @@ begin
           or v_times.due_at > p_now - interval '90 seconds'
         then v_times.due_at
       end;
+      if v_due.previous_id is not null then
+        v_weight := v_weight + 1;
+        if trunkline._is_run_waiting((v_refusals -> v_sender ->> 'target_id')::bigint, v_due.previous_id) then
+          v_run.due_at := null;
+        end if;
+      end if;
     end if;
 
     if v_run.group_id is not null and (v_run.error is not null or v_run.due_at is null) then

@@ -93,11 +93,14 @@ begin
   if v_refusal.code is not null then
     raise exception using errcode = v_refusal.code, message = v_refusal.error;
   end if;
-  v_message_id := trunkline._send_schedule_runs(array[v_tid], array[v_now]);
+  v_message_id := (trunkline._send_schedule_messages(array[v_tid], array[v_now]))[1];
   if v_schedule.cron is null then
     perform trunkline._delete_schedules(array[v_tid]);
   else
-    update trunkline.schedules set last_due_at = v_now, last_sent_at = v_now, changed_at = v_now where ctid = v_tid;
+    update trunkline.schedules
+    set last_due_at = v_now, last_sent_at = v_now, last_message_id = case when is_job then v_message_id end,
+      changed_at = v_now
+    where ctid = v_tid;
   end if;
   perform trunkline._record_schedule_event(v_schedule, 'send_schedule_now');
   return v_message_id;

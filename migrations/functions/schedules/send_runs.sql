@@ -105,20 +105,22 @@ begin
 end
 $$;
 
--- Sends a message for each of these locked rows, all or none, with one call per target. Returns the last message's id.
--- The caller has checked _schedule_refusal.
-create or replace function trunkline._send_schedule_runs(p_tids tid[], p_due_ats timestamptz[])
-returns uuid
+-- Sends a message for each of these locked rows, all or none, with one call per target. Returns their message IDs in
+-- the same order, with null for a skipped run. The caller has checked _schedule_refusal.
+create or replace function trunkline._send_schedule_messages(p_tids tid[], p_due_ats timestamptz[])
+returns uuid[]
 language plpgsql
 set search_path = pg_catalog, pg_temp
 as $$
 declare
   v_target record;
   v_ids uuid[];
+  v_all_ids uuid[] := array_fill(null::uuid, array[cardinality(p_tids)]);
 begin
   for v_target in
     select
       account_id, queue_name, topic_name,
+      array_agg(place) as places,
       array_agg(body) as bodies,
       array_agg(subject) as subjects,
       array_agg(group_id) as group_ids,
@@ -126,7 +128,7 @@ begin
       -- The transaction already prevents duplicates, and equal bodies of different runs must not count as such.
       array_agg(case when coalesce(queue_name, topic_name) like '%.fifo' then gen_random_uuid()::text end) as unique_ids
     from (
-      select schedule.*, run.run_at
+      select schedule.*, run.run_at, run.place
       from unnest(p_tids, p_due_ats) with ordinality as run (tid, run_at, place)
       cross join lateral (
         select account_id, queue_name, topic_name, name, body, subject, group_id, attributes
@@ -157,7 +159,10 @@ begin
         )
       )).message_ids;
     end if;
+    for v_number in 1..cardinality(v_target.places) loop
+      v_all_ids[v_target.places[v_number]] := v_ids[v_number];
+    end loop;
   end loop;
-  return v_ids[cardinality(v_ids)];
+  return v_all_ids;
 end
 $$;

@@ -1,0 +1,11 @@
+-- What jobs need of schedules.
+
+-- A call that waits for this upgrade must do so before it enters the functions that change with these tables.
+lock table trunkline.queues;
+lock table trunkline.settings;
+
+-- Null for a plain schedule. A job's schedule sends no run while its previous one waits for its first receive.
+alter table trunkline.schedules add column is_job boolean;
+-- The latest run of a job's schedule.
+alter table trunkline.schedules add column last_message_id uuid;
+alter type trunkline.schedule_run add attribute message_id uuid;

@@ -1,0 +1,33 @@
+-- The schedule of a job sends no run while its previous one still waits for its first receive.
+
+create or replace function trunkline._mark_job_schedule(p_name text)
+returns void
+language plpgsql
+set search_path = pg_catalog, pg_temp
+set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
+set enable_seqscan = off set enable_hashjoin = off set enable_mergejoin = off
+as $$
+declare
+  -- A schedule removes itself when its cron never fires again.
+  v_tid constant tid := trunkline._schedule_tid(trunkline._lock_schedule(p_name, p_is_optional => true));
+begin
+  update trunkline.schedules set is_job = true, changed_at = clock_timestamp() where ctid = v_tid;
+end
+$$;
+
+-- A run that a worker has given back without starting it has no first receive either.
+create or replace function trunkline._is_run_waiting(p_queue_id bigint, p_message_id uuid)
+returns boolean
+language plpgsql
+stable
+set search_path = pg_catalog, pg_temp
+as $$
+begin
+  return coalesce((
+    select message.message_id = p_message_id and message.first_received_at is null
+    from trunkline.messages as message
+    where message.queue_id = p_queue_id and message.id = trunkline._embedded_row_id(p_message_id)
+    limit 1
+  ), false);
+end
+$$;

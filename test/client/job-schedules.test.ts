@@ -1,0 +1,85 @@
+import { beforeEach, expect, it } from 'vitest';
+import { Trunkline } from '../../src/client/index.ts';
+import { applyQueues } from '../../src/setup/migrate.ts';
+import { dueTimes, later, newYear, sendDue } from '../sql/schedules/schedule-calls.ts';
+import { useDatabase } from '../support/database.ts';
+import { onlyItem } from '../support/values.ts';
+
+const { pool, url } = useDatabase();
+const trunkline = new Trunkline(pool);
+const cron = '*/5 * * * *';
+const runAt = (run: number) => later(newYear, run * 300);
+
+async function deploy(name: string, options = {}) {
+  const job = trunkline.defineJob(name, { cron, handler() {}, ...options });
+  await applyQueues(url, { jobs: [job] });
+  return job;
+}
+
+async function pass(from: number, to: number) {
+  for (let run = from; run <= to; run += 1) {
+    await sendDue(pool, runAt(run));
+  }
+}
+
+beforeEach(async () => {
+  await pool.query('select trunkline.delete_schedule(name) from trunkline.schedules');
+});
+
+it.for(['away', 'away.fifo'])('keeps only the oldest run while %s has no worker', async (name) => {
+  await deploy(name);
+  await pass(0, 11);
+  expect(await dueTimes(pool, name)).toEqual([runAt(0)]);
+  const { rows } = await pool.query(
+    'select skipped_runs::integer from trunkline.schedule_overview',
+  );
+  expect(rows).toEqual([{ skipped_runs: 11 }]);
+});
+
+it('sends one more run beside one that is running or retrying', async () => {
+  const queueName = await deploy('overlapping');
+  await pass(0, 0);
+  const { receiptHandle } = onlyItem(await trunkline.receiveMessages({ queueName }));
+  await pass(1, 3);
+  expect(await dueTimes(pool, queueName.name)).toEqual([runAt(1)]);
+  await trunkline.failMessage({ queueName, receiptHandle, error: 'a', retryInSeconds: 600 });
+  await pass(4, 5);
+  expect(await dueTimes(pool, queueName.name)).toEqual([runAt(4)]);
+});
+
+it('does not count a run that was given back as received, and resumes after a purge', async () => {
+  const queueName = await deploy('given-back');
+  await pass(0, 0);
+  const { receiptHandle } = onlyItem(await trunkline.receiveMessages({ queueName }));
+  await trunkline.releaseMessage({ queueName, receiptHandle });
+  await pass(1, 2);
+  expect(await trunkline.getQueueAttributes({ queueName })).toMatchObject({
+    ApproximateNumberOfMessages: '1',
+  });
+  await trunkline.purgeQueue({ queueName });
+  await pass(3, 4);
+  expect(await dueTimes(pool, queueName.name)).toEqual([runAt(3)]);
+});
+
+it('knows its schedules by a mark, which a deploy adds and an edit keeps', async () => {
+  await deploy('marked', { cron: undefined });
+  const scheduleName = 'job:marked';
+  await trunkline.createSchedule({ scheduleName, queueName: 'marked', cron, messageBody: '{}' });
+  await pass(0, 2);
+  expect(await dueTimes(pool, 'marked')).toHaveLength(3);
+
+  const job = trunkline.defineJob('marked', { cron, handler() {} });
+  expect(await applyQueues(url, { jobs: [job] })).toEqual([]);
+  await trunkline.updateSchedule({ scheduleName, messageBody: '[]' });
+  await pass(3, 5);
+  expect(await dueTimes(pool, 'marked')).toEqual([runAt(3)]);
+});
+
+it('keeps the runs of several schedules in one batch apart', async () => {
+  const [busy, idle] = [await deploy('z-busy'), await deploy('a-idle')];
+  for (const run of [0, 1, 2]) {
+    await pass(run, run);
+    expect(await dueTimes(pool, busy.name)).toEqual([runAt(run)]);
+  }
+  expect(await dueTimes(pool, idle.name)).toEqual([runAt(0)]);
+});
