@@ -2,8 +2,9 @@ import { databaseOf, toConnection } from '../client/database.ts';
 import type { Consumer, DatabaseSource, Executor, Jobs } from '../client/index.ts';
 import { consumerOptionsOf } from '../client/jobs/consumer-options.ts';
 import { isJob, listJobs } from '../client/jobs/list-jobs.ts';
-import { defaultMaxDeliveries, drain } from './drain.ts';
-import type { DrainLimit, JobOutcome } from './types.ts';
+import type { DeliveryLimit } from './delivery-limit.ts';
+import { drain } from './drain.ts';
+import type { JobOutcome } from './types.ts';
 
 export function hasJobs(given: unknown): given is Jobs {
   return Object.values(Object(given)).some(isJob);
@@ -14,7 +15,7 @@ export async function drainJobs(
   library: { Consumer: typeof Consumer; DatabaseSource: typeof DatabaseSource },
   testDatabase: Executor,
   given: Jobs,
-  { maxDeliveries = defaultMaxDeliveries }: DrainLimit = {},
+  limit: DeliveryLimit,
 ): Promise<JobOutcome[]> {
   const jobs = listJobs(given);
   // A job brings its own pool, which may lead to the developer's database.
@@ -30,15 +31,10 @@ export async function drainJobs(
   for (let before = -1; outcomes.length > before; ) {
     before = outcomes.length;
     for (const job of jobs) {
-      const options = { ...consumerOptionsOf(job, library.DatabaseSource), maxDeliveries };
-      for (const outcome of await drain(library, options)) {
+      const options = consumerOptionsOf(job, library.DatabaseSource);
+      for (const outcome of await drain(library, options, limit)) {
         outcomes.push({ ...outcome, queueName: job.name });
       }
-    }
-    if (outcomes.length > maxDeliveries) {
-      throw new Error(
-        `The jobs are not drained after ${maxDeliveries} deliveries (maxDeliveries).`,
-      );
     }
   }
   return outcomes;

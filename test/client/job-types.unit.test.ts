@@ -20,7 +20,8 @@ import {
   Trunkline,
   Worker,
 } from '../../src/client/index.ts';
-import { migrate } from '../../src/setup/migrate.ts';
+import { type Declarations, migrate } from '../../src/setup/migrate.ts';
+import type { TestDatabaseOptions } from '../../src/testing/index.ts';
 import type { PrismaClient } from './prisma-client.ts';
 
 type Tables = { users: { id: number } };
@@ -111,6 +112,11 @@ async function check(
   await trunkline.sendMessage({ queueName: page, messageBody: '1' });
   // @ts-expect-error: two handlers
   trunkline.defineJob('two', { handler() {}, transactionalHandler() {} });
+  await trunkline.defineJob('untyped', { handler }).send();
+  await trunkline.defineJob<void>('void', { handler }).send(undefined, client);
+  await trunkline.defineJob('nothing', { schema: z.undefined(), handler }).send();
+  // @ts-expect-error: it needs a value
+  await page.send();
   await migrate('', { jobs });
   const plain: Trunkline = trunkline;
   return [plain, new Worker([onPg, onDrizzle, onKysely, onPrisma, page])];
@@ -118,4 +124,10 @@ async function check(
 
 test('jobs infer their data and their transactions', () => {
   expectTypeOf(check).toBeFunction();
+});
+
+test("a test database's declarations can be passed on as Declarations", () => {
+  expectTypeOf<TestDatabaseOptions['declarations']>().toExtend<
+    Declarations | string | URL | undefined
+  >();
 });

@@ -87,6 +87,26 @@ describe('jobs', () => {
     );
   });
 
+  it('runs every run of a skipped day, although they exceed the default limit', async () => {
+    const job = database.trunkline.defineJob('minutely', { cron: '* * * * *', handler: succeed });
+    await applyQueues(database.url, { jobs: [job] });
+    await database.advanceTime(86_400);
+    expect(await database.drain([job])).toHaveLength(1_440);
+    const { rows } = await database.pool.query(
+      'select is_job from trunkline.schedules where queue_name = $1',
+      [job.name],
+    );
+    expect(rows).toEqual([{ is_job: true }]);
+  });
+
+  it('names the job that exceeds the default limit', async () => {
+    const job = database.trunkline.defineJob<number>('orders', {
+      handler: ({ value }) => job.sendBatch([value, value]),
+    });
+    await job.send(1);
+    await expect(database.drain([job])).rejects.toThrow('orders is not drained after 1000');
+  });
+
   it('refuses a job on another database', async () => {
     const pool = new Pool({ connectionString: inject('administrationUrl') });
     const job = new Trunkline(pool).defineJob('orders', { handler: succeed });
