@@ -53,8 +53,8 @@ function makeInterchangeable(declarations) {
   const text = declarations.replace(/^ +#private;\r?\n/gm, '');
   const protectedMember = /^ +(?:\/\*\*(?:[^*]|\*(?!\/))*\*\/\s+)?protected .*\r?\n/gm;
   const members = text.match(protectedMember) ?? [];
-  if (text.includes('class QueueAdministration {')) {
-    return `${text.replace(protectedMember, '').replace('class QueueAdministration', '$& extends Shared')}
+  if (text.includes('class QueueAdministration<')) {
+    return `${text.replace(protectedMember, '').replace(/class QueueAdministration<\w+>/, '$& extends Shared')}
 declare class ProtectedMembers {
 ${members.join('').replaceAll('protected abstract', 'protected')}}
 declare global {

@@ -6,7 +6,8 @@ import {
   type KyselyExecutor,
 } from './executors/kysely.ts';
 import { fromPgPool, type PgPool } from './executors/pg.ts';
-import { requireExecutor } from './executors/require-executor.ts';
+import { isConnection, libraryOf, requireExecutor } from './executors/require-executor.ts';
+import { ownerOf, pooledBy } from './pools.ts';
 
 /** What a call can run in: a `pg` client, a Kysely transaction, or what an adapter made of another transaction. */
 export type TransactionLike = Executor | KyselyExecutor;
@@ -31,6 +32,19 @@ export type TransactionOf<Database> = Database extends {
       Database extends { connect: { (): Promise<infer Client>; (callback: never): void } }
       ? Client
       : never;
+
+/** Wraps a transaction in the database's adapter if both come from the same ORM. Leaves any other for `toExecutor`. */
+export function withAdapter(database: DatabaseLike, transaction: unknown): TransactionLike {
+  const { executorOf } = Object(database);
+  if (executorOf !== undefined) {
+    const library = libraryOf(transaction);
+    const isExecutor = library === undefined && isConnection(transaction);
+    if (!isExecutor && library === libraryOf(ownerOf(database))) {
+      return Object.assign(executorOf.call(database, transaction), pooledBy(Object(transaction)));
+    }
+  }
+  return transaction as TransactionLike;
+}
 
 export function toExecutor(given: TransactionLike): Executor {
   if (isKysely(given)) {

@@ -1,5 +1,4 @@
 import { call, onlyResult } from './call.ts';
-import type { TransactionLike } from './database.ts';
 import type { Executor } from './executor.ts';
 import { toMessageIdsJson } from './message-ids.ts';
 import { checkRequest, readRequest } from './mistakes/check-request.ts';
@@ -24,11 +23,11 @@ import { statements } from './statements.ts';
 import type { Named } from './typed/outgoing.ts';
 
 /** What the library does with queues, apart from their messages. */
-export abstract class QueueAdministration {
+export abstract class QueueAdministration<Transaction> {
   /** Creates a queue, unless it exists with these attributes. Returns whether it created it. */
   async createQueue(
     request: Named<CreateQueueRequest>,
-    transaction?: TransactionLike,
+    transaction?: Transaction,
   ): Promise<boolean> {
     const {
       queueName,
@@ -43,19 +42,19 @@ export abstract class QueueAdministration {
   }
 
   /** Deletes a queue with all its messages. */
-  async deleteQueue(request: Named<QueueRequest>, transaction?: TransactionLike): Promise<void> {
+  async deleteQueue(request: Named<QueueRequest>, transaction?: Transaction): Promise<void> {
     const { queueName } = readRequest('deleteQueue', request, transaction);
     await this.call(statements.deleteQueue, [queueName], transaction);
   }
 
   /** Removes all messages of a queue, at most once in 60 seconds. */
-  async purgeQueue(request: Named<QueueRequest>, transaction?: TransactionLike): Promise<void> {
+  async purgeQueue(request: Named<QueueRequest>, transaction?: Transaction): Promise<void> {
     const { queueName } = readRequest('purgeQueue', request, transaction);
     await this.call(statements.purgeQueue, [queueName], transaction);
   }
 
   /** Makes receives return nothing. Retention keeps running. Returns false if the queue was already paused. */
-  async pauseQueue(request: Named<QueueRequest>, transaction?: TransactionLike): Promise<boolean> {
+  async pauseQueue(request: Named<QueueRequest>, transaction?: Transaction): Promise<boolean> {
     const { queueName } = readRequest('pauseQueue', request, transaction);
     return await this.callForValue(statements.pauseQueue, [queueName], transaction);
   }
@@ -63,7 +62,7 @@ export abstract class QueueAdministration {
   /** Limits all consumers of a queue together. Null removes a limit, and an omitted one stays as it is. */
   async setQueueLimits(
     request: Named<SetQueueLimitsRequest>,
-    transaction?: TransactionLike,
+    transaction?: Transaction,
   ): Promise<void> {
     const { queueName, ...limits } = readRequest('setQueueLimits', request, transaction);
     const parameters = [queueName, ...toLimitParameters(limits)];
@@ -76,16 +75,13 @@ export abstract class QueueAdministration {
   }
 
   /** Ends a pause. Returns false if the queue was not paused. */
-  async resumeQueue(request: Named<QueueRequest>, transaction?: TransactionLike): Promise<boolean> {
+  async resumeQueue(request: Named<QueueRequest>, transaction?: Transaction): Promise<boolean> {
     const { queueName } = readRequest('resumeQueue', request, transaction);
     return await this.callForValue(statements.resumeQueue, [queueName], transaction);
   }
 
   /** Returns the names of queues that begin with a prefix, in order. */
-  async listQueues(
-    request: ListQueuesRequest = {},
-    transaction?: TransactionLike,
-  ): Promise<string[]> {
+  async listQueues(request: ListQueuesRequest = {}, transaction?: Transaction): Promise<string[]> {
     checkRequest('listQueues', request, transaction);
     const { queueNamePrefix = '' } = request;
     return await this.call(statements.listQueues, [queueNamePrefix], transaction);
@@ -94,7 +90,7 @@ export abstract class QueueAdministration {
   /** Returns what is wrong with queues: problems before notices, and the oldest first. Needs `trunkline_report`. */
   async listProblems(
     request: ListQueuesRequest = {},
-    transaction?: TransactionLike,
+    transaction?: Transaction,
   ): Promise<QueueProblem[]> {
     checkRequest('listProblems', request, transaction);
     const { queueNamePrefix = '' } = request;
@@ -109,7 +105,7 @@ export abstract class QueueAdministration {
   /** Returns all attributes of a queue, message counts included. */
   async getQueueAttributes(
     request: Named<QueueRequest>,
-    transaction?: TransactionLike,
+    transaction?: Transaction,
   ): Promise<QueueAttributes> {
     const { queueName } = readRequest('getQueueAttributes', request, transaction);
     return await this.callForValue(statements.getQueueAttributes, [queueName], transaction);
@@ -118,7 +114,7 @@ export abstract class QueueAdministration {
   /** Sets the given attributes; others keep their values. */
   async setQueueAttributes(
     request: Named<SetQueueAttributesRequest>,
-    transaction?: TransactionLike,
+    transaction?: Transaction,
   ): Promise<void> {
     const { queueName, attributes } = readRequest('setQueueAttributes', request, transaction);
     await this.call(
@@ -131,7 +127,7 @@ export abstract class QueueAdministration {
   /** Sets how long the queue keeps deleted, discarded and expired messages. */
   async setArchiveRetention(
     request: Named<SetArchiveRetentionRequest>,
-    transaction?: TransactionLike,
+    transaction?: Transaction,
   ): Promise<void> {
     const { queueName, retentionSeconds } = readRequest(
       'setArchiveRetention',
@@ -148,7 +144,7 @@ export abstract class QueueAdministration {
   /** Sends copies of archived messages, in their original order. Returns a result for each distinct ID. */
   async replayMessages(
     request: Named<ReplayMessagesRequest>,
-    transaction?: TransactionLike,
+    transaction?: Transaction,
   ): Promise<ReplayResult[]> {
     const { queueName, messageIds } = readRequest('replayMessages', request, transaction);
     const rows = await this.call<{
@@ -166,30 +162,27 @@ export abstract class QueueAdministration {
   /** Returns the names of the queues whose redrive policy names the queue, in order. */
   async listDeadLetterSourceQueues(
     request: Named<QueueRequest>,
-    transaction?: TransactionLike,
+    transaction?: Transaction,
   ): Promise<string[]> {
     const { queueName } = readRequest('listDeadLetterSourceQueues', request, transaction);
     return await this.call(statements.listDeadLetterSourceQueues, [queueName], transaction);
   }
 
   /** Adds tags, in place of those with the same keys. */
-  async tagQueue(request: Named<TagQueueRequest>, transaction?: TransactionLike): Promise<void> {
+  async tagQueue(request: Named<TagQueueRequest>, transaction?: Transaction): Promise<void> {
     const { queueName, tags } = readRequest('tagQueue', request, transaction);
     await this.call(statements.tagQueue, [queueName, JSON.stringify(tags)], transaction);
   }
 
   /** Removes the tags with these keys. Keys that the queue does not have are ignored. */
-  async untagQueue(
-    request: Named<UntagQueueRequest>,
-    transaction?: TransactionLike,
-  ): Promise<void> {
+  async untagQueue(request: Named<UntagQueueRequest>, transaction?: Transaction): Promise<void> {
     const { queueName, tagKeys } = readRequest('untagQueue', request, transaction);
     await this.call(statements.untagQueue, [queueName, tagKeys], transaction);
   }
 
   async listQueueTags(
     request: Named<QueueRequest>,
-    transaction?: TransactionLike,
+    transaction?: Transaction,
   ): Promise<Record<string, string>> {
     const { queueName } = readRequest('listQueueTags', request, transaction);
     return await this.callForValue(statements.listQueueTags, [queueName], transaction);
@@ -198,7 +191,7 @@ export abstract class QueueAdministration {
   /** Adds a statement to the queue's policy: these accounts may use these actions. */
   async addPermission(
     request: Named<AddPermissionRequest>,
-    transaction?: TransactionLike,
+    transaction?: Transaction,
   ): Promise<void> {
     const { queueName, label, awsAccountIds, actions } = readRequest(
       'addPermission',
@@ -215,17 +208,19 @@ export abstract class QueueAdministration {
   /** Removes the statement with this label from the queue's policy. */
   async removePermission(
     request: Named<RemovePermissionRequest>,
-    transaction?: TransactionLike,
+    transaction?: Transaction,
   ): Promise<void> {
     const { queueName, label } = readRequest('removePermission', request, transaction);
     await this.call(statements.removePermission, [queueName, label], transaction);
   }
 
+  // These do not name `Transaction`, because build.mjs moves them to a class that all copies of the library share.
+
   /** Runs a statement in the caller's transaction, or else in one of its own. Returns a result for each row. */
   protected call<Result>(
     statement: string,
     values: unknown[],
-    transaction?: TransactionLike,
+    transaction?: unknown,
   ): Promise<Result[]> {
     return call<Result>(this.executor(transaction), statement, values);
   }
@@ -233,10 +228,10 @@ export abstract class QueueAdministration {
   protected async callForValue<Result>(
     statement: string,
     values: unknown[],
-    transaction?: TransactionLike,
+    transaction?: unknown,
   ): Promise<Result> {
     return onlyResult(await this.call<Result>(statement, values, transaction));
   }
 
-  protected abstract executor(transaction: TransactionLike | undefined): Executor;
+  protected abstract executor(transaction: unknown): Executor;
 }

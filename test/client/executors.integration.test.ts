@@ -275,6 +275,59 @@ describe.each(executors)('The executor $name', ({ name, trunkline, adapt, inTran
     await trunkline.deleteQueue({ queueName: own });
   });
 
+  it('takes its own kind of transaction without an adapter', async () => {
+    const own = `raw-${name.replaceAll(/\W/g, '')}`;
+    const queue = { queueName: own };
+    const rolledBack = inTransaction(async (wrapped) => {
+      const raw = nativeTransactionOf(wrapped) as never;
+      await trunkline.createQueue(queue, raw);
+      await trunkline.createTopic({ topicName: own }, raw);
+      await trunkline.subscribe({ ...queue, topicName: own }, raw);
+      await trunkline.publish({ topicName: own, message: 'published' }, raw);
+      await trunkline.sendMessage({ ...queue, messageBody: 'sent' }, raw);
+      await trunkline.sendKeyedMessage({ ...queue, messageKey: 'a', messageBody: 'keyed' }, raw);
+      const schedule = { ...queue, scheduleName: own, cron: '0 0 * * *', messageBody: 'run' };
+      await trunkline.createSchedule(schedule, raw);
+      expect((await trunkline.searchMessages(queue, raw).next()).done).toBe(false);
+      await expect(
+        trunkline.receiveMessages({ ...queue, waitTimeSeconds: 1 }, raw),
+      ).rejects.toThrow('must be 0 in a transaction');
+      const received = await trunkline.receiveMessages({ ...queue, maxNumberOfMessages: 10 }, raw);
+      expect(received).toHaveLength(3);
+      throw new Error('Rolled back.');
+    });
+    await expect(rolledBack).rejects.toThrow('Rolled back.');
+    expect(await trunkline.listQueues({ queueNamePrefix: own })).toEqual([]);
+    expect(await trunkline.listTopics()).toEqual([]);
+    expect(await trunkline.listSchedules()).toEqual([]);
+
+    await trunkline.createQueue(queue);
+    const wake = vi.fn();
+    const leave = waitersOf(databaseOf(trunkline))?.join(own, wake);
+    onTestFinished(() => leave?.());
+    await trunkline.transaction(async (transaction) => {
+      await trunkline.sendMessage({ ...queue, messageBody: 'hello' }, transaction);
+      expect(wake).not.toHaveBeenCalled();
+    });
+    expect(wake).toHaveBeenCalled();
+    await trunkline.deleteQueue(queue);
+  });
+
+  it('takes its own client in place of a transaction, but no other client', async () => {
+    const client = name === 'MikroORM' ? mikroOrm : nativeTransactionOf(databaseOf(trunkline));
+    expect(await trunkline.listQueues({}, client as never)).toContain(queueName);
+    await expect(
+      trunkline.listQueues({}, (name === 'Knex' ? typeOrm : knex) as never),
+    ).rejects.toThrow('in its adapter');
+    await expect(trunkline.listQueues({}, { delaySeconds: 1 } as never)).rejects.toThrow(
+      'options go in the first',
+    );
+    await database.pool.query(`select trunkline.create_queue('from-pg')`);
+    await new Trunkline(database.pool).transaction((transaction) =>
+      trunkline.deleteQueue({ queueName: 'from-pg' }, transaction),
+    );
+  });
+
   it('sends and cancels a job in its own kind of transaction, without an adapter', async () => {
     const job = trunkline.defineJob(`job-${name.replaceAll(/\W/g, '')}`, { handler() {} });
     await trunkline.createQueue({ queueName: job });

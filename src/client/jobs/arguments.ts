@@ -1,7 +1,6 @@
-import type { DatabaseLike, TransactionLike } from '../database.ts';
+import { type DatabaseLike, type TransactionLike, withAdapter } from '../database.ts';
 import { isConnection, libraryOf } from '../executors/require-executor.ts';
 import { entryMembers } from '../mistakes/members.ts';
-import { ownerOf, pooledBy } from '../pools.ts';
 import { findSendAtProblem } from '../send-at.ts';
 import { requireKnownOptions } from './known-options.ts';
 import type { JobSendOptions } from './types.ts';
@@ -48,7 +47,7 @@ function holdsConnection(given: unknown): boolean {
   return isConnection(given) || (isOptions(given) && Object.values(given).some(isConnection));
 }
 
-/** Wraps the transaction in the database's adapter if both come from the same library. */
+/** Like `withAdapter`, but explains the arguments of a job if this is no transaction. */
 export function adaptTransaction(
   database: DatabaseLike,
   transaction: unknown,
@@ -56,16 +55,11 @@ export function adaptTransaction(
   if (transaction === undefined) {
     return undefined;
   }
-  const library = libraryOf(transaction);
-  const isExecutor = library === undefined && isConnection(transaction);
-  const { executorOf } = Object(database);
-  if (executorOf !== undefined && !isExecutor && library === libraryOf(ownerOf(database))) {
-    return Object.assign(executorOf.call(database, transaction), pooledBy(Object(transaction)));
-  }
-  if (library === undefined && !isExecutor) {
+  const adapted = withAdapter(database, transaction);
+  if (libraryOf(adapted) === undefined && !isConnection(adapted)) {
     throw new TypeError(
       "Expected a transaction as the last argument. A send's options come before it, in a plain object.",
     );
   }
-  return transaction as TransactionLike;
+  return adapted;
 }

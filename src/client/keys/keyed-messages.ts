@@ -1,5 +1,4 @@
 import { onlyResult } from '../call.ts';
-import type { TransactionLike } from '../database.ts';
 import { checkRequest, readRequest } from '../mistakes/check-request.ts';
 import { QueueAdministration } from '../queue-administration.ts';
 import type { MessageToSend, SentMessage } from '../requests.ts';
@@ -16,7 +15,7 @@ import type { KeyedMessageRequest, SendKeyedMessageRequest, SentKeyedMessage } f
 import { keyStatements, toKeyedSendParameters, toKeyParameters } from './statements.ts';
 
 /** The library's methods for keyed messages. */
-export abstract class KeyedMessages extends QueueAdministration {
+export abstract class KeyedMessages<Transaction> extends QueueAdministration<Transaction> {
   readonly #tracing: Tracing | undefined;
 
   constructor(tracing: Tracing | undefined) {
@@ -30,7 +29,7 @@ export abstract class KeyedMessages extends QueueAdministration {
    */
   async sendKeyedMessage<Queue extends QueueTarget = string>(
     request: ToQueue<SendKeyedMessageRequest, Queue>,
-    transaction?: TransactionLike,
+    transaction?: Transaction,
   ): Promise<SentKeyedMessage> {
     checkRequest('sendKeyedMessage', request, transaction);
     return await withPlainMessages(
@@ -44,7 +43,7 @@ export abstract class KeyedMessages extends QueueAdministration {
 
   async #send(
     { queueName, messageKey, onConflict, maxDelaySeconds, ...message }: SendKeyedMessageRequest,
-    transaction: TransactionLike | undefined,
+    transaction: Transaction | undefined,
   ): Promise<SentKeyedMessage> {
     const key = { queueName, messageKey, onConflict, maxDelaySeconds };
     const results: SentKeyedMessage[] = [];
@@ -63,7 +62,7 @@ export abstract class KeyedMessages extends QueueAdministration {
   /** Removes the messages with this key that have not been received yet. Returns whether there were any. */
   async cancelKeyedMessage(
     request: Named<KeyedMessageRequest>,
-    transaction?: TransactionLike,
+    transaction?: Transaction,
   ): Promise<boolean> {
     const { queueName, messageKey } = readRequest('cancelKeyedMessage', request, transaction);
     const values = toKeyParameters({ queueName, messageKey });

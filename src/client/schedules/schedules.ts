@@ -1,6 +1,5 @@
 import { hasOnlyXmlCharacters } from '../../sqs/text.ts';
 import { onlyResult } from '../call.ts';
-import type { TransactionLike } from '../database.ts';
 import { TrunklineError } from '../error.ts';
 import { fromStoredAttributes, type StoredAttributes } from '../message-attributes.ts';
 import { toSendParameters } from '../message-to-send.ts';
@@ -34,11 +33,11 @@ interface ScheduleRow extends Omit<Schedule, 'nextRunAt' | 'lastRunAt' | 'messag
 }
 
 /** The library's methods for schedules. */
-export abstract class Schedules extends Topics {
+export abstract class Schedules<Transaction> extends Topics<Transaction> {
   /** Creates a schedule, or replaces the one of that name. Returns the time of its next run. */
   async createSchedule<Queue extends QueueTarget = string, Topic extends TopicTarget = string>(
     request: ToQueueOrTopic<CreateScheduleRequest, Queue, Topic>,
-    transaction?: TransactionLike,
+    transaction?: Transaction,
   ): Promise<Date> {
     checkRequest('createSchedule', request, transaction);
     return await withPlainMessages(
@@ -68,7 +67,7 @@ export abstract class Schedules extends Topics {
       topicName?: Topic | undefined;
       messageBody?: BodyOf<Queue extends string ? Topic : Queue> | undefined;
     },
-    transaction?: TransactionLike,
+    transaction?: Transaction,
   ): Promise<Date> {
     checkRequest('updateSchedule', request, transaction);
     const { queueName, topicName, messageBody, priority } = request;
@@ -97,24 +96,24 @@ export abstract class Schedules extends Topics {
   async #store(
     statement: string,
     values: unknown[],
-    transaction: TransactionLike | undefined,
+    transaction: Transaction | undefined,
   ): Promise<Date> {
     return new Date(await this.callForValue<number>(statement, values, transaction));
   }
 
   /** Returns false if there is no such schedule, for example because it has been sent. */
-  async deleteSchedule(request: ScheduleRequest, transaction?: TransactionLike): Promise<boolean> {
+  async deleteSchedule(request: ScheduleRequest, transaction?: Transaction): Promise<boolean> {
     checkRequest('deleteSchedule', request, transaction);
     return await this.callForValue(statements.deleteSchedule, [nameOf(request)], transaction);
   }
 
-  async pauseSchedule(request: ScheduleRequest, transaction?: TransactionLike): Promise<void> {
+  async pauseSchedule(request: ScheduleRequest, transaction?: Transaction): Promise<void> {
     checkRequest('pauseSchedule', request, transaction);
     await this.call(statements.pauseSchedule, [nameOf(request)], transaction);
   }
 
   /** Resumes a paused schedule, or retries a failing one at once. Returns the time of its next run. */
-  async resumeSchedule(request: ScheduleRequest, transaction?: TransactionLike): Promise<Date> {
+  async resumeSchedule(request: ScheduleRequest, transaction?: Transaction): Promise<Date> {
     checkRequest('resumeSchedule', request, transaction);
     return new Date(
       await this.callForValue<number>(statements.resumeSchedule, [nameOf(request)], transaction),
@@ -122,7 +121,7 @@ export abstract class Schedules extends Topics {
   }
 
   /** Sends an extra run of a recurring schedule, or the only run of another. Returns the message's ID. */
-  async sendScheduleNow(request: ScheduleRequest, transaction?: TransactionLike): Promise<string> {
+  async sendScheduleNow(request: ScheduleRequest, transaction?: Transaction): Promise<string> {
     checkRequest('sendScheduleNow', request, transaction);
     return await this.callForValue(statements.sendScheduleNow, [nameOf(request)], transaction);
   }
@@ -130,7 +129,7 @@ export abstract class Schedules extends Topics {
   /** Returns a page of the schedules that the caller may change, ordered by name. */
   async listSchedules(
     request: ListSchedulesRequest = {},
-    transaction?: TransactionLike,
+    transaction?: Transaction,
   ): Promise<Schedule[]> {
     checkRequest('listSchedules', request, transaction);
     const { scheduleNamePrefix, maxResults = 1_000, afterScheduleName } = request;
@@ -148,7 +147,7 @@ export abstract class Schedules extends Topics {
 
   async getSchedule(
     request: ScheduleRequest,
-    transaction?: TransactionLike,
+    transaction?: Transaction,
   ): Promise<Schedule | undefined> {
     checkRequest('getSchedule', request, transaction);
     const name = nameOf(request);
@@ -160,7 +159,7 @@ export abstract class Schedules extends Topics {
   }
 
   /** Returns the next times at which a schedule with this expression would be due. */
-  async cronTimes(request: CronTimesRequest, transaction?: TransactionLike): Promise<Date[]> {
+  async cronTimes(request: CronTimesRequest, transaction?: Transaction): Promise<Date[]> {
     checkRequest('cronTimes', request, transaction);
     const { cron, timeZone, after, count = 10 } = request;
     storable({ cron, timeZone });

@@ -1,5 +1,4 @@
 import { onlyResult, toParameter } from '../call.ts';
-import type { TransactionLike } from '../database.ts';
 import { TrunklineError } from '../error.ts';
 import { KeyedMessages } from '../keys/keyed-messages.ts';
 import { toStoredAttributes } from '../message-attributes.ts';
@@ -32,7 +31,7 @@ import type {
 import { statements } from './statements.ts';
 
 /** The library's methods for topics and subscriptions. */
-export abstract class Topics extends KeyedMessages {
+export abstract class Topics<Transaction> extends KeyedMessages<Transaction> {
   readonly #tracing: Tracing | undefined;
 
   constructor(tracing: Tracing | undefined) {
@@ -48,7 +47,7 @@ export abstract class Topics extends KeyedMessages {
    */
   async publish<Topic extends TopicTarget = string>(
     request: ToTopic<PublishRequest, Topic>,
-    transaction?: TransactionLike,
+    transaction?: Transaction,
   ): Promise<PublishedMessage> {
     checkRequest('publish', request, transaction);
     const { topicName, ...entry } = request;
@@ -59,7 +58,7 @@ export abstract class Topics extends KeyedMessages {
   /** Publishes any number of messages in one statement, all or none. Returns their results in order. */
   async publishBatch<Topic extends TopicTarget = string>(
     request: ToTopic<PublishBatchRequest, Topic>,
-    transaction?: TransactionLike,
+    transaction?: Transaction,
   ): Promise<PublishedMessage[]> {
     checkRequest('publishBatch', request, transaction);
     const { topicName, entries } = request;
@@ -74,7 +73,7 @@ export abstract class Topics extends KeyedMessages {
   async #publish(
     topicName: string,
     entries: readonly MessageToPublish[],
-    transaction: TransactionLike | undefined,
+    transaction: Transaction | undefined,
   ): Promise<PublishedMessage[]> {
     if (entries.length === 0) {
       return [];
@@ -106,7 +105,7 @@ export abstract class Topics extends KeyedMessages {
   /** Creates a topic, unless it exists with these attributes and tags. Returns whether it created one. */
   async createTopic(
     request: Named<CreateTopicRequest>,
-    transaction?: TransactionLike,
+    transaction?: Transaction,
   ): Promise<boolean> {
     const { topicName, attributes, tags } = readRequest('createTopic', request, transaction);
     return await this.callForValue(
@@ -117,7 +116,7 @@ export abstract class Topics extends KeyedMessages {
   }
 
   /** Deletes a topic and its subscriptions. Returns whether it existed. */
-  async deleteTopic(request: Named<TopicRequest>, transaction?: TransactionLike): Promise<boolean> {
+  async deleteTopic(request: Named<TopicRequest>, transaction?: Transaction): Promise<boolean> {
     const { topicName } = readRequest('deleteTopic', request, transaction);
     return await this.callForValue(statements.deleteTopic, storable(topicName), transaction);
   }
@@ -125,14 +124,14 @@ export abstract class Topics extends KeyedMessages {
   /** Returns the names of the topics that the caller may use, in order. */
   async listTopics(
     _request: Record<string, never> = {},
-    transaction?: TransactionLike,
+    transaction?: Transaction,
   ): Promise<string[]> {
     return await this.call(statements.listTopics, [], transaction);
   }
 
   async getTopicAttributes(
     request: Named<TopicRequest>,
-    transaction?: TransactionLike,
+    transaction?: Transaction,
   ): Promise<Record<string, string>> {
     const { topicName } = readRequest('getTopicAttributes', request, transaction);
     return await this.callForValue(statements.getTopicAttributes, storable(topicName), transaction);
@@ -141,38 +140,32 @@ export abstract class Topics extends KeyedMessages {
   /** Sets the given attributes and keeps the others. */
   async setTopicAttributes(
     request: Named<SetTopicAttributesRequest>,
-    transaction?: TransactionLike,
+    transaction?: Transaction,
   ): Promise<void> {
     const { topicName, attributes } = readRequest('setTopicAttributes', request, transaction);
     await this.call(statements.setTopicAttributes, storable(topicName, attributes), transaction);
   }
 
-  async tagTopic(request: Named<TagTopicRequest>, transaction?: TransactionLike): Promise<void> {
+  async tagTopic(request: Named<TagTopicRequest>, transaction?: Transaction): Promise<void> {
     const { topicName, tags } = readRequest('tagTopic', request, transaction);
     await this.call(statements.tagTopic, storable(topicName, tags), transaction);
   }
 
-  async untagTopic(
-    request: Named<UntagTopicRequest>,
-    transaction?: TransactionLike,
-  ): Promise<void> {
+  async untagTopic(request: Named<UntagTopicRequest>, transaction?: Transaction): Promise<void> {
     const { topicName, tagKeys } = readRequest('untagTopic', request, transaction);
     await this.call(statements.untagTopic, storable(topicName, tagKeys), transaction);
   }
 
   async listTopicTags(
     request: Named<TopicRequest>,
-    transaction?: TransactionLike,
+    transaction?: Transaction,
   ): Promise<Record<string, string>> {
     const { topicName } = readRequest('listTopicTags', request, transaction);
     return await this.callForValue(statements.listTopicTags, storable(topicName), transaction);
   }
 
   /** Subscribes a queue, unless it is subscribed with these attributes. Returns the subscription's ARN. */
-  async subscribe(
-    request: Named<SubscribeRequest>,
-    transaction?: TransactionLike,
-  ): Promise<string> {
+  async subscribe(request: Named<SubscribeRequest>, transaction?: Transaction): Promise<string> {
     const { topicName, queueName, attributes } = readRequest('subscribe', request, transaction);
     return await this.callForValue(
       statements.subscribe,
@@ -184,7 +177,7 @@ export abstract class Topics extends KeyedMessages {
   /** Returns whether the queue was subscribed. */
   async unsubscribe(
     request: Named<SubscriptionRequest>,
-    transaction?: TransactionLike,
+    transaction?: Transaction,
   ): Promise<boolean> {
     const { topicName, queueName } = readRequest('unsubscribe', request, transaction);
     return await this.callForValue(
@@ -197,7 +190,7 @@ export abstract class Topics extends KeyedMessages {
   /** Sets the given attributes and keeps the others. */
   async setSubscriptionAttributes(
     request: Named<SetSubscriptionAttributesRequest>,
-    transaction?: TransactionLike,
+    transaction?: Transaction,
   ): Promise<void> {
     const { topicName, queueName, attributes } = readRequest(
       'setSubscriptionAttributes',
@@ -213,7 +206,7 @@ export abstract class Topics extends KeyedMessages {
 
   async listSubscriptions(
     request: Named<TopicRequest>,
-    transaction?: TransactionLike,
+    transaction?: Transaction,
   ): Promise<Subscription[]> {
     const { topicName } = readRequest('listSubscriptions', request, transaction);
     return await this.call(statements.listSubscriptions, storable(topicName), transaction);
@@ -222,7 +215,7 @@ export abstract class Topics extends KeyedMessages {
   /** Returns whether a subscription with this filter policy would get the message. */
   async matchesFilterPolicy(
     request: Outgoing<MatchesFilterPolicyRequest, string>,
-    transaction?: TransactionLike,
+    transaction?: Transaction,
   ): Promise<boolean> {
     checkRequest('matchesFilterPolicy', request, transaction);
     const { filterPolicy, message, messageAttributes, filterPolicyScope } = request;

@@ -1,4 +1,4 @@
-import { databaseOf, type TransactionLike } from '../database.ts';
+import { databaseOf } from '../database.ts';
 import { isAutocommit } from '../executor.ts';
 import { nativeTransactionOf } from '../pools.ts';
 import type { MessageToSend } from '../requests.ts';
@@ -14,7 +14,7 @@ export function noteSend(
   trunkline: object,
   queueName: string,
   messages: readonly Pick<MessageToSend, 'delaySeconds'>[],
-  transaction: TransactionLike | undefined,
+  transaction: unknown,
 ): void {
   if (messages.every(({ delaySeconds }) => delaySeconds)) {
     return;
@@ -22,7 +22,7 @@ export function noteSend(
   if (transaction === undefined || isAutocommit(transaction)) {
     wakePolls(databaseOf(trunkline), queueName);
   } else {
-    queuesOf.get(nativeTransactionOf(transaction))?.add(queueName);
+    queuesOf.get(nativeTransactionOf(Object(transaction)))?.add(queueName);
   }
 }
 

@@ -29,7 +29,7 @@ test("commits and rolls back with Prisma's transaction", async () => {
   const order = (customer: string) =>
     db.transaction(async (tx) => {
       await tx.orm.public.Order.create({ customer });
-      await trunkline.sendMessage({ queueName: 'orders', messageBody: customer }, fromPrisma(tx));
+      await trunkline.sendMessage({ queueName: 'orders', messageBody: customer }, tx);
       assert.equal(customer, 'Ada');
     });
   await order('Ada');
@@ -40,7 +40,7 @@ test("commits and rolls back with Prisma's transaction", async () => {
 test('asks for the adapter', async () => {
   const message = /Wrap this Prisma object in its adapter/;
   assert.throws(() => new Trunkline(db as never), message);
-  await db.transaction((tx) => assert.rejects(trunkline.listQueues({}, tx as never), message));
+  await db.transaction((tx) => assert.rejects(trunkline.runMaintenance({}, tx as never), message));
 });
 
 test("replaces the client's timeout with its own", async (context) => {
