@@ -27,7 +27,8 @@ const repeatableStates = /^(TQ|22|23|54|P0|40001|40P01)/;
 
 /**
  * Lets the single sends to a queue that find a `pg` pool full share the next connection, a statement and a commit.
- * FIFO and keyed sends stay alone, because they can wait for the locks of an open transaction.
+ * FIFO and keyed sends stay alone, because they can wait for the locks of an open transaction. So do the sends on a pool
+ * of one, where programs rely on statements running in the order of their calls.
  *
  * Merging at the executor keeps validation, tracing and a subclass's methods working per message.
  */
@@ -44,7 +45,9 @@ export class SharedSends implements Executor {
   }
 
   query(text: string, values: unknown[]): Promise<Rows> {
-    if (isFull(this.#pool) && (text === sendOne || text === sendAt) && isPlainPool(this.#pool)) {
+    const pool = this.#pool;
+    const isSend = text === sendOne || text === sendAt;
+    if (isSend && pool.options.max > 1 && isFull(pool) && isPlainPool(pool)) {
       const [queueName, ...parameters] = values as SendParameters;
       if (queueName && !queueName.endsWith('.fifo') && isOneMessage(parameters)) {
         return new Promise((resolve, reject) => {
@@ -63,7 +66,7 @@ export class SharedSends implements Executor {
     try {
       const client = await connectTo(this.#pool);
       if (waiting.delete(send)) {
-        // An application can open a transaction on a pool of one with pool.query('begin').
+        // A client that was released inside a transaction must not draw other sends into it.
         const isInTransaction = (client.getTransactionStatus?.() ?? 'I') !== 'I';
         await this.#run(client, send, isInTransaction ? [] : takeOthers(waiting, send));
       } else {

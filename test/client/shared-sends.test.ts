@@ -24,15 +24,21 @@ beforeAll(async () => {
 beforeEach(() => database.pool.query('delete from trunkline.messages'));
 
 function open(config: PoolConfig = {}, wrap = (pool: Pool): Pool => pool) {
-  const pool = new Pool({ connectionString: database.url, max: 1, ...config });
+  const pool = new Pool({ connectionString: database.url, max: 2, ...config });
   onTestFinished(() => pool.end());
   const trunkline = new Trunkline(wrap(pool));
   const send = (messageBody: string, fields: object = {}) =>
     trunkline.sendMessage({ queueName: 'q', messageBody, ...fields });
 
+  // One connection stays taken, so that the sends get the others in a known order.
+  const reserved = pool.options.max > 1 ? pool.connect() : undefined;
+  onTestFinished(async () => (await reserved)?.release());
+
   /** Starts the sends while every connection is taken. */
   async function whileFull<Result>(start: () => Promise<Result>[]): Promise<Result[]> {
-    const held = await Promise.all(Array.from({ length: pool.options.max }, () => pool.connect()));
+    await reserved;
+    const length = Math.max(pool.options.max - 1, 1);
+    const held = await Promise.all(Array.from({ length }, () => pool.connect()));
     const sends = start();
     await expect
       .poll(() => pool.waitingCount, { interval: 1 })
@@ -129,11 +135,10 @@ it.each([{ messageBody: '' }, { messageGroupId: '\0' }])(
 it('does not repeat sends that may have committed', async () => {
   const { pool, send, whileFull } = open();
   const unblock = await block();
-  let cut = (): void => {};
-  pool.once('connect', (client) => {
-    // This code has the form of an SQLSTATE.
-    cut = () => client.connection.stream.destroy(Object.assign(new Error(), { code: 'EPIPE' }));
-  });
+  const client = await pool.connect();
+  client.release();
+  // This code has the form of an SQLSTATE.
+  const cut = () => client.connection.stream.destroy(Object.assign(new Error(), { code: 'EPIPE' }));
   const codes = whileFull(() =>
     ['a', 'blocked'].map((body) => send(body).catch(({ code }) => code)),
   );
@@ -146,7 +151,7 @@ it('does not repeat sends that may have committed', async () => {
 });
 
 it('does not hold up other sends behind one that waits for a lock', async () => {
-  const { send, whileFull } = open({ max: 2 });
+  const { send, whileFull } = open({ max: 3 });
   const unblock = await block();
   const sent = whileFull(() => [send('blocked'), send('a', { queueName: 'other' })]);
   await expect.poll(commits).toEqual([['a']]);
@@ -181,8 +186,18 @@ it('keeps FIFO sends, keyed sends and batches apart', async () => {
   expect((await commits()).sort()).toEqual([['a'], ['b'], ['c'], ['d'], ['e', 'f'], ['g']]);
 });
 
-it('does not draw a later send into a transaction on a pool of one', async () => {
-  const { pool, send } = open();
+it('commits sends and other statements in the order of their calls on a pool of one', async () => {
+  const { pool, send, whileFull } = open({ max: 1 });
+  await whileFull<unknown>(() => [
+    send('a'),
+    pool.query(`select trunkline.send_message('q', 'b')`),
+    send('c'),
+  ]);
+  expect(await commits()).toEqual([['a'], ['b'], ['c']]);
+});
+
+it.each([1, 2])('does not draw a later send into a transaction on a pool of %i', async (max) => {
+  const { pool, send } = open({ max });
   await Promise.all([pool.query('begin'), send('a'), pool.query('rollback'), send('b')]);
   expect(await commits()).toEqual([['b']]);
 });
