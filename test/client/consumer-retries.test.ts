@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { DatabaseSource, type Message, RetryLaterError } from '../../src/client/index.ts';
 import { startConsumer } from '../support/consuming.ts';
 import { useConsumedQueues } from './consumed-queues.ts';
@@ -82,6 +82,31 @@ describe.each(['handler', 'transactionalHandler'])('A failing %s', (kind) => {
     expect((await retryInSeconds(queueName)) / 3_600).toBeCloseTo(12, 1);
     expect(errors).toEqual([]);
   });
+});
+
+it.each([
+  { by: 'backoff', hours: 72, warnings: 1 },
+  { by: 'RetryLaterError', hours: 72, warnings: 1 },
+  { by: 'backoff', hours: 12, warnings: 0 },
+])('warns $warnings time(s) if a $by asks for $hours hours', async ({ by, hours, warnings }) => {
+  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  onTestFinished(() => warn.mockRestore());
+  // The process warns once for each name, and other test files share it.
+  const queueName = `${by}-of-${hours}-hours`;
+  await trunkline.createQueue({ queueName });
+  await send(queueName, ['a', 'b']);
+  const seconds = hours * 3_600;
+  const { consumer, history } = startConsumer({
+    source: new DatabaseSource(trunkline, queueName),
+    backoff: () => seconds,
+    handler: () => Promise.reject(by === 'backoff' ? new Error() : new RetryLaterError(seconds)),
+  });
+  await expect.poll(() => history).toHaveLength(2);
+  await consumer.stop({ timeoutMs: 10_000 });
+  expect((await retryInSeconds(queueName)) / 3_600).toBeCloseTo(12, 1);
+  expect(warn.mock.calls.map(([text]) => text)).toEqual(
+    Array(warnings).fill(expect.stringMatching(`${seconds} seconds.*${queueName}.*12 h.*sendAt`)),
+  );
 });
 
 it('hides the message for the delay of a RetryLaterError over HTTP, where it uses an attempt', async () => {
