@@ -134,6 +134,9 @@ export function isBatched<Transaction>(
   return options.batchHandler !== undefined || options.transactionalBatchHandler !== undefined;
 }
 
+/** A Worker sets this among the options of a job that it runs beside others. */
+export const hasSiblingsKey: unique symbol = Symbol('trunkline.hasSiblings');
+
 export type ConsumerSettings = Required<Settings> & {
   /** Whether receives may grow beyond `batchSize`, and beyond the free tickets. */
   isAdaptive: boolean;
@@ -142,6 +145,8 @@ export type ConsumerSettings = Required<Settings> & {
   isFifo: boolean;
   /** Whether the source reports on each receive, and takes a message back without counting an attempt. */
   canExchange: boolean;
+  /** Whether the consumer leaves some of its pool's permits to other jobs. */
+  hasSiblings: boolean;
 };
 
 const dayMs = 86_400_000;
@@ -192,6 +197,7 @@ export function toSettings<Transaction>(options: ConsumerOptions<Transaction>): 
       (options.transactionalHandler ?? options.transactionalBatchHandler) !== undefined,
     isFifo: options.source.queueName?.endsWith('.fifo') === true,
     canExchange,
+    hasSiblings: Reflect.get(options, hasSiblingsKey) === true,
     visibilityTimeout,
     // More than half of it would leave no second try when a heartbeat fails.
     heartbeatIntervalMs: requireBetween(

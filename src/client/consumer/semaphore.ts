@@ -1,8 +1,15 @@
+interface Waiter {
+  resolve(): void;
+  reserve(): number;
+}
+
+const noReserve = (): number => 0;
+
 /** A first-come, first-served semaphore whose limit can grow. */
 export class Semaphore {
   #limit: number;
   #used = 0;
-  readonly #waiters: (() => void)[] = [];
+  readonly #waiters: Waiter[] = [];
   readonly #watchers = new Set<() => void>();
 
   constructor(limit: number) {
@@ -27,10 +34,14 @@ export class Semaphore {
     return this.hasWaiters || this.#watchers.size > 0;
   }
 
-  /** Returns a promise only if the caller has to wait. */
-  acquire(): Promise<void> | undefined {
-    if (this.free <= 0) {
-      return new Promise((resolve) => this.#waiters.push(resolve));
+  /**
+   * Returns a promise only if the caller has to wait.
+   *
+   * @param reserve returns how many permits the caller has to leave free. Others may pass it to take those.
+   */
+  acquire(reserve: () => number = noReserve): Promise<void> | undefined {
+    if (this.free <= reserve()) {
+      return new Promise((resolve) => this.#waiters.push({ resolve, reserve }));
     }
     this.#used += 1;
     return undefined;
@@ -65,9 +76,13 @@ export class Semaphore {
   }
 
   #wake(): void {
-    while (this.free > 0 && this.hasWaiters) {
+    while (this.free > 0) {
+      const index = this.#waiters.findIndex(({ reserve }) => this.free > reserve());
+      if (index < 0) {
+        break;
+      }
       this.#used += 1;
-      this.#waiters.shift()?.();
+      this.#waiters.splice(index, 1)[0]?.resolve();
     }
     for (const watcher of this.#watchers) {
       watcher();

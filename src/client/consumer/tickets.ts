@@ -1,7 +1,11 @@
 import { lambdaTurn } from './gate.ts';
+import type { ConsumerSettings } from './options.ts';
 import type { TransactionPermits } from './source.ts';
 
 type Permits = TransactionPermits['permits'];
+
+/** The share of a pool's permits that is only for jobs that have none. It rounds to one for two permits. */
+const reservedShare = 1 / 4;
 
 /** The right to run one handler: a share of `concurrency`, and a permit if the handler needs one. */
 export interface Ticket {
@@ -23,6 +27,7 @@ export class Tickets {
   /** The most tickets that were ever taken at once. */
   peak = 0;
   readonly #concurrency: number;
+  readonly #hasSiblings: boolean;
   readonly #transactions: TransactionPermits | undefined;
   readonly #listener: TicketListener;
   /** Taken, but not given to a handler or a receive yet. */
@@ -33,19 +38,29 @@ export class Tickets {
   #isAsking = false;
 
   constructor(
-    concurrency: number,
+    { concurrency, hasSiblings }: ConsumerSettings,
     transactions: TransactionPermits | undefined,
     listener: TicketListener,
   ) {
     this.#concurrency = Math.floor(concurrency);
+    this.#hasSiblings = hasSiblings;
     this.#transactions = transactions;
     this.#permits = transactions?.permits;
     this.#listener = listener;
   }
 
   get free(): number {
-    const available = Math.min(this.#concurrency - this.#taken, this.#permits?.free ?? Infinity);
-    return this.#spare.length + Math.max(available, 0);
+    const free = this.#permits?.free ?? Infinity;
+    // A session that is in line may have been granted its first permit without having counted it yet.
+    const first = this.#taken === 0 && !this.#isInLine ? Math.min(free, 1) : 0;
+    const permits = Math.max(free - this.#reserve, first);
+    return this.#spare.length + Math.max(Math.min(this.#concurrency - this.#taken, permits), 0);
+  }
+
+  /** How many permits the session leaves free once it has one. The limit grows while a pool is being probed. */
+  get #reserve(): number {
+    const limit = this.#hasSiblings ? this.#transactions?.permits.limit : undefined;
+    return Math.round((limit ?? 0) * reservedShare);
   }
 
   /** Whether holding a ticket without using it would keep another session waiting. */
@@ -88,7 +103,8 @@ export class Tickets {
       return;
     }
     this.#isInLine = true;
-    void this.#permits?.acquire()?.then(() => {
+    const reserve = (): number => (this.#taken === 0 ? 0 : this.#reserve);
+    void this.#permits?.acquire(reserve)?.then(() => {
       this.#isInLine = false;
       const ticket = this.#add();
       if (this.#taken > this.#concurrency) {

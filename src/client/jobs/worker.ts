@@ -3,7 +3,7 @@ import {
   DatabaseSource,
   type DatabaseSourceOptions,
 } from '../consumer/database/database-source.ts';
-import type { ConsumerOptions } from '../consumer/options.ts';
+import { type ConsumerOptions, hasSiblingsKey } from '../consumer/options.ts';
 import { optionMembers } from '../mistakes/members.ts';
 import { consumerOptionsOf } from './consumer-options.ts';
 import { requireKnownOptions } from './known-options.ts';
@@ -23,7 +23,11 @@ export class Worker {
 
   constructor(jobs: Jobs, options: WorkerOptions = {}) {
     requireKnownOptions('A Worker', options, optionMembers.Worker);
-    this.consumers = new Map(listJobs(jobs).map((job) => [job.name, consumerFor(job, options)]));
+    const given = listJobs(jobs);
+    const hasSiblings = given.length > 1;
+    this.consumers = new Map(
+      given.map((job) => [job.name, consumerFor(job, options, hasSiblings)]),
+    );
   }
 
   /** Whether every consumer is healthy. Use it for readiness, not liveness. */
@@ -48,9 +52,14 @@ export class Worker {
   }
 }
 
-function consumerFor(job: AnyJob, { poolSize, ...shared }: WorkerOptions): Consumer {
+function consumerFor(
+  job: AnyJob,
+  { poolSize, ...shared }: WorkerOptions,
+  hasSiblings: boolean,
+): Consumer {
   try {
-    return new Consumer({ ...shared, ...consumerOptionsOf(job, DatabaseSource, { poolSize }) });
+    const options = { ...shared, ...consumerOptionsOf(job, DatabaseSource, { poolSize }) };
+    return new Consumer(Object.assign(options, { [hasSiblingsKey]: hasSiblings }));
   } catch (error) {
     throw error instanceof RangeError
       ? new RangeError(`Cannot run the job ${job.name}: ${error.message}`)
