@@ -18,6 +18,8 @@ import { maxWaitMs } from './waiting.ts';
 
 /** How long a handler has to finish after its signal aborts, before it is abandoned. */
 export const abortGraceMs = 1_000;
+/** How long a handler without a timeout has to finish after its message was canceled. */
+const cancelGraceMs = 300_000;
 /** A handler can cause the conflict of its own delete, and must then use an attempt. */
 const conflictRetries = 2;
 
@@ -274,9 +276,23 @@ export class HandlerCall implements Gate {
 
   #setRunning(isRunning: boolean): void {
     this.isRunning = isRunning;
-    const onLost = isRunning ? () => this.abort('message lost') : undefined;
+    const onLost = isRunning ? () => this.#onLost() : undefined;
     for (const delivery of this.deliveries) {
       delivery.onLost = onLost;
+    }
+  }
+
+  #onLost(): void {
+    this.abort('message lost');
+    const { settings, reporter } = this.#scope;
+    const { removed } = this;
+    // A batch without a transaction can still succeed for its other messages, and must not overlap with their rerun.
+    const isFutile = removed.length >= (settings.isTransactional ? 1 : this.deliveries.length);
+    if (isFutile && !this.#hasEnded && !Number.isFinite(settings.handlerTimeoutMs)) {
+      this.#timer ??= setTimeout(() => {
+        reporter.abandoned(removed[0] as Delivery, cancelGraceMs);
+        this.abandon();
+      }, cancelGraceMs).unref();
     }
   }
 
