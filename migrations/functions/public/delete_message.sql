@@ -77,7 +77,8 @@ begin
 end
 $$;
 
--- Returns the outcomes of _delete_messages or _delete_fifo_messages.
+-- Returns the outcomes of _delete_messages or _delete_fifo_messages. For a transactional handler, a message that its own
+-- transaction has canceled counts as deleted, so that the handler commits.
 create or replace function trunkline._delete_from_queue(p_queue_name text, p_receipt_handles text[])
 returns text[]
 language plpgsql
@@ -85,16 +86,31 @@ set search_path = pg_catalog, pg_temp
 as $$
 declare
   v_queue constant trunkline.queues := trunkline._find_queue(p_queue_name, 'receive');
+  -- A Consumer asks through a setting, which an older schema ignores and which needs no new privilege.
+  v_is_handler constant boolean := current_setting('trunkline.yield_to_cancels', true) = 'on';
+  v_outcomes text[];
   v_ignored text;
 begin
-  -- A Consumer asks through a setting, which an older schema ignores and which needs no new privilege.
-  if current_setting('trunkline.yield_to_cancels', true) = 'on' then
+  if v_is_handler then
     v_ignored := trunkline._yield_to_cancels(v_queue, p_receipt_handles);
   end if;
-  return case
+  v_outcomes := case
     when v_queue.is_fifo then trunkline._delete_fifo_messages(v_queue, p_receipt_handles)
     else trunkline._delete_messages(v_queue, p_receipt_handles)
   end;
+  if v_is_handler and 'missing' = any (v_outcomes) then
+    return array(
+      select case
+        when given.outcome = 'missing'
+          and given.handle in (select string_to_table(current_setting('trunkline.canceled_handles', true), ','))
+          then 'deleted'
+        else given.outcome
+      end
+      from unnest(p_receipt_handles, v_outcomes) with ordinality as given (handle, outcome, ordinality)
+      order by given.ordinality
+    );
+  end if;
+  return v_outcomes;
 end
 $$;
 

@@ -18,8 +18,17 @@ const needsNoEscaping = /^[\w.+/-]+$/;
 /** SQLSTATE active_sql_transaction, which SET TRANSACTION raises after the transaction's first query. */
 const tooLateToSetLevel = '25001';
 const serializationFailure = '40001';
+const stricterLevels: Levels = ['repeatable read', 'serializable'];
+
+/** Returns both names of each backend that holds the lock of `_note_canceled_handles`. */
+const cancelingBackends = `
+select to_json(unnest(array[pid::text, coalesce(application_name, '')]))::text as result
+from pg_locks join pg_stat_activity using (pid)
+where locktype = 'advisory' and classid = hashtext('trunkline canceled handles')::oid and objsubid = 2`;
 
 export type Work = (transaction: unknown) => Promise<void>;
+/** Isolation levels, where undefined stands for the session's default. */
+type Levels = readonly (string | undefined)[];
 type Client = Pick<Trunkline, 'deleteMessage' | 'deleteMessageBatch'>;
 
 /** The transactions of transactional handlers. Each deletes its messages, and has to get along with their heartbeats. */
@@ -27,6 +36,7 @@ export class DeletingTransactions {
   readonly #trunkline: Client;
   readonly #connections: Connections;
   readonly #locked = new Set<Message>();
+  readonly #backends = new Map<Message, string>();
   readonly #extendedAtMs = new WeakMap<Message, number>();
   #canDeleteFirst = true;
 
@@ -38,6 +48,18 @@ export class DeletingTransactions {
   /** Whether an open transaction has deleted the message. Its lock hides the message, which then needs no heartbeat. */
   isLocked(message: Message): boolean {
     return this.#locked.has(message);
+  }
+
+  /**
+   * Of the messages that a heartbeat has found locked, returns those whose own transaction has canceled a message in
+   * flight. That lock hides them, and aborting their handlers would roll them back on every attempt.
+   */
+  async findSelfCanceled(messages: readonly Message[], executor: Executor): Promise<Message[]> {
+    if (!messages.some((message) => this.#backends.has(message))) {
+      return [];
+    }
+    const canceling = new Set<unknown>(await call<string>(executor, cancelingBackends, []));
+    return messages.filter((message) => canceling.has(this.#backends.get(message)));
   }
 
   /** @param endedAtMs Infinity while the heartbeat is running, since it may commit after any snapshot */
@@ -61,10 +83,7 @@ export class DeletingTransactions {
       await this.#transact(queueName, messages, work, options, { isDeletedFirst });
     } catch (error) {
       if (error instanceof HeartbeatConflict) {
-        return await this.#transact(queueName, messages, work, options, {
-          isDeletedFirst: true,
-          level: error.level,
-        });
+        return await this.#rerun(queueName, messages, work, options, error.levels);
       }
       if (isDeletedFirst && sqlStateOf(error) === tooLateToSetLevel) {
         this.#canDeleteFirst = false;
@@ -74,12 +93,30 @@ export class DeletingTransactions {
     }
   }
 
+  /** Deletes first, under one level after another until the handler's `SET TRANSACTION` agrees with it. */
+  async #rerun(
+    queueName: string,
+    messages: readonly Message[],
+    work: Work,
+    options: TransactionOptions,
+    [level, ...others]: Levels,
+  ): Promise<void> {
+    try {
+      await this.#transact(queueName, messages, work, options, { isDeletedFirst: true, level });
+    } catch (error) {
+      if (others.length === 0 || sqlStateOf(error) !== tooLateToSetLevel) {
+        throw error;
+      }
+      await this.#rerun(queueName, messages, work, options, others);
+    }
+  }
+
   async #transact(
     queueName: string,
     messages: readonly Message[],
     work: Work,
     options: TransactionOptions,
-    { isDeletedFirst, level }: { isDeletedFirst: boolean; level?: string },
+    { isDeletedFirst, level }: { isDeletedFirst: boolean; level?: string | undefined },
   ): Promise<void> {
     const { signal } = options;
     const trunkline = this.#trunkline;
@@ -100,10 +137,18 @@ export class DeletingTransactions {
         : trunkline.deleteMessage({ queueName, receiptHandle: only }, executor));
       isDeleting = false;
     };
+    let beganAtMs = Number.POSITIVE_INFINITY;
+    const wasExtended = (): boolean =>
+      !isDeletedFirst &&
+      messages.some((message) => (this.#extendedAtMs.get(message) ?? 0) > beganAtMs);
     try {
       const committed = this.#connections.transaction(
-        async (transaction, executor, withCommit) => {
-          const beganAtMs = performance.now();
+        async (transaction, executor, { backend, withCommit }) => {
+          signal.throwIfAborted();
+          beganAtMs = performance.now();
+          for (const message of messages) {
+            this.#backends.set(message, backend);
+          }
           if (level !== undefined) {
             await executor.query(`set transaction isolation level ${level}`, []);
           }
@@ -115,11 +160,18 @@ export class DeletingTransactions {
             }
             await deleteIn(executor);
           }
-          await work(transaction);
+          try {
+            await work(transaction);
+          } catch (error) {
+            // The handler's cancel of its own message conflicts with a heartbeat too, and then no query can tell the level.
+            throw wasExtended() && sqlStateOf(error) === serializationFailure
+              ? new HeartbeatConflict([undefined, ...stricterLevels])
+              : error;
+          }
           if (isDeletedFirst) {
             return;
           }
-          if (messages.some((message) => (this.#extendedAtMs.get(message) ?? 0) > beganAtMs)) {
+          if (wasExtended()) {
             await requireReadCommitted(executor);
           }
           if (withCommit && only && mayBypass && needsNoEscaping.test(queueName + only)) {
@@ -144,6 +196,7 @@ export class DeletingTransactions {
     } finally {
       for (const message of messages) {
         this.#locked.delete(message);
+        this.#backends.delete(message);
       }
     }
   }
@@ -151,17 +204,18 @@ export class DeletingTransactions {
 
 /** A handler chose a level whose snapshot may predate a heartbeat, so it has to run again with the message locked. */
 class HeartbeatConflict extends Error {
-  readonly level: string;
+  /** The levels that the handler may have chosen. */
+  readonly levels: Levels;
 
-  constructor(level: string) {
-    super(`A heartbeat changed the message during a ${level} transaction.`);
-    this.level = level;
+  constructor(levels: Levels) {
+    super('A heartbeat changed the message during a transaction above read committed.');
+    this.levels = levels;
   }
 }
 
 async function requireReadCommitted(executor: Executor): Promise<void> {
   const [level] = await call<string>(executor, statements.isolationLevel, []);
-  if (level === 'repeatable read' || level === 'serializable') {
-    throw new HeartbeatConflict(level);
+  if (stricterLevels.includes(level)) {
+    throw new HeartbeatConflict([level]);
   }
 }

@@ -19,6 +19,8 @@ const nextConnectionMs = 250;
 const firstProbeIntervalMs = 1_000;
 const maxProbeIntervalMs = 600_000;
 
+type Work = (transaction: unknown, executor: Executor) => Promise<void>;
+
 const cancelStatement = `
 select pg_cancel_backend(pid)::text as result
 from pg_stat_activity
@@ -112,13 +114,16 @@ export class AdapterConnections implements Connections {
     const lost = new AbortController();
     const failed = new AbortController();
     const ended = AbortSignal.any([signal, lost.signal, failed.signal]);
-    const run: TransactionWork = async (transaction, executor) => {
+    const run: Work = async (transaction, executor) => {
       signal.throwIfAborted();
       signal.addEventListener('abort', cancel);
       // Unlike a query for the process ID, SET still lets the handler choose an isolation level.
       await executor.query(`set local application_name = '${name}'`, []);
       try {
-        await abortable(work(revocable(transaction, ended), revocable(executor, ended)), ended);
+        const working = work(revocable(transaction, ended), revocable(executor, ended), {
+          backend: name,
+        });
+        await abortable(working, ended);
       } catch (error) {
         // After `Promise.all` has rejected, its other branches keep running.
         failed.abort(new Error('The transaction has ended, because its handler failed.'));
@@ -187,9 +192,9 @@ export class AdapterConnections implements Connections {
   async #counted(
     database: Executor | Connection<unknown>,
     lost: AbortController | undefined,
-    work: TransactionWork,
+    work: Work,
   ): Promise<void> {
-    const counted: TransactionWork = async (transaction, executor) => {
+    const counted: Work = async (transaction, executor) => {
       this.#open += 1;
       this.#peak = Math.max(this.#peak, this.#open);
       try {

@@ -3,11 +3,17 @@ import { perPool } from '../../../pools.ts';
 import { Semaphore } from '../../semaphore.ts';
 import type { TransactionOptions, TransactionPermits } from '../../source.ts';
 
-/** @param withCommit if the driver can: sends a statement without parameters in the same round trip as the commit */
+export interface TransactionDetails {
+  /** The transaction's `pid` or `application_name` in `pg_stat_activity`. */
+  backend: string;
+  /** Sends a statement without parameters in the same round trip as the commit, if the driver can. */
+  withCommit?: (statement: string) => void;
+}
+
 export type TransactionWork = (
   transaction: unknown,
   executor: Executor,
-  withCommit?: (statement: string) => void,
+  details: TransactionDetails,
 ) => Promise<void>;
 
 export interface CheckoutOptions {

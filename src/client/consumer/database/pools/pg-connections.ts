@@ -79,8 +79,9 @@ export class PgConnections implements Connections {
       commit = `${statement}; commit`;
     };
     const client = await (mayGiveBack ? this.#connectOrGiveUp() : this.#connect());
+    const details = { backend: String(client.processID), withCommit };
     await this.#use(client, signal, (checkout) =>
-      checkout.transaction((own, executor) => work(own, executor, withCommit), {
+      checkout.transaction((own, executor) => work(own, executor, details), {
         commit: () => commit,
         signal,
       }),
