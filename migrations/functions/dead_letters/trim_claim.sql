@@ -6,8 +6,8 @@
 --   messages that the Consumer can start at once.
 -- - A message comes alone if its previous receive was never answered, since it may be the one that killed the process.
 --   Except for a batch handler, so does one that has only a single attempt.
--- - With p_is_isolating such a message is running, so no other gets its last retry. Null means that only other messages
---   are running, so only such a message has to wait with its last retry.
+-- - With p_is_isolating such a message is running, so no other gets its last attempt. Null means that only other
+--   messages are running, so only such a message has to wait with its last attempt.
 -- - Except for a batch handler, the messages end with the one that reaches 2 MiB.
 --
 -- wait_until says what the next receive has to wait for: that these messages have 'started' if they came alone, or that
@@ -38,7 +38,7 @@ begin
       judged.is_last,
       judged.is_last or judged.receive_count > 0 or v_is_limited as must_start,
       judged.is_unanswered or judged.is_last and judged.attempts = 0 and not p_is_batch as comes_alone,
-      judged.is_last and judged.attempts > 0 and (judged.is_unanswered or p_is_isolating is true) as is_endangered,
+      judged.is_last and (judged.is_unanswered or p_is_isolating is true) as is_endangered,
       judged.bytes
     from unnest(p_tids) as claimed (tid)
     cross join lateral (

@@ -1,4 +1,5 @@
-import { endsWithin } from '../waits.ts';
+import { perPool } from '../pools.ts';
+import { abortable, endsWithin } from '../waits.ts';
 import type { Delivery } from './delivery.ts';
 import type { ExchangeReport } from './source.ts';
 
@@ -10,24 +11,26 @@ const recheckMs = 1_000;
 /** The consumers that share a pool, and would therefore die together. */
 interface Group {
   readonly members: Set<Isolation>;
+  /** Each wakes a message from a crash that is waiting to start. */
+  readonly waiters: (() => void)[];
   /** The member that may take a last attempt from a crash. Meanwhile, the others receive nothing. */
   turn?: { holder: Isolation; sinceMs: number; expiry: NodeJS.Timeout } | undefined;
 }
 
-const groups = new WeakMap<object, Group>();
-
 interface IsolationOptions {
-  /** An object that the consumers of one pool have in common. */
+  /** Names the consumer's pool, as `perPool` expects. */
   pool: object;
   startTimeoutMs: number;
-  isReceiving(): boolean;
+  stopping: AbortSignal;
+  /** Ends the consumer's long polls. */
+  endWaits(): void;
   /** Called when `isPaused` has changed. */
   onPauseChanged(): void;
 }
 
 /**
  * Keeps last attempts apart from the messages of a crash, any of which may kill the process again. It tells the source
- * what is running, and the session how long its next receive has to wait.
+ * what is running, and the session how long its next receive and such a message have to wait.
  */
 export class Isolation {
   readonly #options: IsolationOptions;
@@ -36,6 +39,11 @@ export class Isolation {
   readonly #held = new Map<Delivery, number>();
   /** Those that came back after a crash. */
   readonly #suspects = new Set<Delivery>();
+  /** Those that arrived with a last attempt. The report does not say which of them it is. */
+  readonly #lastAttempts = new Set<Delivery>();
+  /** Resolves with whether a suspect may start. */
+  readonly #clearances = new WeakMap<Delivery, Promise<boolean>>();
+  readonly #receives = new Set<object>();
   readonly #onStart = new Map<Delivery | undefined, () => void>();
   #onEnd: (() => void) | undefined;
   /** Since when a last attempt has been waiting. It ignores later arrivals, or urgent ones could starve it. */
@@ -43,9 +51,11 @@ export class Isolation {
 
   constructor(options: IsolationOptions) {
     this.#options = options;
-    this.#group = groups.get(options.pool) ?? { members: new Set() };
+    this.#group = perPool<Group>(options.pool, Isolation, () => ({
+      members: new Set(),
+      waiters: [],
+    }));
     this.#group.members.add(this);
-    groups.set(options.pool, this.#group);
   }
 
   /** Whether another consumer has the turn. */
@@ -73,8 +83,17 @@ export class Isolation {
     }
     const waitsForReceives = performance.now() - turn.sinceMs < limitMs;
     return this.#others.some(
-      (other) => other.#holdsAny() || (waitsForReceives && other.#options.isReceiving()),
+      (other) => other.#holdsAny() || (waitsForReceives && other.#receives.size > 0),
     );
+  }
+
+  onReceiveBegan(receive: object): void {
+    this.#receives.add(receive);
+  }
+
+  onReceiveEnded(receive: object): void {
+    this.#receives.delete(receive);
+    this.#wakeOthers();
   }
 
   /** Takes the result of a receive, and returns what the next one has to wait for, if anything. */
@@ -83,10 +102,18 @@ export class Isolation {
     report: ExchangeReport | undefined,
   ): Promise<unknown> | undefined {
     const nowMs = performance.now();
+    let clearance: Promise<boolean> | undefined;
     for (const delivery of deliveries) {
       this.#held.set(delivery, nowMs);
-      if (report?.waitUntil && delivery.message.receiveCount > 1) {
+      const isSuspect = report?.waitUntil && delivery.message.receiveCount > 1;
+      if (isSuspect) {
         this.#suspects.add(delivery);
+      }
+      if (report?.hasLastAttempt) {
+        this.#lastAttempts.add(delivery);
+      } else if (isSuspect) {
+        clearance ??= this.#untilLastAttemptsEnd(deliveries);
+        this.#clearances.set(delivery, clearance);
       }
     }
     if (report?.waitUntil === 'ended' && !report.hasLastAttempt) {
@@ -102,7 +129,15 @@ export class Isolation {
       return this.#runAlone(deliveries);
     }
     this.endTurn();
-    return report?.waitUntil && deliveries.length > 0 ? this.#untilStarted(deliveries) : undefined;
+    return report?.waitUntil && deliveries.length > 0
+      ? this.#untilStarted(deliveries, clearance)
+      : undefined;
+  }
+
+  /** Resolves with false if these messages have to go back, because the consumer has stopped while they were waiting. */
+  mayStart(deliveries: readonly Delivery[]): Promise<boolean> | true {
+    const suspect = deliveries.find((delivery) => this.#clearances.has(delivery));
+    return (suspect && this.#clearances.get(suspect)) ?? true;
   }
 
   /** Returns what to call just before the handler of these messages, if a receive is waiting for that. */
@@ -114,18 +149,11 @@ export class Isolation {
     for (const delivery of deliveries) {
       this.#held.delete(delivery);
       this.#suspects.delete(delivery);
+      this.#lastAttempts.delete(delivery);
       this.#onStart.get(delivery)?.();
     }
     this.#onEnd?.();
-    this.wakeHolder();
-  }
-
-  /** Tells the consumer that has the turn that something it may be waiting for has ended. */
-  wakeHolder(): void {
-    const holder = this.#group.turn?.holder;
-    if (holder !== undefined && holder !== this) {
-      holder.#onEnd?.();
-    }
+    this.#wakeOthers();
   }
 
   endTurn(): void {
@@ -146,6 +174,17 @@ export class Isolation {
 
   get #others(): Isolation[] {
     return [...this.#group.members].filter((member) => member !== this);
+  }
+
+  /** Tells the suspects and the holder of the turn that something they may be waiting for has ended. */
+  #wakeOthers(): void {
+    const { turn, waiters } = this.#group;
+    if (turn !== undefined && turn.holder !== this) {
+      turn.holder.#onEnd?.();
+    }
+    for (const wake of waiters.splice(0)) {
+      wake();
+    }
   }
 
   /** A turn expires unless it is taken again, because a consumer without a free ticket makes no receive to end it. */
@@ -181,8 +220,38 @@ export class Isolation {
     return nowMs - sinceMs < limitMs && (this.#suspects.has(delivery) || !delivery.isLost(nowMs));
   }
 
-  async #untilStarted([first]: readonly Delivery[]): Promise<void> {
+  /**
+   * Waits for the last attempts of the pool, and for the receives that began too early to leave them in the queue. The
+   * suspects stay with the consumer meanwhile, because a release would erase the sign of their crash.
+   */
+  async #untilLastAttemptsEnd(deliveries: readonly Delivery[]): Promise<boolean> {
+    const { members, waiters } = this.#group;
+    const { stopping } = this.#options;
+    const earlier = new Set([...members].flatMap((member) => [...member.#receives]));
+    for (const member of members) {
+      member.#options.endWaits();
+    }
+    const isInTheWay = (member: Isolation): boolean =>
+      [...member.#receives].some((receive) => earlier.has(receive)) ||
+      [...member.#lastAttempts].some((delivery) => member.#holdsUp(delivery));
+    const untilMs = performance.now() + limitMs;
+    while ([...members].some(isInTheWay) && performance.now() < untilMs) {
+      const ended = new Promise<void>((resolve) => waiters.push(resolve));
+      await endsWithin(abortable(ended, stopping), recheckMs, { ref: false }).catch(() => {});
+      if (stopping.aborted) {
+        return false;
+      }
+    }
+    // The wait must not shorten the time for which they keep last attempts from starting.
+    for (const delivery of deliveries.filter((each) => this.#suspects.has(each))) {
+      this.#held.set(delivery, performance.now());
+    }
+    return true;
+  }
+
+  async #untilStarted([first]: readonly Delivery[], clearance?: Promise<unknown>): Promise<void> {
     const started = new Promise<void>((resolve) => this.#onStart.set(first, resolve));
+    await clearance;
     await endsWithin(started, this.#options.startTimeoutMs, { ref: false });
     this.#onStart.delete(first);
   }
