@@ -1,4 +1,4 @@
--- What jobs need of schedules.
+-- What jobs need of schedules, keys and errors.
 
 -- A call that waits for this upgrade must do so before it enters the functions that change with these tables.
 lock table trunkline.queues;
@@ -9,3 +9,10 @@ alter table trunkline.schedules add column is_job boolean;
 -- The latest run of a job's schedule.
 alter table trunkline.schedules add column last_message_id uuid;
 alter type trunkline.schedule_run add attribute message_id uuid;
+
+-- The messages that a job has sent with this key, and that may still be in the queue. Null for any other key.
+alter table trunkline.message_keys add column unfinished_ids bigint[];
+
+-- The frames of last_error's stack trace.
+alter table trunkline.messages add column stack_trace text;
+alter table trunkline.archive_entries add column stack_trace text;

@@ -92,6 +92,7 @@ export interface TrunklineArchiveEntries {
   received_at: Timestamp | null;
   sender_id: string;
   sent_at: Timestamp;
+  stack_trace: string | null;
   trace_header: string | null;
   waiting_time: unknown | null;
 }
@@ -373,6 +374,7 @@ export interface TrunklineMessageKeys {
   queue_id: Int8;
   successor_due_at: Timestamp | null;
   transaction_id: string | null;
+  unfinished_ids: ArrayType<Int8> | null;
 }
 
 export interface TrunklineMessageLocations {
@@ -435,6 +437,7 @@ export interface TrunklineMessages {
   sender_id: string;
   sent_at: Timestamp;
   slot: number | null;
+  stack_trace: string | null;
   trace_header: string | null;
   visible_at: Timestamp;
   waited: number | null;
@@ -856,6 +859,7 @@ export interface TrunklineStoredArchiveEntries {
   received_at: Timestamp | null;
   sender_id: string | null;
   sent_at: Timestamp | null;
+  stack_trace: string | null;
   trace_header: string | null;
   waiting_time: unknown | null;
 }

@@ -1,5 +1,5 @@
--- Returns the ids that dead-lettered or forwarded FIFO messages get in their new queue, whose send locks the caller
--- holds. p_last_id is the greatest of their present ids.
+-- Returns the ids that moved or forwarded messages get in their new queue. If that is a FIFO queue, the caller holds
+-- its send locks. p_last_id is the greatest of their present ids.
 create or replace function trunkline._number_dead_letters(p_queue_id bigint, p_group_ids text[], p_last_id bigint)
 returns bigint[]
 language plpgsql

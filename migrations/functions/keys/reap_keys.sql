@@ -26,7 +26,8 @@ begin
     limit p_limit
   loop
     v_count := v_count + 1;
-    v_is_in_use := exists (select from trunkline._keyed_messages(v_key));
+    v_is_in_use := exists (select from trunkline._keyed_messages(v_key))
+      or exists (select from trunkline._unfinished_messages(v_key));
     -- The lock of a key in use stays free, or a sender would take maintenance for another sender.
     perform from trunkline.message_keys as known
     where known.queue_id = v_key.queue_id
@@ -45,7 +46,8 @@ begin
     end if;
     -- This finds nothing if the key has been used since the loop's snapshot.
     delete from trunkline.message_keys as known
-    where known.queue_id = v_key.queue_id and known.message_key = v_key.message_key and known.id = v_key.id;
+    where known.queue_id = v_key.queue_id and known.message_key = v_key.message_key and known.id = v_key.id
+      and known.unfinished_ids is not distinct from v_key.unfinished_ids;
     if found then
       delete from trunkline.message_keys as known
       where known.queue_id = v_key.queue_id and known.message_key = v_key.message_key and known.id = 0;

@@ -11,6 +11,24 @@ begin
 end
 $$;
 
+-- Returns the stack trace for the error that is being stored. The library passes it in a setting, because the public
+-- functions cannot gain an argument. It is cleared, so that no later error in the transaction gets it.
+create or replace function trunkline._take_stack_trace()
+returns text
+language plpgsql
+set search_path = pg_catalog, pg_temp
+as $$
+declare
+  v_frames constant text := nullif(current_setting('trunkline.stack_trace', true), '');
+begin
+  if v_frames is null then
+    return null;
+  end if;
+  perform set_config('trunkline.stack_trace', '', true);
+  return trunkline._without_forbidden_characters(left(v_frames, 4096));
+end
+$$;
+
 -- Dead letters from earlier releases have only the attribute.
 create or replace function trunkline._last_error(p_last_error text, p_attributes jsonb)
 returns text
@@ -88,7 +106,10 @@ declare
     p_message.earlier_errors, p_message.last_error, p_message.last_error_at, p_message.last_error_attempt
   );
 begin
-  if p_message.last_error_attempt = p_message.receive_count and p_message.last_error is not distinct from p_error then
+  -- A retried job counts its attempts anew, so the number alone does not identify one.
+  if p_message.last_error_attempt = p_message.receive_count and p_message.last_error is not distinct from p_error
+    and p_message.last_error_at >= p_message.sent_at
+  then
     return p_message.earlier_errors;
   end if;
   return case when jsonb_array_length(v_errors) > 4 then v_errors - 0 else nullif(v_errors, '[]') end;

@@ -92,3 +92,21 @@ return case
     then coalesce((select settings.unlocated_until_id from trunkline.settings), 0)
   else 9223372036854775807
 end;
+
+-- Returns a message ID that was passed as text. Raises TQ012 unless it is null or a UUID.
+create or replace function trunkline._require_message_id(p_message_id text)
+returns uuid
+language plpgsql
+immutable
+strict
+set search_path = pg_catalog, pg_temp
+as $$
+begin
+  if trunkline._parse_message_id(p_message_id) is null then
+    raise exception 'Value % for parameter MessageId is invalid. Reason: A message ID must be a UUID.',
+      left(p_message_id, 100)
+      using errcode = 'TQ012';
+  end if;
+  return p_message_id::uuid;
+end
+$$;

@@ -170,6 +170,7 @@ begin
       v_fate := case
         when v_are_busy[v_number] then 'locked'
         when (v_destinations[v_number]).id is null then 'has no queue'
+        when not trunkline._try_to_lock_failure_notice(v_destinations[v_number], v_message.id) then 'locked'
       end;
       v_key := p_task.id || ' ' || v_message.destination_arn;
       if v_fate = 'has no queue' and v_key <> all (p_missing_destinations) then

@@ -180,7 +180,8 @@ create or replace function trunkline._move_selected_batch(
   p_ids bigint[],
   p_takes_in_flight boolean default false,
   p_now timestamptz default null,
-  p_is_autocommit boolean default true
+  p_is_autocommit boolean default true,
+  p_keeps_ids boolean default false
 )
 returns text[]
 language plpgsql
@@ -235,10 +236,19 @@ begin
   if v_locked.tids <> '{}' then
     if v_is_redrive or (p_queue).is_fifo then
       -- Drawn in order and, in a FIFO queue, under the send locks.
-      v_ids := (trunkline._number_messages((p_destination).id, v_locked.group_ids)).ids;
+      v_ids := trunkline._number_dead_letters(
+        (p_destination).id,
+        v_locked.group_ids,
+        (select max(id) from unnest(p_ids, v_locked.outcomes) as given (id, outcome) where outcome = 'done')
+      );
     end if;
     v_now := coalesce(p_now, clock_timestamp());
-    perform trunkline._move_messages(p_queue, p_destination, v_locked.tids, v_ids, v_is_redrive, v_now);
+    perform trunkline._move_messages(
+      p_queue, p_destination, v_locked.tids, v_ids, v_is_redrive, v_now, p_keeps_ids => p_keeps_ids
+    );
+    if p_keeps_ids and v_is_redrive and not (p_queue).is_fifo then
+      perform trunkline._restore_keys(p_destination, v_ids, v_now);
+    end if;
     if (p_queue).is_fifo then
       perform trunkline._open_message_groups(
         p_destination,

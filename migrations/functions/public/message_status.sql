@@ -74,12 +74,50 @@ rows 1
 set search_path = pg_catalog, pg_temp
 as $$
 begin
+  -- An unknown queue is reported before a malformed ID.
   if message_id is not null and trunkline._parse_message_id(message_id) is null then
     perform trunkline._find_queue(queue_name, 'any');
-    raise exception 'Value % for parameter MessageId is invalid. Reason: A message ID must be a UUID.',
-      left(message_id, 100)
-      using errcode = 'TQ012';
   end if;
-  return query select * from trunkline.message_status(queue_name, message_id::uuid);
+  return query select * from trunkline.message_status(queue_name, trunkline._require_message_id(message_id));
+end
+$$;
+
+-- Returns the stack trace of a message's last error, or null. It follows the message as message_status does.
+create or replace function trunkline.message_stack_trace(queue_name text, message_id uuid)
+returns text
+language plpgsql
+stable
+security definer
+set search_path = pg_catalog, pg_temp
+set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
+set enable_seqscan = off set enable_bitmapscan = off
+as $$
+declare
+  v_queue trunkline.queues := trunkline._find_queue(queue_name, 'peek');
+  v_traced trunkline.traced_message;
+begin
+  if message_id is not null then
+    v_traced := trunkline._trace_message(v_queue, message_id);
+  end if;
+  if v_traced.id is null then
+    return null;
+  end if;
+  v_queue := trunkline._find_queue(v_traced.queue_name, 'peek');
+  if v_traced.archived_at is null then
+    return (select stack_trace from trunkline.messages where queue_id = v_queue.id and id = v_traced.id limit 1);
+  end if;
+  return (select stack_trace from trunkline.archive_entries where archive_id = v_queue.archive_id and id = v_traced.id limit 1);
+end
+$$;
+
+create or replace function trunkline.message_stack_trace(queue_name text, message_id text)
+returns text
+language plpgsql
+stable
+security definer
+set search_path = pg_catalog, pg_temp
+as $$
+begin
+  return trunkline.message_stack_trace(queue_name, trunkline._require_message_id(message_id));
 end
 $$;

@@ -10,6 +10,7 @@ set enable_seqscan = off
 as $$
 declare
   v_queue constant trunkline.queues := trunkline._find_queue(queue_name, 'receive');
+  v_stack_trace constant text := trunkline._take_stack_trace();
   v_handle record;
 begin
   select * into v_handle from trunkline._read_receipt_handles(array[receipt_handle]);
@@ -22,6 +23,7 @@ begin
   end if;
   update trunkline.messages as message
   set last_error = trunkline._bounded_error(error),
+      stack_trace = v_stack_trace,
       last_error_at = clock_timestamp(),
       last_error_attempt = message.receive_count,
       earlier_errors = trunkline._errors_before(message, trunkline._bounded_error(error))

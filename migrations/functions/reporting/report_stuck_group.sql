@@ -38,7 +38,7 @@ begin
     cross join lateral (
       select
         receive_count - coalesce(receive_count_on_arrival, 0) as receives,
-        last_error_at > coalesce(dead_lettered_at, '-infinity') as has_failed
+        last_error_at > coalesce(dead_lettered_at, sent_at) as has_failed
       from trunkline.messages
       where queue_id = p_queue_id and id = candidate.head_id
       limit 1

@@ -90,6 +90,7 @@ as $$
 declare
   v_held constant record := trunkline._lock_held_messages(p_queue, array[p_receipt_handle], p_now);
   v_error constant text := trunkline._bounded_error(p_error);
+  v_stack_trace constant text := trunkline._take_stack_trace();
   v_tid tid := v_held.tids[1];
   v_retry_at timestamptz := v_held.locked_at + make_interval(secs => p_delay_seconds);
   v_message record;
@@ -99,7 +100,7 @@ begin
     return 'stale';
   end if;
   select
-    message.message_id, message.sent_at, message.visible_at,
+    message.id, message.message_id, message.message_key, message.sent_at, message.visible_at,
     trunkline._is_exhausted(message, (p_queue).max_receive_count) as is_exhausted
   into v_message
   from trunkline.messages as message
@@ -111,6 +112,7 @@ begin
     -- The error is not passed as a reason, which would add an attribute that a move by a receive does not add.
     update trunkline.messages as message
     set last_error = v_error,
+        stack_trace = v_stack_trace,
         last_error_at = v_held.locked_at,
         last_error_attempt = message.receive_count,
         earlier_errors = trunkline._errors_before(message, v_error)
@@ -128,11 +130,15 @@ begin
   set visible_at = v_retry_at,
       receipt_nonce = null,
       last_error = v_error,
+      stack_trace = v_stack_trace,
       last_error_at = v_held.locked_at,
       last_error_attempt = message.receive_count,
       earlier_errors = trunkline._errors_before(message, v_error)
   where message.ctid = v_tid and message.queue_id + 0 = (p_queue).id;
   perform trunkline._announce_visibility(p_queue, v_held.groups, v_held.locked_at, p_failed => 1);
+  if v_message.message_key is not null then
+    perform trunkline._discard_if_superseded(p_queue, v_message.message_key, v_message.id, p_now);
+  end if;
   return 'retrying';
 end
 $$;
@@ -156,30 +162,38 @@ set enable_seqscan = off set enable_hashjoin = off set enable_mergejoin = off
 as $$
 declare
   v_held constant record := trunkline._lock_held_messages(p_queue, p_receipt_handles, p_now);
-  v_count integer;
+  v_count integer := 0;
+  v_released record;
 begin
   if v_held.tids = '{}' then
     return 0;
   end if;
   -- Under a limit per group, receives do not look for such messages.
   p_keeps_place := p_keeps_place and (p_queue).max_in_flight_per_group is null;
-  update trunkline.messages as message
-  set visible_at = v_held.locked_at + make_interval(secs => p_delay_seconds),
-      receipt_nonce = null,
-      receive_count = message.receive_count - 1,
-      -- The other messages of a FIFO group follow its head.
-      precedence = case
-        when message.precedence > 0 then message.precedence
-        when p_keeps_place and (not (p_queue).is_fifo or message.id in (select head_id from unnest(v_held.groups)))
-          then 0
-      end,
-      -- Without a delay, a first receive is forgotten. received_at stays, so that the message takes no key back.
-      first_received_at = case
-        when p_delay_seconds > 0 or message.receive_count > 1 or message.first_received_at < message.received_at
-          then message.first_received_at
-      end
-  where message.ctid = any (v_held.tids) and message.queue_id + 0 = (p_queue).id;
-  get diagnostics v_count = row_count;
+  for v_released in
+    update trunkline.messages as message
+    set visible_at = v_held.locked_at + make_interval(secs => p_delay_seconds),
+        receipt_nonce = null,
+        receive_count = message.receive_count - 1,
+        -- The other messages of a FIFO group follow its head.
+        precedence = case
+          when message.precedence > 0 then message.precedence
+          when p_keeps_place and (not (p_queue).is_fifo or message.id in (select head_id from unnest(v_held.groups)))
+            then 0
+        end,
+        -- Without a delay, a first receive is forgotten. received_at stays, so that the message takes no key back.
+        first_received_at = case
+          when p_delay_seconds > 0 or message.receive_count > 1 or message.first_received_at < message.received_at
+            then message.first_received_at
+        end
+    where message.ctid = any (v_held.tids) and message.queue_id + 0 = (p_queue).id
+    returning message.id, message.message_key
+  loop
+    v_count := v_count + 1;
+    if v_released.message_key is not null then
+      perform trunkline._discard_if_superseded(p_queue, v_released.message_key, v_released.id, p_now);
+    end if;
+  end loop;
   if p_keeps_place then
     perform trunkline._start_given_back_mark((p_queue).id);
   end if;

@@ -31,3 +31,28 @@ begin
   ), false);
 end
 $$;
+
+-- Creates or replaces the schedule that a job has under a key, and returns the time of its next run.
+create or replace function trunkline._schedule_job(
+  p_queue_name text,
+  p_name text,
+  p_key text,
+  p_body text,
+  p_cron text,
+  p_time_zone text
+)
+returns timestamptz
+language plpgsql
+security definer
+set search_path = pg_catalog, pg_temp
+as $$
+declare
+  v_new trunkline.schedules := trunkline._accept_schedule(
+    p_name, p_queue_name, null, p_body, p_cron, null, p_time_zone, null, null,
+    trunkline._group_of_key(trunkline._find_queue(p_queue_name, 'send'), p_key), null
+  );
+begin
+  v_new.is_job := true;
+  return trunkline._store_schedule(v_new);
+end
+$$;

@@ -28,6 +28,10 @@ interface Stored {
   visibleAt: number;
   maxDelay: number | null;
   isReceived: boolean;
+  /** The receipt handle of a receive that has not been answered. */
+  handle?: string | undefined;
+  /** Whether a job's send has stored it last, so that its key addresses it until it leaves the queue. */
+  isJob: boolean;
 }
 
 const key = fc.constantFrom('a', 'b');
@@ -35,19 +39,27 @@ const isUndone = fc.constantFrom(false, false, false, true);
 const sends = fc.record({
   name: fc.constant('send' as const),
   key,
-  replaces: fc.boolean(),
+  kind: fc.constantFrom('keep', 'replace', 'job', 'job'),
   delay: fc.constantFrom(null, 0, 20, 60),
   maxDelay: fc.constantFrom(null, null, 0, 30, 70),
   isUndone,
 });
 const steps = fc.oneof(
   { weight: 6, arbitrary: sends },
-  fc.record({ name: fc.constant('cancel' as const), key, isUndone }),
+  fc.record({ name: fc.constant('cancel' as const), key, isJob: fc.boolean(), isUndone }),
   {
-    weight: 2,
+    weight: 3,
+    arbitrary: fc.record({
+      name: fc.constant('fail' as const),
+      retryIn: fc.constantFrom(0, 20, 100),
+      isUndone,
+    }),
+  },
+  {
+    weight: 4,
     arbitrary: fc.record({
       name: fc.constant('receive' as const),
-      deletes: fc.boolean(),
+      deletes: fc.constantFrom(false, false, true),
       isUndone,
     }),
   },
@@ -77,7 +89,12 @@ it('does what the model of keyed messages does', { timeout: 300_000 }, async () 
         visibility_timeout_seconds: timeoutSeconds,
       });
       let model: Stored[] = [];
+      /** The message that a job has sent last with each key, unless another kind of send has followed. */
+      let latest: Record<string, string | undefined> = {};
+      const isRunning = ({ handle, visibleAt }: Stored) => handle !== undefined && visibleAt > now;
       const isLive = ({ sentAt }: Stored) => sentAt > now - retentionSeconds;
+      const isAddressed = (stored: Stored, key: string) =>
+        stored.key === key && stored.isJob && isLive(stored);
       /** Using a key removes its expired message. */
       function waitingFor(key: string): Stored | undefined {
         model = model.filter((stored) => stored.key !== key || stored.isReceived || isLive(stored));
@@ -86,13 +103,14 @@ it('does what the model of keyed messages does', { timeout: 300_000 }, async () 
 
       try {
         for (const [index, step] of run.entries()) {
-          const before = structuredClone(model);
+          const before = structuredClone({ model, latest });
           const isUndone = 'isUndone' in step && step.isUndone;
           if (isUndone) {
             await client.query('begin');
           }
           if (step.name === 'send') {
-            const { key, replaces, maxDelay } = step;
+            const { key, kind, maxDelay } = step;
+            const replaces = kind !== 'keep';
             const body = String(index);
             const { rows } = await client.query(
               `select * from trunkline._store_keyed_message(
@@ -115,7 +133,40 @@ it('does what the model of keyed messages does', { timeout: 300_000 }, async () 
               stored.body = body;
             }
             stored.sentAt = now;
+            stored.isJob = kind === 'job';
+            latest[key] = stored.isJob ? id : undefined;
+            if (stored.isJob) {
+              await client.query(
+                'select trunkline._supersede_retries(trunkline._require_queue($1), $2, $3)',
+                [queueId, key, at()],
+              );
+              model = model.filter(
+                (each) => !(isAddressed(each, key) && each.isReceived && !isRunning(each)),
+              );
+            }
             model.push(...(waiting ? [] : [stored]));
+          } else if (step.name === 'cancel' && step.isJob) {
+            const { rows } = await client.query(
+              'select trunkline._cancel_unfinished_messages(trunkline._require_queue($1), $2, true, $3) as outcome',
+              [queueId, step.key, at()],
+            );
+            const waiting = waitingFor(step.key);
+            const kept = model.filter((each) => each !== waiting && !isAddressed(each, step.key));
+            expect(rows).toEqual([
+              { outcome: kept.length < model.length ? 'discarded' : 'not_found' },
+            ]);
+            model = kept;
+          } else if (step.name === 'fail') {
+            for (const stored of model.filter((each) => each.handle && isLive(each))) {
+              await client.query(
+                `select trunkline._fail_message(trunkline._require_queue($1), $2, 'error', $3, $4)`,
+                [queueId, stored.handle, step.retryIn, at()],
+              );
+              Object.assign(stored, { handle: undefined, visibleAt: now + step.retryIn });
+              if (stored.isJob && (latest[stored.key] ?? stored.id) !== stored.id) {
+                model = model.filter((each) => each !== stored);
+              }
+            }
           } else if (step.name === 'cancel') {
             const { rows } = await client.query(
               'select trunkline._cancel_keyed_message(trunkline._require_queue($1), $2, $3) as found',
@@ -131,7 +182,10 @@ it('does what the model of keyed messages does', { timeout: 300_000 }, async () 
               due.map(({ id, body }) => `${id} ${body}`).sort(),
             );
             for (const stored of due) {
-              Object.assign(stored, { isReceived: true, visibleAt: now + timeoutSeconds });
+              const handle = received.find(
+                ({ messageId }) => messageId === stored.id,
+              )?.receiptHandle;
+              Object.assign(stored, { isReceived: true, handle, visibleAt: now + timeoutSeconds });
             }
             if (step.deletes) {
               const handles = received.map(({ receiptHandle }) => receiptHandle);
@@ -153,7 +207,7 @@ it('does what the model of keyed messages does', { timeout: 300_000 }, async () 
           }
           if (isUndone) {
             await client.query('rollback');
-            model = before;
+            ({ model, latest } = before);
           }
           const hidden = model.filter(({ visibleAt }) => visibleAt > now);
           const inFlight = hidden.filter(({ isReceived }) => isReceived).length;

@@ -1,0 +1,73 @@
+-- The key of a job refers to its messages until they leave the queue, and not only until their first receive.
+
+-- Returns the listed messages of a key that are still in the queue. Inlined into the calling statement.
+create or replace function trunkline._unfinished_messages(p_key trunkline.message_keys)
+returns table (id bigint, is_received boolean)
+language sql
+stable
+begin atomic
+  select stored.*
+  from unnest((p_key).unfinished_ids) as listed (id)
+  cross join lateral (
+    select message.id, message.received_at is not null
+    from trunkline.messages as message
+    where message.queue_id = (p_key).queue_id and message.id = listed.id and message.message_key = (p_key).message_key
+    limit 1
+  ) as stored;
+end;
+
+-- Adds a message to the list of a key that the caller has locked, and drops those that have left the queue.
+create or replace function trunkline._list_as_unfinished(p_key trunkline.message_keys, p_id bigint)
+returns void
+language plpgsql
+set search_path = pg_catalog, pg_temp
+as $$
+begin
+  update trunkline.message_keys as known
+  set unfinished_ids = array(select id from trunkline._unfinished_messages(p_key)) || p_id
+  where known.queue_id = p_key.queue_id and known.message_key = p_key.message_key and known.id = p_key.id;
+end
+$$;
+
+-- Lets their keys address retried jobs again. They have just been stored under p_ids.
+create or replace function trunkline._restore_keys(p_queue trunkline.queues, p_ids bigint[], p_now timestamptz)
+returns void
+language plpgsql
+set search_path = pg_catalog, pg_temp
+as $$
+declare
+  v_message record;
+  v_key trunkline.message_keys;
+begin
+  for v_message in
+    select given.id, stored.message_key
+    from unnest(p_ids) as given (id)
+    cross join lateral (
+      select message_key from trunkline.messages where queue_id = p_queue.id and id = given.id limit 1
+    ) as stored
+    -- Keys do not travel between databases.
+    where stored.message_key is not null and p_queue.forwards_to is null
+    order by stored.message_key, given.id
+  loop
+    v_key := (trunkline._take_key(p_queue, v_message.message_key)).latest;
+    if v_key.id is null then
+      v_key.first_sent_at := p_now;
+      perform trunkline._save_key(v_key, v_message.id, p_now);
+      v_key.id := v_message.id;
+    end if;
+    perform trunkline._list_as_unfinished(v_key, v_message.id);
+  end loop;
+end
+$$;
+
+-- Returns the default group of a job with this key, which is null unless groups matter to the queue.
+create or replace function trunkline._group_of_key(p_queue trunkline.queues, p_key text)
+returns text
+language sql
+stable
+return case
+  when not (p_queue).is_fifo and (p_queue).max_in_flight_per_group is null then null
+  when p_key collate "C" ~ '^[!-~]{1,128}$' then p_key
+  -- A key can be longer than a group ID, and have other characters.
+  else encode(sha256(convert_to(p_key, 'UTF8')), 'hex')
+end;
