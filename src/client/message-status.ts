@@ -39,6 +39,8 @@ export interface MessageStatus {
   lastError: string | undefined;
   /** The last five, oldest first. Undefined without the `peek` privilege. */
   errors: MessageError[] | undefined;
+  /** The frames of the stack trace of `lastError`, if the library has stored one. */
+  stackTrace?: string | undefined;
 }
 
 /** An element of `trunkline._error_history`. */
@@ -62,6 +64,8 @@ export interface MessageStatusRow {
   archived_at: string | null;
   last_error: string | null;
   errors: DescribedError[] | null;
+  /** The library adds this. An older schema lacks the function, and a role with handwritten grants may not call it. */
+  may_have_stack_trace?: boolean | null;
 }
 
 function toDate(time: string | null): Date | undefined {
@@ -72,7 +76,9 @@ export function toMessageError({ attempt, at, error }: DescribedError): MessageE
   return { attempt: attempt ?? undefined, at: toDate(at), error: error ?? undefined };
 }
 
-function phaseOf(row: MessageStatusRow): MessageStatus['phase'] {
+export function phaseOf(
+  row: Pick<MessageStatusRow, 'state' | 'receive_count' | 'retry_at' | 'dead_letter_queue_name'>,
+): MessageStatus['phase'] {
   // A message that was deleted from its dead-letter queue has not succeeded.
   if (row.dead_letter_queue_name !== null) {
     return 'dead_lettered';

@@ -1,7 +1,7 @@
 import { databaseOf, toConnection } from '../client/database.ts';
 import type { Consumer, DatabaseSource, Executor, Jobs } from '../client/index.ts';
 import { consumerOptionsOf } from '../client/jobs/consumer-options.ts';
-import { isJob, listJobs } from '../client/jobs/list-jobs.ts';
+import { isJob, listJobs, withHooks } from '../client/jobs/list-jobs.ts';
 import type { DeliveryLimit } from './delivery-limit.ts';
 import { drain } from './drain.ts';
 import type { JobOutcome } from './types.ts';
@@ -17,7 +17,7 @@ export async function drainJobs(
   given: Jobs,
   limit: DeliveryLimit,
 ): Promise<JobOutcome[]> {
-  const jobs = listJobs(given);
+  const jobs = withHooks(listJobs(given));
   // A job brings its own pool, which may lead to the developer's database.
   const expected = await identify(testDatabase);
   for (const { name, '~job': job } of jobs) {

@@ -33,8 +33,8 @@ it('keeps queue code independent of topic code, from the API down', () => {
   const isQueueCode = (file: string) =>
     depthOf(file) >= layers.indexOf('api') &&
     !isAboutTopics(file) &&
-    // The library's entry points offer both.
-    !/^client\/(index|trunkline)\.ts$/.test(file);
+    // The library's entry points offer both, and a job has schedules.
+    !/^client\/(index|trunkline|jobs\/schedules)\.ts$/.test(file);
   expect(imports.filter(({ file, target }) => isQueueCode(file) && isAboutTopics(target))).toEqual(
     [],
   );

@@ -1,4 +1,5 @@
 import { beforeEach, expect, it } from 'vitest';
+import { z } from 'zod';
 import { Trunkline } from '../../src/client/index.ts';
 import { applyQueues } from '../../src/setup/migrate.ts';
 import { dueTimes, later, newYear, sendDue } from '../sql/schedules/schedule-calls.ts';
@@ -82,4 +83,41 @@ it('keeps the runs of several schedules in one batch apart', async () => {
     expect(await dueTimes(pool, busy.name)).toEqual([runAt(run)]);
   }
   expect(await dueTimes(pool, idle.name)).toEqual([runAt(0)]);
+});
+
+it('upserts a schedule at run time, which follows the rule for a cron', async () => {
+  const job = await deploy('report', { cron: undefined, limits: { maxInFlightPerGroup: 1 } });
+  const next = await job.schedule('a', { cron: '0 9 * * *', timeZone: 'Asia/Tokyo', value: 'old' });
+  expect(next.getUTCHours()).toBe(0);
+  await job.schedule('b', { cron });
+  for (const run of [0, 1, 2]) {
+    await job.schedule('a', { cron, value: 'new' });
+    await pass(run, run);
+  }
+  const notices: string[] = [];
+  expect(await applyQueues(url, { jobs: [job] }, { log: (line) => notices.push(line) })).toEqual(
+    [],
+  );
+  expect(notices.filter((line) => line.includes('report'))).toEqual([]);
+  const runs = await trunkline.receiveMessages({ queueName: job, maxNumberOfMessages: 10 });
+  expect(runs.map(({ body, messageGroupId }) => `${messageGroupId} ${body}`).sort()).toEqual([
+    'a "new"',
+    'b {}',
+  ]);
+  expect([await job.unschedule('a'), await job.unschedule('a')]).toEqual([true, false]);
+});
+
+it('stores no schedule that is invalid or rolled back', async () => {
+  const job = await deploy('strict', { cron: undefined, schema: z.number() });
+  await expect(job.schedule('a', { cron, value: 'text' })).rejects.toThrow('Invalid message');
+  await expect(job.schedule('a', { value: 1 } as never)).rejects.toThrow('needs a cron');
+  await expect(job.schedule('a', { cron, tz: 'UTC' } as never)).rejects.toThrow('no option tz');
+  await expect(job.schedule('a', { cron, timeZone: 'Mars', value: 1 })).rejects.toThrow('Mars');
+  await expect(job.schedule('a'.repeat(250), { cron, value: 1 })).rejects.toThrow('up to 245');
+  const undone = trunkline.transaction(async (transaction) => {
+    await job.schedule('a', { cron, value: 1 }, transaction);
+    throw new Error('undo');
+  });
+  await expect(undone).rejects.toThrow('undo');
+  expect(await trunkline.listSchedules()).toEqual([]);
 });

@@ -11,9 +11,14 @@ interface Retentions {
   archiveRetentionSeconds?: number;
 }
 
+/** What a queue records. `_hook_queue_name` reads the name. */
+interface Declared extends Partial<Retentions> {
+  onFailedQueueName?: string | null;
+}
+
 interface StoredQueue extends Required<Retentions> {
   name: string;
-  declared: Partial<Retentions> | null;
+  declared: Declared | null;
 }
 
 interface StoredRetentions {
@@ -54,9 +59,12 @@ export function planRetentions(
   const stored = queues.get(queue.name);
   const declared = stored?.declared ?? {};
   const planned = { ...queue };
-  const record: Retentions = {
+  const record: Retentions & Declared = {
     retentionSeconds: Math.min(defaults.retentionSeconds, limitSeconds),
   };
+  if (queue.isJob && (queue.onFailedQueueName || declared.onFailedQueueName)) {
+    record.onFailedQueueName = queue.onFailedQueueName ?? null;
+  }
   const isRaised = (name: keyof Retentions): boolean =>
     record[name] !== declared[name] && (record[name] ?? 0) > (stored?.[name] ?? 0);
 

@@ -2,21 +2,26 @@ import { type DatabaseLike, type TransactionLike, withAdapter } from '../databas
 import { isConnection, libraryOf } from '../executors/require-executor.ts';
 import { entryMembers } from '../mistakes/members.ts';
 import { findSendAtProblem } from '../send-at.ts';
+import { show } from './check-definition.ts';
 import { requireKnownOptions } from './known-options.ts';
-import type { JobSendOptions } from './types.ts';
+import type { JobKeyOptions, JobSendOptions } from './types.ts';
 
 // A transaction in the wrong place throws, because ignoring it would commit the job by itself.
 
 const usage =
   'The transaction is the last argument: send(value, tx) or send(value, options, tx). Without a value, write send(undefined, tx).';
-const sendOptions = entryMembers.sendMessageBatch.replace('messageBody, ', '').replaceAll('?', '');
+const sendBatch = entryMembers.sendMessageBatch.replace('messageBody, ', '').replaceAll('?', '');
+const knownOptions = { sendBatch, send: `${sendBatch}, key, maxDelaySeconds` };
+
+type SendOptions = JobSendOptions & JobKeyOptions;
 
 /** Tells the options of a send from its transaction. Either may be omitted. */
 export function readSendArguments(
   queueName: string,
   values: readonly unknown[],
   rest: readonly unknown[],
-): { options: JobSendOptions; transaction: unknown } {
+  method: keyof typeof knownOptions,
+): { options: SendOptions; transaction: unknown } {
   const [options = {}, transaction, ...surplus] =
     rest.length > 1 || isOptions(rest[0]) ? rest : [{}, ...rest];
   if (
@@ -26,7 +31,7 @@ export function readSendArguments(
   ) {
     throw new TypeError(usage);
   }
-  requireKnownOptions("A job's send", options, sendOptions);
+  requireKnownOptions(`A job's ${method}`, options, knownOptions[method]);
   const problem = findSendAtProblem(queueName, options);
   if (problem !== undefined) {
     throw new TypeError(problem);
@@ -35,7 +40,7 @@ export function readSendArguments(
 }
 
 /** It does not compare prototypes, because test runners create objects in other realms. */
-function isOptions(given: unknown): given is JobSendOptions {
+function isOptions(given: unknown): given is SendOptions {
   return (
     typeof given === 'object' &&
     given !== null &&
@@ -63,4 +68,14 @@ export function adaptTransaction(
     );
   }
   return adapted;
+}
+
+/** An undefined key usually comes from a missing ID, and a number would equal its string. */
+export function requireKey(key: unknown): string {
+  if (typeof key !== 'string' || key === '') {
+    throw new TypeError(
+      `A job's key is a string that is not empty, such as String(id), not ${show(key)}.`,
+    );
+  }
+  return key;
 }

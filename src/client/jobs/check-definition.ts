@@ -1,6 +1,7 @@
 import { inspect } from 'node:util';
 import { optionMembers } from '../mistakes/members.ts';
 import { requireKnownOptions } from './known-options.ts';
+import { hookQueueOf } from './names.ts';
 import type { JobOptions } from './types.ts';
 
 const validName = /^(?=.{1,80}$)[\w-]+(\.fifo)?$/;
@@ -20,6 +21,12 @@ export function checkDefinition(name: string, options: JobOptions): void {
   const handlers = [handler, transactionalHandler].filter((each) => each !== undefined);
   if (handlers.length !== 1 || typeof handlers[0] !== 'function') {
     throw new TypeError(`${job} needs either { handler } or { transactionalHandler }.`);
+  }
+  if (options.onFailed !== undefined && typeof options.onFailed !== 'function') {
+    throw new TypeError(`${job} needs a function as its onFailed, not ${show(options.onFailed)}.`);
+  }
+  if (options.onFailed !== undefined && !validName.test(hookQueueOf(name))) {
+    throw new TypeError(`${job} needs a name of up to 70 characters, because it has onFailed.`);
   }
   if (!Number.isInteger(attempts) || attempts < 1 || attempts > 1_000) {
     throw new RangeError(

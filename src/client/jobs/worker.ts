@@ -7,7 +7,7 @@ import { type ConsumerOptions, hasSiblingsKey } from '../consumer/options.ts';
 import { optionMembers } from '../mistakes/members.ts';
 import { consumerOptionsOf } from './consumer-options.ts';
 import { requireKnownOptions } from './known-options.ts';
-import { listJobs } from './list-jobs.ts';
+import { listJobs, withHooks } from './list-jobs.ts';
 import type { AnyJob, Jobs } from './types.ts';
 
 export type WorkerOptions = DatabaseSourceOptions &
@@ -26,7 +26,7 @@ export class Worker {
     const given = listJobs(jobs);
     const hasSiblings = given.length > 1;
     this.consumers = new Map(
-      given.map((job) => [job.name, consumerFor(job, options, hasSiblings)]),
+      withHooks(given).map((job) => [job.name, consumerFor(job, options, hasSiblings)]),
     );
   }
 

@@ -12,7 +12,7 @@ import {
 } from '../typed/outgoing.ts';
 import { noteSend } from '../watcher/own-sends.ts';
 import type { KeyedMessageRequest, SendKeyedMessageRequest, SentKeyedMessage } from './requests.ts';
-import { keyStatements, toKeyedSendParameters, toKeyParameters } from './statements.ts';
+import { isJobKey, keyStatements, toKeyedSendParameters, toKeyParameters } from './statements.ts';
 
 /** The library's methods for keyed messages. */
 export abstract class KeyedMessages<Transaction> extends QueueAdministration<Transaction> {
@@ -50,7 +50,8 @@ export abstract class KeyedMessages<Transaction> extends QueueAdministration<Tra
     const send = async ([traced = message]: readonly MessageToSend[]): Promise<SentMessage[]> => {
       const outgoing = dropUnusableSendAt(queueName, traced);
       const values = toKeyedSendParameters(key, outgoing);
-      const statement = outgoing.sendAt ? keyStatements.sendAt : keyStatements.send;
+      const usual = outgoing.sendAt ? keyStatements.sendAt : keyStatements.send;
+      const statement = isJobKey in message ? keyStatements.sendJob : usual;
       results.push(await this.callForValue(statement, values, transaction));
       noteSend(this, queueName, [message], transaction);
       return results.map(({ messageId }) => ({ messageId, sequenceNumber: undefined }));

@@ -6,17 +6,19 @@ import type { MessageToSend } from '../requests.ts';
 import { delaySql } from '../send-at.ts';
 import type { KeyedMessageRequest, SendKeyedMessageRequest } from './requests.ts';
 
-const send = (delay: string): string => `
+/** Marks the request of a job's send, whose key also addresses a message that waits for a retry. */
+export const isJobKey: unique symbol = Symbol('trunkline.isJob');
+
+const send = (delay: string, isJob = false): string => `
 select json_build_object('messageId', message_id, 'outcome', outcome)::text as result
-from trunkline.send_keyed_message(
+from trunkline.${isJob ? '_send_keyed_job' : 'send_keyed_message'}(
   queue_name => $1::text,
   message_key => $2::text,
   message_body => $3::text,
   delay_seconds => ${delay},
   message_attributes => $5::text::jsonb,
   message_group_id => $6::text::json ->> 0,
-  trace_header => $7::text::json ->> 0,
-  on_conflict => $8::text::json ->> 0,
+  trace_header => $7::text::json ->> 0,${isJob ? '' : '\n  on_conflict => $8::text::json ->> 0,'}
   max_delay_seconds => ceil(($8::text::json ->> 1)::numeric)::bigint
 )`;
 
@@ -26,8 +28,12 @@ export const keyStatements = {
 
   sendAt: send(delaySql('($4::text::json -> 0)')),
 
+  sendJob: send(delaySql('($4::text::json -> 0)'), true),
+
   cancel: `
 select to_json(trunkline.cancel_keyed_message(queue_name => $1::text, message_key => $2::text))::text as result`,
+
+  cancelJob: 'select to_json(trunkline._cancel_keyed_job($1::text, $2::text))::text as result',
 };
 
 export function toKeyParameters({ queueName, messageKey }: KeyedMessageRequest): unknown[] {

@@ -1,4 +1,3 @@
-import { hasOnlyXmlCharacters } from '../../sqs/text.ts';
 import { onlyResult } from '../call.ts';
 import { TrunklineError } from '../error.ts';
 import { fromStoredAttributes, type StoredAttributes } from '../message-attributes.ts';
@@ -25,6 +24,7 @@ import type {
   UpdateScheduleRequest,
 } from './requests.ts';
 import { statements } from './statements.ts';
+import { storable } from './storable.ts';
 
 interface ScheduleRow extends Omit<Schedule, 'nextRunAt' | 'lastRunAt' | 'messageAttributes'> {
   nextRunAt: number;
@@ -203,19 +203,6 @@ function valuesOf(request: UpdateScheduleRequest): unknown[] {
 
 function nameOf({ scheduleName }: ScheduleRequest): string {
   return storable({ scheduleName }).scheduleName;
-}
-
-/** Rejects the strings that PostgreSQL cannot take, or that would reach it changed. */
-function storable<Fields extends Record<string, string | undefined>>(fields: Fields): Fields {
-  for (const [name, value] of Object.entries(fields)) {
-    if (!hasOnlyXmlCharacters(value ?? '')) {
-      throw new TrunklineError(
-        'InvalidParameterValue',
-        `${name} has characters that are not allowed.`,
-      );
-    }
-  }
-  return fields;
 }
 
 function epochMs(name: string, time: Date | undefined): number | undefined {

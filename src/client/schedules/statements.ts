@@ -20,6 +20,9 @@ export const statements = {
   createOwnedSchedule: storeWith('create_schedule', ', $6::text'),
   updateSchedule: storeWith('update_schedule', ', $6::text'),
 
+  scheduleJob: `
+select ${epochMs('trunkline._schedule_job($1::text, $2::text, $3::text, $4::text, $5::text, $6::text)')}::text as result`,
+
   listSchedules: `
 select json_strip_nulls(json_build_object(
   'scheduleName', schedule_name, 'queueName', queue_name, 'topicName', topic_name, 'cron', cron, 'timeZone', time_zone,

@@ -1,0 +1,32 @@
+import type { TransactionLike } from '../database.ts';
+import type { SentKeyedMessage } from '../keys/requests.ts';
+import type { StoredMessage } from '../message-search.ts';
+import type { MessageStatus } from '../message-status.ts';
+import type { DiscardResult, SentMessage } from '../requests.ts';
+import type { QueueDefinition } from '../typed/definitions.ts';
+
+/** The methods of `Trunkline` that a job calls. */
+export interface Library {
+  sendMessageBatch(request: object, transaction?: TransactionLike): Promise<SentMessage[]>;
+  sendKeyedMessage(request: object, transaction?: TransactionLike): Promise<SentKeyedMessage>;
+  messageStatus(request: object, transaction?: TransactionLike): Promise<MessageStatus>;
+  cancelMessages(request: object, transaction?: TransactionLike): Promise<DiscardResult[]>;
+  searchMessages(request: object, transaction?: TransactionLike): AsyncIterable<StoredMessage>;
+  deleteSchedule(request: object, transaction?: TransactionLike): Promise<boolean>;
+}
+
+/** Runs a statement for which `Trunkline` has no public method. */
+export type CallForValue = <Result>(
+  statement: string,
+  values: unknown[],
+  transaction: TransactionLike | undefined,
+) => Promise<Result>;
+
+/** What the methods of one job share. */
+export interface JobContext<Input = never, Output = unknown> {
+  trunkline: Library;
+  callForValue: CallForValue;
+  queue: QueueDefinition<Input, Output>;
+  /** Checks the last argument of a method, and wraps it in its adapter. */
+  adapt(transaction: unknown): TransactionLike | undefined;
+}

@@ -1,0 +1,67 @@
+import type { MessageFilter, StoredMessage } from '../message-search.ts';
+import { phaseOf } from '../message-status.ts';
+import { show } from './check-definition.ts';
+import type { JobContext } from './context.ts';
+import { requireKnownOptions } from './known-options.ts';
+import type { JobFilter, JobStatus, ListedJob } from './types.ts';
+import { valueIn } from './values.ts';
+
+type Phase = ListedJob['phase'];
+
+/** The narrowest state that has all the jobs of a phase. */
+const states = {
+  queued: undefined,
+  running: 'in_flight',
+  retrying: undefined,
+  dead_lettered: undefined,
+  done: 'deleted',
+  canceled: 'discarded',
+} as const satisfies Record<Phase, MessageFilter['state']>;
+
+export async function status(
+  { trunkline, queue, adapt }: JobContext,
+  messageId: string,
+  transaction: unknown,
+): Promise<JobStatus> {
+  const found = await trunkline.messageStatus({ queueName: queue, messageId }, adapt(transaction));
+  const isCanceled = found.state === 'discarded' && found.phase !== 'dead_lettered';
+  return isCanceled ? { ...found, phase: 'canceled' } : found;
+}
+
+export async function* list<Output>(
+  { trunkline, queue, adapt }: JobContext<never, Output>,
+  deadLetterQueueName: string,
+  filter: JobFilter,
+  transaction: unknown,
+): AsyncGenerator<ListedJob<Output>> {
+  if (typeof filter !== 'object' || filter === null) {
+    throw new TypeError(
+      `A job's list takes a filter such as { phase: 'queued' }, not ${show(filter)}.`,
+    );
+  }
+  requireKnownOptions("A job's list", filter, 'phase, group');
+  const { phase: wanted, group } = filter;
+  if (wanted !== undefined && !Object.hasOwn(states, wanted)) {
+    throw new TypeError(
+      `A job's phase is one of ${Object.keys(states).join(', ')}, not ${show(wanted)}.`,
+    );
+  }
+  const request =
+    wanted === 'dead_lettered'
+      ? { queueName: deadLetterQueueName, filter: { group, source: queue.name } }
+      : { queueName: queue, filter: { group, state: wanted && states[wanted] } };
+  for await (const message of trunkline.searchMessages(request, adapt(transaction))) {
+    const phase = wanted === 'dead_lettered' ? wanted : phaseOfStored(message);
+    if (phase === (wanted ?? phase)) {
+      yield { ...message, phase, value: await valueIn(queue, message.body) };
+    }
+  }
+}
+
+/** The message is in the job's own queue or archive, and has not expired. */
+function phaseOfStored({ state, receiveCount, retryAt }: StoredMessage): Phase {
+  const row = { state, receive_count: receiveCount, retry_at: retryAt?.toISOString() ?? null };
+  return state === 'discarded'
+    ? 'canceled'
+    : (phaseOf({ ...row, dead_letter_queue_name: null }) as Phase);
+}

@@ -1,0 +1,142 @@
+import { expect, it } from 'vitest';
+import { useDatabase } from '../support/database.ts';
+import { openSession, openSessionAs } from '../support/sessions.ts';
+import { jobHarness, listed } from './job-harness.ts';
+
+const database = useDatabase();
+const { pool } = database;
+const { trunkline, deploy, work, start, failNext } = jobHarness(database);
+const key = 'booking 7';
+const inDays = (days: number) => new Date(Date.now() + days * 86_400_000);
+
+it('deduplicates, debounces and moves the job that waits', async () => {
+  const job = await deploy();
+  const id = await job.send('a', { key });
+  expect(await job.send('b', { key, sendAt: inDays(30) })).toBe(id);
+  const { visibleAt } = await job.status(id);
+  expect(Number(visibleAt) - Number(inDays(30))).toBeCloseTo(0, -5);
+  await job.send('c', { key, delaySeconds: 900, maxDelaySeconds: 300 });
+  expect(Number((await job.status(id)).visibleAt)).toBeLessThan(Date.now() + 301_000);
+  await job.send('other', { key: 'another' });
+  expect(await listed(job)).toEqual(['c queued', 'other queued']);
+});
+
+it('moves and cancels a reminder that waits for a retry, even after maintenance', async () => {
+  const job = await deploy();
+  const first = await job.send('old', { key });
+  await failNext(job);
+  await pool.query(`select trunkline._reap_message_keys(1000, null, now() + interval '1 hour')`);
+  await job.send('new', { key });
+  expect(await listed(job)).toEqual(['new queued']);
+  expect((await job.status(first)).phase).toBe('canceled');
+  await failNext(job);
+  expect(await job.cancel({ key })).toBe(true);
+  expect(await job.cancel({ key })).toBe(false);
+  expect(await listed(job)).toEqual([]);
+});
+
+it('leaves the retry in place when the move or the cancel rolls back', async () => {
+  const job = await deploy();
+  await job.send('old', { key });
+  await failNext(job);
+  const session = await openSession(database);
+  await session.query('begin');
+  await job.send('new', { key }, session);
+  await job.cancel({ key }, session);
+  await session.query('rollback');
+  expect(await listed(job)).toEqual(['old retrying']);
+});
+
+it('lets a running job finish its attempt after a send, but does not retry it', async () => {
+  const job = await deploy();
+  await job.send('failing', { key });
+  const fail = await start(job);
+  await job.send('postponing', { key });
+  const { receiptHandle } = await start(job);
+  await job.send('latest', { key });
+  expect(await listed(job)).toEqual(['failing running', 'postponing running', 'latest queued']);
+  await fail();
+  await trunkline.releaseMessage({ queueName: job, receiptHandle, delaySeconds: 60 });
+  expect(await listed(job)).toEqual(['latest queued']);
+});
+
+it('leaves the released keyed functions as they were', async () => {
+  const queueName = await deploy();
+  const request = { queueName, messageKey: key, onConflict: 'replace' } as const;
+  await queueName.send('a', { key });
+  const fail = await start(queueName);
+  expect(await trunkline.sendKeyedMessage({ ...request, messageBody: 'b' })).toMatchObject({
+    outcome: 'sent',
+  });
+  await fail();
+  await failNext(queueName);
+  expect(await trunkline.cancelKeyedMessage({ queueName, messageKey: key })).toBe(false);
+  expect(await listed(queueName)).toEqual(['a retrying', 'b retrying']);
+});
+
+it('never runs a key twice at once under a limit of one per group', async () => {
+  const queueName = await deploy({ limits: { maxInFlightPerGroup: 1 } });
+  await queueName.send('first', { key });
+  const { receiptHandle } = await start(queueName);
+  await queueName.send('second', { key });
+  await queueName.send('other', { key: 'another' });
+  const receive = async () =>
+    (await trunkline.receiveMessages({ queueName, maxNumberOfMessages: 10 })).map(
+      ({ body }) => body,
+    );
+  expect(await receive()).toEqual(['"other"']);
+  await trunkline.deleteMessage({ queueName, receiptHandle });
+  expect(await receive()).toEqual(['"second"']);
+});
+
+it.for([false, true])('addresses a failed job after its retry (reaped: %s)', async (isReaped) => {
+  const job = await deploy({ attempts: 1 });
+  const id = await job.send('a', { key });
+  await failNext(job);
+  expect(await job.cancel({ key })).toBe(false);
+  if (isReaped) {
+    await pool.query(`select trunkline._reap_message_keys(1000, null, now() + interval '1 hour')`);
+  }
+  await job.retry(id);
+  expect(await job.cancel({ key })).toBe(true);
+  expect((await job.status(id)).phase).toBe('canceled');
+});
+
+it('commits a transactional handler that cancels its own key', async () => {
+  await pool.query('create table sent (value text)');
+  const job = await deploy({
+    async transactionalHandler({ value }, transaction) {
+      await transaction.query('insert into sent values ($1)', [value]);
+      await job.cancel({ key }, transaction);
+    },
+  });
+  await job.send('once', { key });
+  work([job]);
+  await expect.poll(() => listed(job)).toEqual([]);
+  expect((await pool.query('select value from sent')).rows).toEqual([{ value: 'once' }]);
+});
+
+it('needs receive only to cancel a running job', async () => {
+  const job = await deploy();
+  const role = `sender_${job.name.slice(0, 8)}`;
+  await pool.query(`create role ${role}`);
+  await pool.query(`select trunkline.grant_queues($1, $2, '{send}')`, [role, job.name]);
+  const sender = await openSessionAs(database, role);
+  await job.send('a', { key }, sender);
+  await job.schedule(key, { cron: '@yearly' }, sender);
+  expect(await job.unschedule(key, sender)).toBe(true);
+  const fail = await start(job);
+  await expect(job.cancel({ key }, sender)).rejects.toThrow('may not receive');
+  await fail();
+  expect(await job.cancel({ key }, sender)).toBe(true);
+  await pool.query(`drop owned by ${role}; drop role ${role}`);
+});
+
+it('refuses a key that cannot work', async () => {
+  const job = await deploy();
+  await expect(job.send(1, { key: 7 as never })).rejects.toThrow('String(id), not 7');
+  await expect(job.cancel({} as never)).rejects.toThrow('not undefined');
+  await expect(job.send(1, { maxDelaySeconds: 1 })).rejects.toThrow('needs a key');
+  await expect(job.sendBatch([1], { key } as never)).rejects.toThrow('no option key');
+  await expect((await deploy({}, '.fifo')).send(1, { key })).rejects.toThrow('standard queue');
+});
