@@ -1,5 +1,6 @@
 import type { Argv } from 'yargs';
 import { Trunkline } from '../client/trunkline.ts';
+import { cancelCommand } from './cancel.ts';
 import { withDatabases } from './command-database.ts';
 import { CommandError } from './command-error.ts';
 import { confirm } from './confirm.ts';
@@ -13,7 +14,7 @@ const keyedOutcomes = { sent: 'Sent', kept: 'Kept', replaced: 'Replaced' };
 
 /** The commands about the messages of a queue. */
 export function messageCommands(parser: Argv<{ json: boolean }>) {
-  return statusCommand(peekCommand(parser))
+  return cancelCommand(statusCommand(peekCommand(parser)))
     .command(
       'send <queue> [body]',
       'Send a message',
@@ -77,26 +78,6 @@ export function messageCommands(parser: Argv<{ json: boolean }>) {
             maxDelaySeconds: maxDelay,
           });
           report(json, sent, `${keyedOutcomes[sent.outcome]} the message ${sent.messageId}.`);
-        }),
-    )
-    .command(
-      'cancel <queue> <key>',
-      'Remove the unreceived message with a key',
-      (options) =>
-        options
-          .positional('queue', queueName)
-          .positional('key', { type: 'string', demandOption: true, describe: 'The message key' }),
-      ({ queue, key, json }) =>
-        withDatabases({ queue }, async ({ pool }) => {
-          const canceled = await new Trunkline(pool).cancelKeyedMessage({
-            queueName: queue,
-            messageKey: key,
-          });
-          report(
-            json,
-            { canceled },
-            canceled ? 'Canceled the message.' : 'No message is waiting with this key.',
-          );
         }),
     )
     .command(
