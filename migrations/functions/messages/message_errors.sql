@@ -46,6 +46,7 @@ begin
     v_line,
     -- Status codes stay, since 404 and 503 are different problems.
     case when lower(v_line) like any ('{%http%,%stat%}') then '(?<!(?:http|status(?: ?code)?|sqlstate)[ :=]+)' else '' end
+      || case when v_line like '%responded with %' then $re$(?!(?<=responded with )[1-5]\d\d\M)$re$ else '' end
       -- 17, 2.5s, a3f9 and cus_N3x, but not S3 or utf8.
       || $re$\m(?:\w*[\d_]\w*)?\d\w*(?:[.,]\d\w*)*$re$,
     '#',

@@ -131,6 +131,8 @@ it.each([
   ['Cannot mail ada.l+x@example.com.', 'Cannot mail #.'],
   ['connect ECONNREFUSED 10.0.0.17:5432 after 2.5s', 'connect ECONNREFUSED #:# after #'],
   ['S3 returned HTTP 503 for 503', 'S3 returned HTTP 503 for #'],
+  ['The endpoint responded with 503: no order 404', 'The endpoint responded with 503: no order #'],
+  ['It responded with 17 rows', 'It responded with # rows'],
   ['Request failed with status code 404', 'Request failed with status code 404'],
   ['\n Größe 12\r\n  at file.js:1', 'Größe #'],
   ['ZodError: [\n  {\n    "minimum": 5\n  }\n]', 'ZodError: [ { "minimum": # } ]'],
