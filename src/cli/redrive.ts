@@ -1,13 +1,14 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Pool } from 'pg';
 import type { Argv } from 'yargs';
+import type { LocatedQueue } from '../engine/queue-database.ts';
 import { actingFor } from '../postgres/stores/actor.ts';
 import { withDatabases } from './command-database.ts';
 import { CommandError } from './command-error.ts';
 import { filterOf } from './message-filter.ts';
 import { queueName, wholeNumber } from './options.ts';
 import { clearProgress, remark, report, showProgress } from './output.ts';
-import { hasConditions, repairMatches, repairOptions } from './repair.ts';
+import { hasConditions, listSources, repairMatches, repairOptions } from './repair.ts';
 
 const lookPauseMs = 250;
 /** A server or Consumer moves the first messages within a second or two. */
@@ -56,10 +57,15 @@ export function redriveCommand(parser: Argv<{ json: boolean }>) {
         );
         if (options.dryRun) {
           await tryStart(pool, [queue, to, rate]);
-          return await repairMatches({ action: 'redrive', filter, to }, options);
+          await repairMatches({ action: 'redrive', filter, to }, options);
+          return await noteDelayed(pool, source, to);
         }
+        // The task may move the messages before they could be counted.
+        const sources = await countBySource(pool, source);
         await pool.query(...actingFor(actor, startTask, [queue, to, rate]));
+        listSources(sources);
         const task = wait ? await follow(pool, queue) : await readLatestTask(pool, queue);
+        await noteDelayed(pool, source, to);
         if (task.status === 'FAILED' || task.status === 'CANCELLED') {
           const advice =
             task.failureReason === 'CouldNotDetermineMessageSource'
@@ -83,6 +89,37 @@ async function tryStart(pool: Pool, values: unknown[]): Promise<void> {
     await client.query(startTask, values);
   } finally {
     await client.query('rollback').finally(() => client.release());
+  }
+}
+
+async function countBySource(pool: Pool, { id }: LocatedQueue): Promise<[string, number][]> {
+  const { rows } = await pool.query<{ counts: Record<string, number> }>(
+    'select trunkline._dead_letters_by_source($1) as counts',
+    [id],
+  );
+  return Object.entries(rows[0]?.counts ?? {});
+}
+
+/** A move task takes only visible messages, as in SQS, whereas a search takes delayed ones too. */
+async function noteDelayed(
+  pool: Pool,
+  { id, name }: LocatedQueue,
+  to: string | undefined,
+): Promise<void> {
+  const { rows } = await pool.query<{ delayed: number }>(
+    'select delayed::double precision from trunkline._queue_counts($1)',
+    [id],
+  );
+  const delayed = rows[0]?.delayed ?? 0;
+  if (delayed > 0) {
+    const command = `trunkline redrive ${name} --state delayed`;
+    const advice =
+      to === undefined
+        ? `\`${command}\`. Add --to for those without a source queue`
+        : `\`${command} --to ${to}\``;
+    remark(
+      `A move task skips delayed messages, and ${name} has ${delayed.toLocaleString('en')}. To move them, run ${advice}.`,
+    );
   }
 }
 

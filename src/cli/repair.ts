@@ -63,6 +63,18 @@ export function expediteCommand(parser: Argv<{ json: boolean }>) {
   );
 }
 
+/** A shared dead-letter queue may hold work that should not run again, such as a declined charge. */
+export function listSources(sources: readonly (readonly [name: string, count: number])[]): void {
+  if (sources.length > 1) {
+    const list = [...sources]
+      .sort(([, one], [, other]) => other - one)
+      .map(([name, count]) => `${name} (${count.toLocaleString('en')})`);
+    remark(
+      `These dead letters come from several queues: ${list.join(', ')}. --source selects those of one queue.`,
+    );
+  }
+}
+
 /** Counts the matches, asks for confirmation, and then acts on them. */
 export async function repairMatches(
   request: Pick<RepairRequest, 'action' | 'filter' | 'to'>,
@@ -73,8 +85,12 @@ export async function repairMatches(
   await withDatabases({ queue: options.queue }, async ({ databases, findQueue, actor }) => {
     const queue = await findQueue(options.queue);
     const found = { ...noCounts };
+    const sources = new Map<string, number>();
     const count = (position?: RepairRequest['position']) =>
-      runRepairStep({ databases, queue, counts: found }, { ...request, isDryRun: true, position });
+      runRepairStep(
+        { databases, queue, counts: found, sources },
+        { ...request, isDryRun: true, position },
+      );
     const first = await count();
     for (let { next } = first; next !== null; { next } = await count(next)) {
       showProgress(`Counting: ${found.matched}`);
@@ -82,6 +98,9 @@ export async function repairMatches(
     clearProgress();
     if (action === 'replay') {
       await warnOfOtherArchives(queue, databases);
+    }
+    if (action === 'redrive') {
+      listSources([...sources]);
     }
     const eligible = countEligible(found);
     if (dryRun || (yes ? found.matched : eligible) === 0) {

@@ -30,6 +30,8 @@ interface RepairContext {
   queue: LocatedQueue;
   /** Incremented after each batch, so a step that fails still reports its progress. */
   counts: RepairCounts;
+  /** Counts the matches by the queue that dead-lettered them. */
+  sources?: Map<string, number>;
   actor?: Actor;
   /** Throws if the caller may not send to the queue. */
   authorize?(destination: LocatedQueue): void;
@@ -70,7 +72,7 @@ export async function runRepairStep(
   context: RepairContext,
   request: RepairRequest,
 ): Promise<{ start: RepairPosition; next: RepairPosition | null }> {
-  const { queue, counts } = context;
+  const { queue, counts, sources } = context;
   const filter = requireFilter(request);
   const start = request.position ?? (await findStart(queue, filter));
   if (request.action === 'replay') {
@@ -82,6 +84,11 @@ export async function runRepairStep(
     request.action === 'redrive' ? await withDestination(context, request, matches) : matches;
   counts.matched += matches.length;
   counts.noSource += matches.length - eligible.length;
+  for (const { source_name: name } of eligible) {
+    if (name !== null) {
+      sources?.set(name, (sources.get(name) ?? 0) + 1);
+    }
+  }
 
   const blockedGroups = new Set(start.blockedGroups);
   if (request.isDryRun) {
