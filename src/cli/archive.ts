@@ -6,7 +6,7 @@ import { withDatabases } from './command-database.ts';
 import { CommandError } from './command-error.ts';
 import { confirm } from './confirm.ts';
 import { filterOf } from './message-filter.ts';
-import { queueName } from './options.ts';
+import { invalidValue, queueName } from './options.ts';
 import { report, table } from './output.ts';
 import { hasConditions, repairMatches, repairOptions } from './repair.ts';
 
@@ -59,8 +59,9 @@ export function archiveCommands(parser: Argv<{ json: boolean }>) {
 function toSeconds(value: string): number {
   const seconds = value === 'off' ? 0 : parseDuration(value);
   if (seconds === undefined) {
-    throw new CommandError(
+    throw invalidValue(
       '--retention must be "off" or a whole number with a unit: 90s, 30m, 12h or 7d.',
+      value,
     );
   }
   return seconds;

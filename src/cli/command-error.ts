@@ -33,7 +33,17 @@ export function explain(thrown: unknown): string {
 /** Returns the hint that Trunkline's functions gave with an error. */
 function hintsOf(error: unknown): string[] {
   const raised = error instanceof TrunklineError ? error.cause : error;
-  return raised instanceof DatabaseError && raised.hint !== undefined ? [raised.hint] : [];
+  return raised instanceof DatabaseError && raised.hint !== undefined
+    ? [forCommands(raised.hint)]
+    : [];
+}
+
+/** The database's hints are written for users of SQL. */
+function forCommands(hint: string): string {
+  return hint
+    .replace('Null removes the limit', '"off" removes the limit')
+    .replace(/three quarters.*/, '$& To raise it, run `trunkline apply` with a queues file.')
+    .replace(/^No queue can delay.*/, '$& Run `trunkline schedules create` with --send-at.');
 }
 
 function isExplained(error: unknown): error is Error {

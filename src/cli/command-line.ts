@@ -16,6 +16,7 @@ import { keysCommands } from './keys.ts';
 import { limitsCommand } from './limits.ts';
 import { messageCommands } from './messages.ts';
 import { migrateCommand } from './migrate.ts';
+import { invalidValue } from './options.ts';
 import { remark } from './output.ts';
 import { pauseCommands } from './pause.ts';
 import { policyCommands } from './policy.ts';
@@ -35,7 +36,7 @@ function readBooleans(words: readonly string[], options: Record<string, unknown>
     const [, name = '', value = ''] = /^--([\w-]+)=(.+)$/.exec(argument) ?? [];
     if (options[name] === false && value !== 'true' && !/^(false|no|off|0)$/i.test(value)) {
       if (value.toLowerCase() !== 'true') {
-        throw new CommandError(`--${name} must be true or false.`);
+        throw invalidValue(`--${name} must be true or false.`, value);
       }
       options[Parser.camelCase(name)] = true;
       options[Parser.decamelize(name, '-')] = true;

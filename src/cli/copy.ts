@@ -3,7 +3,7 @@ import { CommandError } from './command-error.ts';
 import type { Endpoint } from './copy/endpoint.ts';
 import type { CopiedQueue } from './copy/queues.ts';
 import { host } from './host.ts';
-import { wholeNumber } from './options.ts';
+import { invalidValue, wholeNumber } from './options.ts';
 import { clearProgress, remark, report, showProgress } from './output.ts';
 import { untilStopped } from './stopping.ts';
 
@@ -47,7 +47,7 @@ export function copyCommand(parser: Argv<{ json: boolean }>) {
         .example('$0 copy --from http://elasticmq:9324 --to http://127.0.0.1:9324', ''),
     async ({ queues: pattern, moveMessages, json, timeout = 30, ...sides }) => {
       if (timeout < 2 || timeout > 3_600) {
-        throw new CommandError('--timeout must be from 2 to 3600 seconds.');
+        throw invalidValue('--timeout must be from 2 to 3600 seconds.', timeout);
       }
       // The SDK would print it to everybody with Node.js 20.
       process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED = 'true';

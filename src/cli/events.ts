@@ -3,8 +3,7 @@ import { parseDuration } from '../admin/duration.ts';
 import { mergeEvents, type QueueEvent, readEvents } from '../admin/events.ts';
 import { typedDatabase } from '../postgres/statements/typed-database.ts';
 import { requireSchema, withEachDatabase } from './command-database.ts';
-import { CommandError } from './command-error.ts';
-import { wholeNumber } from './options.ts';
+import { invalidValue, wholeNumber } from './options.ts';
 import { remark, report, table } from './output.ts';
 
 const maxLimit = 10_000;
@@ -30,7 +29,7 @@ export function eventsCommand(parser: Argv<{ json: boolean }>) {
         }),
     async ({ queue: queueName, action, since: withinSeconds, limit, json }) => {
       if (limit < 1 || limit > maxLimit) {
-        throw new CommandError(`--limit must be between 1 and ${maxLimit}.`);
+        throw invalidValue(`--limit must be between 1 and ${maxLimit}.`, limit);
       }
       const lists = await withEachDatabase(async (database) => {
         await requireSchema(database, { onlyReads: true });
@@ -51,7 +50,7 @@ export function eventsCommand(parser: Argv<{ json: boolean }>) {
 function toSeconds(value: string): number {
   const seconds = parseDuration(value);
   if (seconds === undefined) {
-    throw new CommandError('--since must be a whole number with a unit: 90s, 30m, 12h or 7d.');
+    throw invalidValue('--since must be a whole number with a unit: 90s, 30m, 12h or 7d.', value);
   }
   return Math.min(seconds, maxSeconds);
 }

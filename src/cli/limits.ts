@@ -1,8 +1,7 @@
 import type { Argv } from 'yargs';
 import type { QueueLimits } from '../postgres/stores/queue-store.ts';
 import { withDatabases } from './command-database.ts';
-import { CommandError } from './command-error.ts';
-import { queueName } from './options.ts';
+import { invalidValue, queueName } from './options.ts';
 import { report } from './output.ts';
 
 export function limitsCommand(parser: Argv<{ json: boolean }>) {
@@ -54,7 +53,7 @@ export function limitsCommand(parser: Argv<{ json: boolean }>) {
 function toLimit(option: string, form: RegExp, expected: string) {
   return (value: string): { limit: number | null } => {
     if (value !== 'off' && !form.test(value)) {
-      throw new CommandError(`${option} must be "off" or ${expected} above zero.`);
+      throw invalidValue(`${option} must be "off" or ${expected} above zero.`, value);
     }
     return { limit: value === 'off' ? null : Number(value) };
   };

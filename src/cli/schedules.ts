@@ -20,7 +20,7 @@ import { actingFor } from '../postgres/stores/actor.ts';
 import { type CommandContext, withDatabases } from './command-database.ts';
 import { CommandError } from './command-error.ts';
 import { messageBody, messageOptions, readAttributes, readStandardInput } from './message-input.ts';
-import { wholeNumber } from './options.ts';
+import { invalidValue, wholeNumber } from './options.ts';
 import { remark, report, table } from './output.ts';
 import { singleString } from './topics/options.ts';
 
@@ -231,8 +231,9 @@ function readTime(text: string): Date {
   const [, day] = /^(\d{4}-\d\d-\d\d)[T ]\d\d:\d\d[\d:.]*(Z|[+-]\d\d(:?\d\d)?)$/i.exec(text) ?? [];
   const time = new Date(text.replace(/[+-]\d\d$/, '$&:00'));
   if (day === undefined || Number.isNaN(+time) || !new Date(day).toISOString().startsWith(day)) {
-    throw new CommandError(
+    throw invalidValue(
       '--send-at must be a date and time with a zone, such as 2030-01-31T09:00Z or 2030-01-31T09:00+01:00.',
+      text,
     );
   }
   return time;

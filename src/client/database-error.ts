@@ -1,7 +1,6 @@
 import { errorCodes, topicErrorCodes } from '../sqs/error-codes.ts';
 import { type ErrorCode, ReceiptHandleExpiredError, TrunklineError } from './error.ts';
 import { withHint } from './mistakes/hints.ts';
-import { withLimitNames } from './queue-limits.ts';
 
 const codes: Readonly<Record<string, ErrorCode>> = { ...errorCodes, ...topicErrorCodes };
 
@@ -59,10 +58,20 @@ function findRaised(
   }
   const message = String(given.originalMessage ?? given.message);
   const hint = typeof given.hint === 'string' ? given.hint : undefined;
-  // The setting behind a limit is part of the reason, so commands and files show it too.
-  return hint?.includes('TRUNKLINE_')
+  // The refused value and the setting behind a limit are part of the reason, so commands and files show them too.
+  return hint?.startsWith('The value "') || hint?.includes('TRUNKLINE_')
     ? { sqlState, message: `${message.replace(/\.$/, '')}. ${hint}`, hint: undefined }
     : { sqlState, message, hint };
+}
+
+const sqlNames =
+  /\bmax_(in_flight(_per_group)?|per_second)\b|(?<=parameter )time_zone\b|(?<=with )send_at\b/g;
+
+/** Replaces the SQL names of arguments in an error with those of the library and the queues file. */
+function withLibraryNames(message: string): string {
+  return message.replace(sqlNames, (name) =>
+    name.replace(/_(.)/g, (_match, letter: string) => letter.toUpperCase()),
+  );
 }
 
 /** Returns the SQLSTATE of an error or its causes, however an ORM wraps it. */
@@ -81,7 +90,7 @@ export function toTrunklineError(error: unknown): unknown {
     return error;
   }
   const { sqlState } = raised;
-  const message = withHint(withLimitNames(raised.message), raised.hint);
+  const message = withHint(withLibraryNames(raised.message), raised.hint);
   return code === 'ReceiptHandleExpired'
     ? new ReceiptHandleExpiredError(message, { sqlState, cause: error })
     : new TrunklineError(code, message, { sqlState, cause: error });

@@ -1,3 +1,5 @@
+import { inspect } from 'node:util';
+
 /** @throws {RangeError} naming the option, for a value out of the range and for NaN */
 export function requireBetween(
   name: string,
@@ -28,6 +30,9 @@ export function requireFinite(name: string, value: number): number {
 }
 
 /** Without quotes, a string of digits would look like the number that is asked for. */
-function show(value: unknown): string {
-  return typeof value === 'string' ? `the string '${value}'` : String(value);
+export function show(value: unknown): string {
+  if (typeof value === 'string') {
+    return `the string '${value}'`;
+  }
+  return typeof value === 'object' ? inspect(value, { depth: -1 }) : String(value);
 }

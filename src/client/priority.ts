@@ -1,6 +1,7 @@
 import { limits } from '../sqs/limits.ts';
 import { TrunklineError } from './error.ts';
 import type { MessageAttributeValues } from './message-attributes.ts';
+import { show } from './number-range.ts';
 
 /** A standard queue delivers higher levels first. The default is 0. */
 export type Priority = 0 | 1 | 2;
@@ -16,7 +17,7 @@ export function withPriority(
     return attributes;
   }
   if (priority !== 0 && priority !== 1 && priority !== 2) {
-    throw invalid('priority must be the number 0, 1 or 2.');
+    throw invalid(`priority must be the number 0, 1 or 2, but is ${show(priority)}.`);
   }
   const explicit = attributes?.[priorityAttribute];
   if (explicit !== undefined && Number(explicit.stringValue) !== priority) {

@@ -2,7 +2,7 @@ import { call, onlyResult } from './call.ts';
 import type { Executor } from './executor.ts';
 import { toMessageIdsJson } from './message-ids.ts';
 import { checkRequest, readRequest } from './mistakes/check-request.ts';
-import { requireBetween } from './number-range.ts';
+import { show } from './number-range.ts';
 import { type QueueAttributes, toAttributesJson } from './queue-attributes.ts';
 import { type SetQueueLimitsRequest, toLimitParameters } from './queue-limits.ts';
 import { type QueueProblem, type QueueProblemRow, toQueueProblem } from './queue-problems.ts';
@@ -134,11 +134,12 @@ export abstract class QueueAdministration<Transaction> {
       request,
       transaction,
     );
-    await this.call(
-      statements.setArchiveRetention,
-      [queueName, requireBetween('retentionSeconds', retentionSeconds, 0, Number.MAX_SAFE_INTEGER)],
-      transaction,
-    );
+    if (!(retentionSeconds >= 0 && retentionSeconds <= Number.MAX_SAFE_INTEGER)) {
+      throw new RangeError(
+        `retentionSeconds must be a number of seconds up to 365 days, or 0 for no archive, but is ${show(retentionSeconds)}.`,
+      );
+    }
+    await this.call(statements.setArchiveRetention, [queueName, retentionSeconds], transaction);
   }
 
   /** Sends copies of archived messages, in their original order. Returns a result for each distinct ID. */

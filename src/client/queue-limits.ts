@@ -1,4 +1,5 @@
 import { TrunklineError } from './error.ts';
+import { show } from './number-range.ts';
 import type { QueueRequest } from './requests.ts';
 
 export interface SetQueueLimitsRequest extends QueueRequest {
@@ -20,18 +21,17 @@ export function toLimitParameters({
 }: Omit<SetQueueLimitsRequest, 'queueName'>): (number | null)[] {
   for (const [name, limit] of Object.entries({ maxInFlight, maxInFlightPerGroup })) {
     if (limit !== null && !Number.isSafeInteger(limit)) {
-      throw new TrunklineError('InvalidParameterValue', `${name} must be a whole number or null.`);
+      throw new TrunklineError(
+        'InvalidParameterValue',
+        `${name} must be a whole number or null, but is ${show(limit)}.`,
+      );
     }
   }
   if (maxPerSecond !== null && !Number.isFinite(maxPerSecond)) {
-    throw new TrunklineError('InvalidParameterValue', 'maxPerSecond must be a number or null.');
+    throw new TrunklineError(
+      'InvalidParameterValue',
+      `maxPerSecond must be a number or null, but is ${show(maxPerSecond)}.`,
+    );
   }
   return [maxInFlight, maxPerSecond, maxInFlightPerGroup];
-}
-
-/** Replaces the SQL names of limits in an error with those of the library and the queues file. */
-export function withLimitNames(message: string): string {
-  return message.replace(/\bmax_(in_flight(_per_group)?|per_second)\b/g, (name) =>
-    name.replace(/_(.)/g, (_match, letter: string) => letter.toUpperCase()),
-  );
 }

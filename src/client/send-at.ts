@@ -1,12 +1,14 @@
 import { types } from 'node:util';
 import { TrunklineError } from './error.ts';
 import { warnOnce } from './mistakes/warn-once.ts';
-import { requireFinite } from './number-range.ts';
+import { requireFinite, show } from './number-range.ts';
 import type { MessageToSend } from './requests.ts';
 
-const dateHint = "sendAt must be a valid Date, such as new Date('2030-01-31T09:00Z').";
-
 type Timing = Pick<MessageToSend, 'delaySeconds' | 'sendAt'>;
+
+function describeInvalid(sendAt: unknown): string {
+  return `sendAt must be a valid Date, such as new Date('2030-01-31T09:00Z'), but is ${show(sendAt)}.`;
+}
 
 /** Returns the reason why a message's `sendAt` cannot apply, if there is one. */
 export function findSendAtProblem(
@@ -22,7 +24,7 @@ export function findSendAtProblem(
   if (String(queueName).endsWith('.fifo')) {
     return 'A FIFO queue cannot delay a single message. Call createSchedule({ scheduleName, queueName, messageBody, messageGroupId, sendAt }).';
   }
-  return types.isDate(sendAt) ? undefined : dateHint;
+  return types.isDate(sendAt) ? undefined : describeInvalid(sendAt);
 }
 
 /** Only warns, because working programs spread a record that has its own `sendAt` into the request. */
@@ -31,9 +33,33 @@ export function dropUnusableSendAt(queueName: string, message: MessageToSend): M
   if (problem === undefined) {
     return message;
   }
-  warnOnce(problem, () => `This send ignores sendAt. ${problem}`);
+  // Each message may have another value, which must not repeat the warning.
+  warnOnce(problem.replace(/, but is .*/s, ''), () => `This send ignores sendAt. ${problem}`);
   const { sendAt: _, ...rest } = message;
   return rest;
+}
+
+/** The database refuses a distant `sendAt` as a number of seconds that the caller has never seen, so this names it. */
+export function rethrowWithSendAt(error: unknown, messages: readonly Timing[]): never {
+  if (!(error instanceof TrunklineError)) {
+    throw error;
+  }
+  const [reason, seconds] = /^Value (\d+) for parameter DelaySeconds .*/.exec(error.message) ?? [];
+  const isGiven = messages.some(
+    ({ delaySeconds = 0 }) => Math.ceil(delaySeconds) === Number(seconds),
+  );
+  const latestMs = messages.reduce(
+    (latest, { sendAt }) => Math.max(latest, Number(sendAt ?? 0)),
+    0,
+  );
+  if (reason === undefined || isGiven || latestMs === 0) {
+    throw error;
+  }
+  const explanation = `sendAt is ${new Date(latestMs).toISOString()}, which is too far ahead.`;
+  throw new TrunklineError(error.code, error.message.replace(reason, `$& ${explanation}`), {
+    ...(error.sqlState && { sqlState: error.sqlState }),
+    cause: error.cause,
+  });
 }
 
 /** Returns a message's element of the JSON list of delays: its seconds, or its `sendAt` in seconds since 1970. */
@@ -48,7 +74,7 @@ export function toDelay({
     return undefined;
   }
   if (Number.isNaN(sendAt.getTime())) {
-    throw new TrunklineError('InvalidParameterValue', dateHint);
+    throw new TrunklineError('InvalidParameterValue', describeInvalid(sendAt));
   }
   return { at: sendAt.getTime() / 1000 };
 }

@@ -53,7 +53,7 @@ it('gives each entry of a batch its own time, and takes the past for now', async
 it.each([
   [{ sendAt: new Date(Number.NaN) }, 'valid Date'],
   [{ sendAt: inDays(3.1) }, 'MessageRetentionPeriod'],
-  [{ sendAt: inDays(1_000_000) }, 'MessageRetentionPeriod'],
+  [{ sendAt: inDays(1_000_000) }, 'createSchedule'],
 ])('refuses mistake %#', async (options, text) => {
   await expect(trunkline.sendMessage({ ...message, ...options })).rejects.toMatchObject({
     code: 'InvalidParameterValue',

@@ -10,16 +10,17 @@ begin
     raise exception 'Queue name cannot be empty' using errcode = 'TQ012';
   elsif p_is_fifo and p_name !~ '^[A-Za-z0-9_-]{1,75}[.]fifo$' then
     raise exception 'The name of a FIFO queue can only include alphanumeric characters, hyphens, or underscores, must end with .fifo suffix and be 1 to 80 in length.'
-      using errcode = 'TQ012';
+      using errcode = 'TQ012', hint = format('A FIFO queue cannot be named "%s".', left(p_name, 100));
   elsif not p_is_fifo and p_name !~ '^[A-Za-z0-9_-]{1,80}$' then
-    if p_name !~ '^[A-Za-z0-9_-]{1,75}[.]fifo$' and trunkline._hint_on_queue_address(p_name) is null then
-      raise exception 'Can only include alphanumeric characters, hyphens, or underscores. 1 to 80 in length'
-        using errcode = 'TQ012';
-    end if;
     raise exception 'Can only include alphanumeric characters, hyphens, or underscores. 1 to 80 in length'
       using errcode = 'TQ012',
         hint = coalesce(
-          trunkline._hint_on_queue_address(p_name), 'To create a FIFO queue, pass the attribute {"FifoQueue": true}.'
+          trunkline._hint_on_queue_address(p_name),
+          case
+            when p_name ~ '^[A-Za-z0-9_-]{1,75}[.]fifo$'
+              then 'To create a FIFO queue, pass the attribute {"FifoQueue": true}.'
+            else format('A queue cannot be named "%s".', left(p_name, 100))
+          end
         );
   end if;
 end

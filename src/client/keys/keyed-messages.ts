@@ -2,7 +2,7 @@ import { onlyResult } from '../call.ts';
 import { checkRequest, readRequest } from '../mistakes/check-request.ts';
 import { QueueAdministration } from '../queue-administration.ts';
 import type { MessageToSend, SentMessage } from '../requests.ts';
-import { dropUnusableSendAt } from '../send-at.ts';
+import { dropUnusableSendAt, rethrowWithSendAt } from '../send-at.ts';
 import type { Tracing } from '../tracing.ts';
 import {
   type Named,
@@ -51,7 +51,8 @@ export abstract class KeyedMessages<Transaction> extends QueueAdministration<Tra
       const outgoing = dropUnusableSendAt(queueName, traced);
       const values = toKeyedSendParameters(key, outgoing);
       const statement = outgoing.sendAt ? keyStatements.sendAt : keyStatements.send;
-      results.push(await this.callForValue(statement, values, transaction));
+      const sent = this.callForValue<SentKeyedMessage>(statement, values, transaction);
+      results.push(await sent.catch((error: unknown) => rethrowWithSendAt(error, [outgoing])));
       noteSend(this, queueName, [message], transaction);
       return results.map(({ messageId }) => ({ messageId, sequenceNumber: undefined }));
     };

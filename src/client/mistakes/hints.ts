@@ -9,6 +9,7 @@ const calls: readonly (readonly [error: RegExp, advice: string])[] = [
     /for parameter DelaySeconds .*three quarters/,
     'To raise it, call setQueueAttributes({ queueName, attributes }).',
   ],
+  [/No queue can delay/, 'Call createSchedule({ scheduleName, queueName, messageBody, sendAt }).'],
   [
     /MessageDeduplicationId .* not valid for this queue type/,
     'On a standard queue, deduplicate with sendKeyedMessage({ queueName, messageKey, messageBody }).',

@@ -4,7 +4,7 @@ import { TrunklineError } from '../error.ts';
 import { fromStoredAttributes, type StoredAttributes } from '../message-attributes.ts';
 import { toSendParameters } from '../message-to-send.ts';
 import { checkRequest } from '../mistakes/check-request.ts';
-import { requireBetween } from '../number-range.ts';
+import { requireBetween, show } from '../number-range.ts';
 import { priorityAttribute } from '../priority.ts';
 import { Topics } from '../topics/topics.ts';
 import {
@@ -222,7 +222,7 @@ function epochMs(name: string, time: Date | undefined): number | undefined {
   if (time !== undefined && !(time instanceof Date && time.getTime() >= 0)) {
     throw new TrunklineError(
       'InvalidParameterValue',
-      `${name} must be a valid Date, in 1970 or later, such as new Date('2030-01-31T09:00Z').`,
+      `${name} must be a valid Date, in 1970 or later, such as new Date('2030-01-31T09:00Z'), but is ${show(time)}.`,
     );
   }
   return time?.getTime();
