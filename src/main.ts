@@ -21,6 +21,7 @@ import { MigrationError, migrate } from './postgres/migrate/migrate.ts';
 import { explainMissingPrivilege } from './postgres/migrate/migration-error.ts';
 import { storeConfigEverywhere } from './postgres/stores/resolve-config.ts';
 import { AdminServer, type MonitoredServer } from './server/admin-server.ts';
+import { answerArguments } from './server/arguments.ts';
 import { describeDatabase, isOpenToAll, startupBanner } from './server/banner.ts';
 import {
   EmbeddedPostgresError,
@@ -302,6 +303,9 @@ function explain(error: unknown): string {
   );
 }
 
+if (!isWorker) {
+  answerArguments(process.argv.slice(2));
+}
 limitHeapGrowth(process.env);
 
 const stopping = new AbortController();

@@ -87,6 +87,8 @@ function createParser(words: readonly string[]): Argv<{ json: boolean }> {
             process.env[name] = String(value);
           }
         }
+        // The arguments are in the environment now, so the server must not report them as ignored.
+        process.argv.splice(2);
         await import('../main.ts');
       },
     );
