@@ -130,7 +130,7 @@ it('lists jobs by phase and group, with their values', async () => {
   }
   expect(await listed(job, { ...failed, group: 'a' })).toEqual(['<dead> dead_lettered']);
   expect(await listed(job, { ...failed, group: 'b' })).toEqual([]);
-  await expect(listed(job, { phase: 'failed' as never })).rejects.toThrow("not 'failed'");
+  await expect(listed(job, { phase: 'failed' as never })).rejects.toThrow("'failed'");
 });
 
 it('needs its grants on the dead-letter queue', async () => {

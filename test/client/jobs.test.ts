@@ -134,11 +134,20 @@ const define = (options: object, name = 'a') => trunkline.defineJob(name, { hand
 it.for<[string, () => unknown]>([
   ["A job's name", () => define({}, 'send email')],
   ["'email.send'. Write defineJob('email-send'", () => define({}, 'email.send')],
-  ["1000, not '3'", () => define({ attempts: '3' })],
+  ["1000, not the string '3'", () => define({ attempts: '3' })],
   [
-    "archiveRetentionSeconds is '90d'",
+    "archiveRetentionSeconds is the string '90d'",
     () => applyQueues(database.url, { jobs: [define({ archiveRetentionSeconds: '90d' })] }),
   ],
+  [
+    "or null, not the string 'many'",
+    () => applyQueues(database.url, { jobs: [define({ limits: { maxInFlight: 'many' } })] }),
+  ],
+  [
+    "deadLetterQueueName is the string 'dead', but must name another FIFO queue",
+    () => applyQueues(database.url, { jobs: [define({ deadLetterQueueName: 'dead' }, 'a.fifo')] }),
+  ],
+  ['up to 70 characters', () => define({ onFailed: handler }, 'a'.repeat(71))],
   ['write send(undefined, tx)', () => define({}).send(database.pool)],
   ['no option retryLimit', () => define({ retryLimit: 1 })],
   ['needs either', () => define({ transactionalHandler: handler })],

@@ -57,11 +57,11 @@ async function countMessages(view: string, queueName: string): Promise<number | 
   return (await database.pool.query(query, [queueName])).rowCount;
 }
 
-it('has an application of at most 60 lines', () => {
-  const names = ['jobs.mts', 'schema.sql', 'migrate.mts', 'request.mts', 'worker.mts'];
+it('has an application of at most 90 lines', () => {
+  const names = ['jobs.mts', 'schema.sql', 'migrate.mts', 'request.mts', 'worker.mts', 'admin.mts'];
   const lines = names.flatMap((name) => files.get(name)?.trimEnd().split('\n'));
   expect(lines).not.toContain(undefined);
-  expect(lines.length).toBeLessThanOrEqual(60);
+  expect(lines.length).toBeLessThanOrEqual(90);
 });
 
 it('cancels the reminder, finishes an import with a failing row, reports its health and stops', async () => {
@@ -70,19 +70,24 @@ it('cancels the reminder, finishes an import with a failing row, reports its hea
   await database.pool.query(`insert into public.contacts values ('Contact 7')`);
   expect(await run('migrate.mts')).toEqual({ stdout: '', stderr: '' });
   expect(await run('request.mts')).toEqual({ stdout: 'canceled\n', stderr: '' });
-  expect(await query('progress.sql')).toEqual([{ remaining: '200', failed: '0' }]);
+  expect(await countMessages('queue_messages', 'email')).toBe(1);
+  expect(await countMessages('schedule_overview', 'report')).toBe(1);
   const worker = run('worker.mts');
   await expect
     .poll(() => countMessages('archived_messages', 'import-done'), { timeout: 60_000 })
     .toBe(1);
-  expect(await query('progress.sql')).toEqual([{ remaining: '0', failed: '1' }]);
+  await expect
+    .poll(async () => (await database.pool.query('select * from public.rejected')).rows)
+    .toEqual([{ name: 'Contact 7', error: expect.stringContaining('duplicate key') }]);
   expect(await countMessages('archived_messages', 'import-row')).toBe(199);
   await expect
     .poll(() => query('alerts.sql'))
     .toMatchObject([{ queue_name: 'import-row', problem: 'dead_letters' }]);
   await expect.poll(async () => (await fetch(`http://127.0.0.1:${healthPort}`)).status).toBe(200);
   worker.child.kill('SIGTERM');
-  expect((await worker).stdout).toContain('To Ada: Welcome\nFinished import-1\n');
+  expect((await worker).stdout).toMatch(/To Ada: Welcome\n.*Finished import-1\n/s);
+  expect((await run('admin.mts')).stdout).toMatch(/^Contact 7 .*duplicate key/);
+  expect(await countMessages('queue_messages', 'failed-jobs')).toBe(0);
 });
 
 it('has a test that passes', async () => {

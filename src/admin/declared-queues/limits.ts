@@ -1,4 +1,5 @@
 import type { Executor } from '../../client/index.ts';
+import { show } from '../../client/number-range.ts';
 import { errorAt } from '../../config/input/input-error.ts';
 import type { YamlNode } from '../../config/input/yaml.ts';
 import type { QueueLimits } from '../../postgres/stores/queue-store.ts';
@@ -28,7 +29,11 @@ export function readLimits(node: YamlNode | undefined, path: string): Partial<Qu
       const { isValid, expected } = forms[name];
       const limit = decimal.test(member.text ?? '') ? Number(member.text) : Number.NaN;
       if (!isValid(limit)) {
-        throw errorAt(path, member.line, `${name} must be ${expected} above zero, or null.`);
+        throw errorAt(
+          path,
+          member.line,
+          `${name} must be ${expected} above zero, or null, not ${show(member.text ?? member.value)}.`,
+        );
       }
       limits[name] = limit;
     }

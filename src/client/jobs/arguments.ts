@@ -1,8 +1,8 @@
 import { type DatabaseLike, type TransactionLike, withAdapter } from '../database.ts';
 import { isConnection, libraryOf } from '../executors/require-executor.ts';
 import { entryMembers } from '../mistakes/members.ts';
+import { show } from '../number-range.ts';
 import { findSendAtProblem } from '../send-at.ts';
-import { show } from './check-definition.ts';
 import { requireKnownOptions } from './known-options.ts';
 import type { JobKeyOptions, JobSendOptions } from './types.ts';
 

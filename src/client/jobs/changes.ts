@@ -2,10 +2,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { onlyResult } from '../call.ts';
 import { TrunklineError } from '../error.ts';
 import { keyStatements, toKeyParameters } from '../keys/statements.ts';
+import { show } from '../number-range.ts';
 import type { DiscardResult, ExpediteResult, RedriveResult } from '../requests.ts';
 import { statements } from '../statements.ts';
 import { requireKey } from './arguments.ts';
-import { show } from './check-definition.ts';
 import type { JobContext } from './context.ts';
 
 type Outcome = (DiscardResult | RedriveResult | ExpediteResult)['outcome'];

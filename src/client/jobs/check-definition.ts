@@ -1,5 +1,5 @@
-import { inspect } from 'node:util';
 import { optionMembers } from '../mistakes/members.ts';
+import { show } from '../number-range.ts';
 import { requireKnownOptions } from './known-options.ts';
 import { hookQueueOf } from './names.ts';
 import type { JobOptions } from './types.ts';
@@ -43,9 +43,4 @@ export function checkDefinition(name: string, options: JobOptions): void {
       `${job} needs a function as its backoff, such as exponentialBackoff({ baseSeconds: 60 }), not ${show(backoff)}.`,
     );
   }
-}
-
-/** Quotes a refused value briefly. */
-export function show(value: unknown): string {
-  return inspect(value, { depth: 0, breakLength: Infinity, maxStringLength: 100 });
 }

@@ -1,6 +1,6 @@
 import type { MessageFilter, StoredMessage } from '../message-search.ts';
 import { phaseOf } from '../message-status.ts';
-import { show } from './check-definition.ts';
+import { show } from '../number-range.ts';
 import type { JobContext } from './context.ts';
 import { requireKnownOptions } from './known-options.ts';
 import type { JobFilter, JobStatus, ListedJob } from './types.ts';

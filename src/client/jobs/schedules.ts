@@ -1,7 +1,7 @@
+import { show } from '../number-range.ts';
 import { statements } from '../schedules/statements.ts';
 import { storable } from '../schedules/storable.ts';
 import { requireKey } from './arguments.ts';
-import { show } from './check-definition.ts';
 import type { JobContext } from './context.ts';
 import { requireKnownOptions } from './known-options.ts';
 import { schedulePrefix } from './names.ts';

@@ -12,7 +12,7 @@ const calls: readonly (readonly [error: RegExp, advice: string])[] = [
   [/No queue can delay/, 'Call createSchedule({ scheduleName, queueName, messageBody, sendAt }).'],
   [
     /MessageDeduplicationId .* not valid for this queue type/,
-    'On a standard queue, deduplicate with sendKeyedMessage({ queueName, messageKey, messageBody }).',
+    "On a standard queue, deduplicate with sendKeyedMessage({ queueName, messageKey, messageBody }), or with the option key of a job's send.",
   ],
   [
     /must contain a non-empty message attribute (value|type)/,
