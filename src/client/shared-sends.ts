@@ -27,8 +27,8 @@ const repeatableStates = /^(TQ|22|23|54|P0|40001|40P01)/;
 
 /**
  * Lets the single sends to a queue that find a `pg` pool full share the next connection, a statement and a commit.
- * FIFO and keyed sends stay alone, because they can wait for the locks of an open transaction. So do the sends on a pool
- * of one, where programs rely on statements running in the order of their calls.
+ * FIFO and keyed sends stay alone, because they can wait for the locks of an open transaction. So do the sends on a
+ * pool of one, where programs rely on statements running in the order of their calls.
  *
  * Merging at the executor keeps validation, tracing and a subclass's methods working per message.
  */

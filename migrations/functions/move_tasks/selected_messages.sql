@@ -111,9 +111,9 @@ begin
 end
 $$;
 
--- Tells a transactional handler that its own transaction has canceled its message. The setting lists the receipt handles
--- for _delete_from_queue. The lock is for the handler's heartbeats, which run in another session and look for it in
--- pg_locks. Rolling back to a savepoint undoes both.
+-- Tells a transactional handler that its own transaction has canceled its message. The setting lists the receipt
+-- handles for _delete_from_queue. The lock is for the handler's heartbeats, which run in another session and look for
+-- it in pg_locks. Rolling back to a savepoint undoes both.
 create or replace function trunkline._note_canceled_handles(p_queue_id bigint, p_tids tid[])
 returns void
 language plpgsql

@@ -77,8 +77,8 @@ begin
 end
 $$;
 
--- Returns the outcomes of _delete_messages or _delete_fifo_messages. For a transactional handler, a message that its own
--- transaction has canceled counts as deleted, so that the handler commits.
+-- Returns the outcomes of _delete_messages or _delete_fifo_messages. For a transactional handler, a message that its
+-- own transaction has canceled counts as deleted, so that the handler commits.
 create or replace function trunkline._delete_from_queue(p_queue_name text, p_receipt_handles text[])
 returns text[]
 language plpgsql

@@ -134,7 +134,7 @@ export class Isolation {
       : undefined;
   }
 
-  /** Resolves with false if these messages have to go back, because the consumer has stopped while they were waiting. */
+  /** Resolves with false if the consumer has stopped while these messages were waiting, so they have to go back. */
   mayStart(deliveries: readonly Delivery[]): Promise<boolean> | true {
     const suspect = deliveries.find((delivery) => this.#clearances.has(delivery));
     return (suspect && this.#clearances.get(suspect)) ?? true;

@@ -163,7 +163,7 @@ export class DeletingTransactions {
           try {
             await work(transaction);
           } catch (error) {
-            // The handler's cancel of its own message conflicts with a heartbeat too, and then no query can tell the level.
+            // A cancel of its own message conflicts with a heartbeat too, and then no query can tell the level.
             throw wasExtended() && sqlStateOf(error) === serializationFailure
               ? new HeartbeatConflict([undefined, ...stricterLevels])
               : error;
