@@ -8,6 +8,7 @@ where queue.archive_id is not null
   and not starts_with(queue.account_id, '/')
   and trunkline._may_peek(queue.account_id, queue.name);
 
+-- The view keeps the columns that the table had when this file last changed. The last is stack_trace.
 create or replace view trunkline._stored_archive_entries with (security_barrier) as
 select * from trunkline.archive_entries where archived_at > '-infinity';
 

@@ -4,12 +4,14 @@ import { compareVersions } from 'compare-versions';
 import { Client } from 'pg';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { QueueMetrics } from '../../src/admin/metrics/queue-metrics.ts';
+import { Trunkline } from '../../src/client/index.ts';
 import { migrate } from '../../src/postgres/migrate/migrate.ts';
 import { thisRelease } from '../../src/postgres/migrate/release.ts';
 import { StatementRunner } from '../../src/postgres/statements/statement.ts';
 import { typedDatabase } from '../../src/postgres/statements/typed-database.ts';
 import { AccessKeyStore } from '../../src/postgres/stores/access-key-store.ts';
 import { findMessage } from '../../src/postgres/stores/find-message.ts';
+import { applyQueues } from '../../src/setup/migrate.ts';
 import { callerOf, startAdminPort } from '../admin/console/console-port.ts';
 import { useDatabase } from '../support/database.ts';
 import { everyService } from '../support/maintenance-services.ts';
@@ -58,6 +60,8 @@ async function findFaults(statements: readonly Statement[]): Promise<string[]> {
 beforeAll(async () => {
   // As at the start of a server on a schema that is up to date.
   await migrate(database.url);
+  const job = new Trunkline(database.pool).defineJob('job', { cron: '@yearly', handler() {} });
+  await applyQueues(database.url, { jobs: [job] });
   await exerciseServer(server.url);
   await exerciseSns(server.url);
   const statements = new StatementRunner(database.pool);

@@ -1,0 +1,80 @@
+import { expect, it } from 'vitest';
+import { useDatabase } from '../support/database.ts';
+import { pagesOf } from '../support/pages.ts';
+import { openSession } from '../support/sessions.ts';
+import { jobHarness } from './job-harness.ts';
+
+const database = useDatabase();
+const { pool } = database;
+const { trunkline, deploy, start } = jobHarness(database);
+
+/** Returns the fewest pages of several calls, which leaves out the catalog and the growth of tables. */
+async function pages(call: string, values: unknown[]): Promise<number> {
+  const session = await openSession(database);
+  const counts: number[] = [];
+  for (let round = 0; round < 4; round += 1) {
+    await session.query('begin');
+    counts.push(await pagesOf(session, call, values));
+    await session.query('rollback');
+  }
+  return Math.min(...counts);
+}
+
+async function pagesOfLastFailure(name: string): Promise<number> {
+  await trunkline.sendMessage({ queueName: name, messageBody: '{}' });
+  const { receiptHandle } = await start({ name });
+  return await pages(`trunkline.fail_message($1, $2, 'a')`, [name, receiptHandle]);
+}
+
+it('dead-letters a job without a hook in as many pages as any other message', async () => {
+  const [hookless, hooked] = [
+    await deploy({ attempts: 1 }),
+    await deploy({ attempts: 1, onFailed() {} }),
+  ];
+  const { RedrivePolicy = '' } = await trunkline.getQueueAttributes({ queueName: hookless });
+  await trunkline.createQueue({ queueName: 'plain', attributes: { RedrivePolicy } });
+  const plain = await pagesOfLastFailure('plain');
+  // Only the job's dead letter draws a new id, because its retention restarts.
+  expect(await pagesOfLastFailure(hookless.name)).toBeLessThanOrEqual(plain + 1);
+  expect(await pagesOfLastFailure(hooked.name)).toBeGreaterThan(plain + 1);
+});
+
+it('sends a busy key in as many pages under an old snapshot', async () => {
+  const job = await deploy();
+  const send = `trunkline._send_keyed_job($1, 'key', '{}', 60, null, null, null, null)`;
+  const sendMany = async (times: number) => {
+    for (let sent = 0; sent < times; sent += 1) {
+      await pool.query(`select ${send}`, [job.name]);
+    }
+  };
+  const snapshot = await openSession(database);
+  await snapshot.query('begin isolation level repeatable read; select');
+  await sendMany(500);
+  const before = await pages(send, [job.name]);
+  await sendMany(2_500);
+  expect(await pages(send, [job.name])).toBeLessThan(before * 1.3);
+});
+
+it('keeps one run for each of 10,000 schedules, at a few pages for each omitted run', async () => {
+  const job = await deploy();
+  await pool.query(
+    `select count(trunkline._schedule_job($1, 'job:' || $1 || ':' || n, n::text, '{}', '0 8 * * *', 'UTC'))
+    from generate_series(1, 10000) as n`,
+    [job.name],
+  );
+  const session = await openSession(database);
+  async function pagesOfDay(day: number): Promise<number> {
+    const now = new Date(Date.now() + day * 86_400_000);
+    const due = 'select from trunkline.schedules where attempt_at <= $1 limit 1';
+    let total = 0;
+    while ((await session.query(due, [now])).rowCount) {
+      total += await pagesOf(session, 'trunkline._send_due_schedules(2000, null, $1)', [now]);
+    }
+    return total;
+  }
+  const sending = await pagesOfDay(1);
+  expect(await pagesOfDay(2)).toBeLessThan(sending * 1.3);
+  expect(await trunkline.getQueueAttributes({ queueName: job })).toMatchObject({
+    ApproximateNumberOfMessages: '10000',
+  });
+});
