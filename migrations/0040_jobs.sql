@@ -12,6 +12,8 @@ alter type trunkline.schedule_run add attribute message_id uuid;
 
 -- The messages that a job has sent with this key, and that may still be in the queue. Null for any other key.
 alter table trunkline.message_keys add column unfinished_ids bigint[];
+-- Those up to this id were running when the key was sent again or canceled, and are not retried.
+alter table trunkline.message_keys add column superseded_until_id bigint;
 
 -- The frames of last_error's stack trace.
 alter table trunkline.messages add column stack_trace text;

@@ -373,6 +373,7 @@ export interface TrunklineMessageKeys {
   original_id: Int8 | null;
   queue_id: Int8;
   successor_due_at: Timestamp | null;
+  superseded_until_id: Int8 | null;
   transaction_id: string | null;
   unfinished_ids: ArrayType<Int8> | null;
 }

@@ -61,8 +61,12 @@ it('runs after a crash, without the error of an earlier attempt or life', async 
   expect(await marksOf(id)).toEqual([{ value: 'a', error: null }]);
 });
 
-it('runs for a value that the schema rejects, and after a discard', async () => {
-  const job = await deploy({ attempts: 1, schema: z.string(), onFailed });
+it('runs for a value on which the schema throws, and after a discard', async () => {
+  const job = await deploy({
+    attempts: 1,
+    schema: z.any().transform((url) => new URL(url)),
+    onFailed,
+  });
   const { messageId } = await trunkline.sendMessage({ queueName: job.name, messageBody: '7' });
   await failNext(job, 'invalid');
   await job.discard(messageId);
@@ -158,6 +162,21 @@ it("rolls back if the job is retried meanwhile, even by a transaction that needs
   await expect.poll(() => job.status(id)).toMatchObject({ phase: 'done' });
   await worker.stop();
   expect(await marksOf(id)).toEqual([]);
+});
+
+it('commits when it retries its own job', async () => {
+  const job = await deploy({
+    attempts: 1,
+    async onFailed(failed, transaction) {
+      await onFailed(failed, transaction);
+      await job.retry(failed.messageId, transaction);
+    },
+  });
+  const id = await job.send('a');
+  await failNext(job);
+  work([job]);
+  await expect.poll(() => job.status(id)).toMatchObject({ phase: 'done' });
+  expect(await marksOf(id)).toHaveLength(1);
 });
 
 it('is retried without its writes when it throws, and is then reported', async () => {

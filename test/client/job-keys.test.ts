@@ -60,6 +60,35 @@ it('lets a running job finish its attempt after a send, but does not retry it', 
   expect(await listed(job)).toEqual(['latest queued']);
 });
 
+it('does not dead-letter a job that was replaced during its last attempt', async () => {
+  const job = await deploy({ attempts: 1 });
+  const id = await job.send('old', { key });
+  const fail = await start(job);
+  await job.send('new', { key });
+  await fail();
+  expect(await job.status(id)).toMatchObject({ phase: 'canceled', lastError: 'failed' });
+});
+
+it('cancels a running job, except that under a limit it keeps the key until its attempt ends', async () => {
+  const unlimited = await deploy();
+  await unlimited.send('running', { key });
+  await start(unlimited);
+  expect(await unlimited.cancel({ key })).toBe(true);
+  expect(await listed(unlimited)).toEqual([]);
+
+  const job = await deploy({ limits: { maxInFlightPerGroup: 1 } });
+  await job.send('running', { key });
+  const fail = await start(job);
+  expect(await job.cancel({ key })).toBe(false);
+  await job.send('next', { key });
+  expect(await trunkline.receiveMessages({ queueName: job })).toEqual([]);
+  await fail();
+  const failNext = await start(job);
+  await job.cancel({ key });
+  await failNext();
+  expect(await listed(job)).toEqual([]);
+});
+
 it('leaves the released keyed functions as they were', async () => {
   const queueName = await deploy();
   const request = { queueName, messageKey: key, onConflict: 'replace' } as const;
@@ -116,7 +145,7 @@ it('commits a transactional handler that cancels its own key', async () => {
   expect((await pool.query('select value from sent')).rows).toEqual([{ value: 'once' }]);
 });
 
-it('needs receive only to cancel a running job', async () => {
+it('needs receive only to remove a running job', async () => {
   const job = await deploy();
   const role = `sender_${job.name.slice(0, 8)}`;
   await pool.query(`create role ${role}`);
@@ -126,8 +155,11 @@ it('needs receive only to cancel a running job', async () => {
   await job.schedule(key, { cron: '@yearly' }, sender);
   expect(await job.unschedule(key, sender)).toBe(true);
   const fail = await start(job);
-  await expect(job.cancel({ key }, sender)).rejects.toThrow('may not receive');
+  expect(await job.cancel({ key }, sender)).toBe(false);
+  expect(await listed(job)).toEqual(['a running']);
   await fail();
+  await job.send('b', { key }, sender);
+  await failNext(job);
   expect(await job.cancel({ key }, sender)).toBe(true);
   await pool.query(`drop owned by ${role}; drop role ${role}`);
 });

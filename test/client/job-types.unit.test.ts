@@ -112,6 +112,31 @@ async function check(
   await trunkline.sendMessage({ queueName: page, messageBody: '1' });
   // @ts-expect-error: two handlers
   trunkline.defineJob('two', { handler() {}, transactionalHandler() {} });
+  const trusted = trunkline.defineJob<{ id: number }>('trusted', {
+    handler,
+    onFailed({ value, error }, transaction) {
+      expectTypeOf(value).toEqualTypeOf<{ id: number }>();
+      expectTypeOf(error).toEqualTypeOf<string | undefined>();
+      expectTypeOf(transaction).toEqualTypeOf<PoolClient>();
+    },
+  });
+  for await (const { value } of trusted.list({ phase: 'dead_lettered' }, client)) {
+    expectTypeOf(value).toEqualTypeOf<{ id: number }>();
+  }
+  const validated = trunkline.defineJob('validated', {
+    schema: z.string(),
+    handler,
+    onFailed: ({ value }) => expectTypeOf(value).toEqualTypeOf<string | undefined>(),
+  });
+  for await (const { value } of validated.list()) {
+    expectTypeOf(value).toEqualTypeOf<string | undefined>();
+  }
+  expectTypeOf<Parameters<typeof validated.cancel>[0]>().toBeString();
+  await validated.cancel({ key: '' }, client);
+  // @ts-expect-error: it needs a value
+  await validated.schedule('', { cron: '' });
+  // @ts-expect-error: an unknown option
+  trunkline.defineJob('unknown', { handler, retries: 1 });
   await trunkline.defineJob('untyped', { handler }).send();
   await trunkline.defineJob<void>('void', { handler }).send(undefined, client);
   await trunkline.defineJob('nothing', { schema: z.undefined(), handler }).send();

@@ -31,7 +31,7 @@ it('dead-letters a job without a hook in as many pages as any other message', as
     await deploy({ attempts: 1 }),
     await deploy({ attempts: 1, onFailed() {} }),
   ];
-  const { RedrivePolicy = '' } = await trunkline.getQueueAttributes({ queueName: hookless });
+  const RedrivePolicy = { deadLetterTargetArn: 'failed-jobs', maxReceiveCount: 1 };
   await trunkline.createQueue({ queueName: 'plain', attributes: { RedrivePolicy } });
   const plain = await pagesOfLastFailure('plain');
   // Only the job's dead letter draws a new id, because its retention restarts.

@@ -3,7 +3,7 @@ import { beforeAll, expect, it, onTestFinished } from 'vitest';
 import { version } from '../../src/config/package.ts';
 import { migrate } from '../../src/postgres/migrate/migrate.ts';
 import { startServerProcess, useCompiledServer } from '../support/compiled-server.ts';
-import { useDatabase } from '../support/database.ts';
+import { type TestDatabase, useDatabase } from '../support/database.ts';
 import { openSession } from '../support/sessions.ts';
 import { addBacklog } from './backlog.ts';
 import { makeRelease } from './made-up-release.ts';
@@ -11,10 +11,21 @@ import { buildCommit, isInHistory, type ReleasedBuild } from './released-build.t
 import type { Released } from './releases.ts';
 import { bySender, Traffic } from './traffic.ts';
 
+/** An upgrade leaves unchanged files alone, although a `*` in one of them may stand for more columns by now. */
+async function describeRoutines({ pool }: TestDatabase): Promise<string[]> {
+  const { rows } = await pool.query<{ text: string }>(
+    `select pg_get_functiondef(oid) as text from pg_proc where pronamespace = 'trunkline'::regnamespace
+    union all
+    select relname || pg_get_viewdef(oid) from pg_class where relnamespace = 'trunkline'::regnamespace and relkind = 'v'`,
+  );
+  return rows.map(({ text }) => text).sort();
+}
+
 /** Defines the tests of a rolling upgrade from a release, which is built from the git history. */
 export function testUpgradeFrom(previous: Released): void {
   const current = useCompiledServer();
   const database = useDatabase({ isMigrated: false });
+  const fresh = useDatabase();
   const busy = useDatabase({ isMigrated: false });
 
   const hasHistory = isInHistory(previous.commit);
@@ -69,6 +80,7 @@ export function testUpgradeFrom(previous: Released): void {
         .toBeGreaterThan(consumedCount);
       await traffic.finish();
 
+      expect(await describeRoutines(database)).toEqual(await describeRoutines(fresh));
       expect(traffic.failures).toEqual([]);
       expect(traffic.standard.received.toSorted()).toEqual(traffic.standard.sent.toSorted());
       expect(bySender(traffic.fifo.received)).toEqual(bySender(traffic.fifo.sent));

@@ -73,15 +73,19 @@ set search_path = pg_catalog, pg_temp
 as $$
 declare
   v_queue_id constant bigint := (trunkline._hook_queue(p_job)).id;
+  v_tids tid[];
 begin
   perform pg_advisory_xact_lock_shared(trunkline._cancel_lock(v_queue_id));
-  perform trunkline._remove_messages(v_queue_id, array(
+  v_tids := array(
     select notice.tid
     from unnest(array(select id from trunkline.messages where ctid = any (p_dead_letter_tids) order by id)) as given (id)
     cross join lateral (
       select ctid as tid from trunkline.messages where queue_id = v_queue_id and id = given.id limit 1 for update
     ) as notice
-  ), 'discarded');
+  );
+  -- The hook itself may be retrying its job.
+  perform trunkline._note_canceled_handles(v_queue_id, v_tids);
+  perform trunkline._remove_messages(v_queue_id, v_tids, 'discarded');
 end
 $$;
 

@@ -1,3 +1,33 @@
+-- Follows a job's keyed send. Discards the other messages of the key, unless they are running, locked, or successors
+-- that the send has left waiting.
+--
+-- It cannot come first, because a send that found its key already locked could not tell whether it had waited for it.
+create or replace function trunkline._supersede_retries(
+  p_queue trunkline.queues,
+  p_message_key text,
+  p_now timestamptz default null
+)
+returns void
+language plpgsql
+set search_path = pg_catalog, pg_temp
+set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
+set enable_seqscan = off set enable_bitmapscan = off set enable_sort = off
+as $$
+declare
+  v_key constant trunkline.message_keys := (trunkline._take_key(p_queue, p_message_key)).latest;
+  v_ids constant bigint[] := array(
+    select id
+    from trunkline._unfinished_messages(v_key)
+    where is_received or id <> all (v_key.earlier_ids || v_key.id)
+  );
+begin
+  if v_ids <> '{}' then
+    perform trunkline._delete_selected_batch(p_queue, v_ids, false, p_now, false);
+  end if;
+  perform trunkline._save_unfinished(v_key, v_key.id, v_key.id - 1);
+end
+$$;
+
 -- Sends as send_keyed_message does with replace, and also takes the place of a message that waits for a retry.
 create or replace function trunkline._send_keyed_job(
   queue_name text,
@@ -28,8 +58,8 @@ begin
 end
 $$;
 
--- Removes the waiting and retrying messages of a key, and with p_takes_in_flight also the running ones. Returns
--- discarded or not_found, or else locked or in_flight if one remains.
+-- Removes the waiting and retrying messages of a key, and with p_takes_in_flight also the running ones. One that
+-- remains is not retried. Returns discarded or not_found, or else locked if another transaction has one of them.
 create or replace function trunkline._cancel_unfinished_messages(
   p_queue trunkline.queues,
   p_message_key text,
@@ -52,8 +82,10 @@ begin
     perform pg_advisory_xact_lock_shared(trunkline._cancel_lock(p_queue.id));
     v_outcomes := trunkline._delete_selected_batch(p_queue, v_ids, p_takes_in_flight, p_now, false);
   end if;
+  if 'in_flight' = any (v_outcomes) then
+    perform trunkline._save_unfinished(v_key, null, (select max(id) from unnest(v_ids) as id));
+  end if;
   return case
-    when 'in_flight' = any (v_outcomes) then 'in_flight'
     when 'busy' = any (v_outcomes) then 'locked'
     when v_has_canceled or 'done' = any (v_outcomes) then 'discarded'
     else 'not_found'
@@ -61,7 +93,8 @@ begin
 end
 $$;
 
--- A key needs only send, as in cancel_keyed_message. Canceling a running job needs receive, as in cancel_messages.
+-- A key needs only send, as in cancel_keyed_message, but removing a running job needs receive. Under a limit per group
+-- that job stays too. Its handler would go on for a while, beside the next job of the key.
 create or replace function trunkline._cancel_keyed_job(p_queue_name text, p_message_key text)
 returns text
 language plpgsql
@@ -70,13 +103,11 @@ set search_path = pg_catalog, pg_temp
 as $$
 declare
   v_queue constant trunkline.queues := trunkline._find_keyed_queue(p_queue_name, p_message_key);
-  v_outcome constant text := trunkline._cancel_unfinished_messages(
-    v_queue, p_message_key, trunkline._is_granted(v_queue.account_id, v_queue.name, 'receive')
-  );
 begin
-  if v_outcome = 'in_flight' then
-    perform trunkline._require_privilege(v_queue.account_id, v_queue.name, 'receive');
-  end if;
-  return v_outcome;
+  return trunkline._cancel_unfinished_messages(
+    v_queue,
+    p_message_key,
+    v_queue.max_in_flight_per_group is null and trunkline._is_granted(v_queue.account_id, v_queue.name, 'receive')
+  );
 end
 $$;

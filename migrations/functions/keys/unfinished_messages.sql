@@ -16,16 +16,41 @@ begin atomic
   ) as stored;
 end;
 
--- Adds a message to the list of a key that the caller has locked, and drops those that have left the queue.
-create or replace function trunkline._list_as_unfinished(p_key trunkline.message_keys, p_id bigint)
+-- Stores the list of a key that the caller has locked. It adds p_id, and drops the messages that have left the queue.
+create or replace function trunkline._save_unfinished(
+  p_key trunkline.message_keys,
+  p_id bigint,
+  p_superseded_until_id bigint default null
+)
 returns void
 language plpgsql
 set search_path = pg_catalog, pg_temp
 as $$
 begin
   update trunkline.message_keys as known
-  set unfinished_ids = array(select id from trunkline._unfinished_messages(p_key)) || p_id
+  set unfinished_ids = array(select id from trunkline._unfinished_messages(p_key)) || array_remove(array[p_id], null),
+      superseded_until_id = greatest(known.superseded_until_id, p_superseded_until_id)
   where known.queue_id = p_key.queue_id and known.message_key = p_key.message_key and known.id = p_key.id;
+end
+$$;
+
+-- Returns whether a job's key was sent again or canceled while this message was running. It does not lock the key.
+create or replace function trunkline._is_superseded(p_queue_id bigint, p_message_key text, p_id bigint)
+returns boolean
+language plpgsql
+stable
+set search_path = pg_catalog, pg_temp
+set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
+set enable_seqscan = off set enable_bitmapscan = off set enable_sort = off
+as $$
+begin
+  return coalesce((
+    select p_id <= known.superseded_until_id and p_id = any (known.unfinished_ids)
+    from trunkline.message_keys as known
+    where known.queue_id = p_queue_id and known.message_key = p_message_key and known.id > 0
+    order by known.id desc
+    limit 1
+  ), false);
 end
 $$;
 
@@ -55,7 +80,7 @@ begin
       perform trunkline._save_key(v_key, v_message.id, p_now);
       v_key.id := v_message.id;
     end if;
-    perform trunkline._list_as_unfinished(v_key, v_message.id);
+    perform trunkline._save_unfinished(v_key, v_message.id);
   end loop;
 end
 $$;

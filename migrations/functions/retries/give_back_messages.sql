@@ -73,7 +73,7 @@ end
 $$;
 
 -- Records a failed attempt. Returns retrying, dead_lettered or stale. A null delay keeps the visibility timeout. The
--- attempt is also the last if the message would expire before its retry.
+-- attempt is also the last if the message would expire before its retry. A superseded job is discarded instead.
 create or replace function trunkline._fail_message(
   p_queue trunkline.queues,
   p_receipt_handle text,
@@ -95,6 +95,7 @@ declare
   v_retry_at timestamptz := v_held.locked_at + make_interval(secs => p_delay_seconds);
   v_message record;
   v_is_too_late boolean;
+  v_is_superseded boolean := false;
 begin
   if v_tid is null then
     return 'stale';
@@ -108,7 +109,10 @@ begin
   v_retry_at := coalesce(v_retry_at, greatest(v_message.visible_at, v_held.locked_at));
   v_is_too_late := trunkline._expires_by(p_queue, v_message.sent_at, v_retry_at);
 
-  if v_message.is_exhausted or v_is_too_late then
+  if v_message.message_key is not null then
+    v_is_superseded := trunkline._is_superseded((p_queue).id, v_message.message_key, v_message.id);
+  end if;
+  if (v_message.is_exhausted or v_is_too_late) and not v_is_superseded then
     -- The error is not passed as a reason, which would add an attribute that a move by a receive does not add.
     update trunkline.messages as message
     set last_error = v_error,
@@ -136,8 +140,8 @@ begin
       earlier_errors = trunkline._errors_before(message, v_error)
   where message.ctid = v_tid and message.queue_id + 0 = (p_queue).id;
   perform trunkline._announce_visibility(p_queue, v_held.groups, v_held.locked_at, p_failed => 1);
-  if v_message.message_key is not null then
-    perform trunkline._discard_if_superseded(p_queue, v_message.message_key, v_message.id, p_now);
+  if v_is_superseded then
+    perform trunkline._delete_selected_batch(p_queue, array[v_message.id], false, p_now, false);
   end if;
   return 'retrying';
 end
@@ -190,8 +194,8 @@ begin
     returning message.id, message.message_key
   loop
     v_count := v_count + 1;
-    if v_released.message_key is not null then
-      perform trunkline._discard_if_superseded(p_queue, v_released.message_key, v_released.id, p_now);
+    if v_released.message_key is not null and trunkline._is_superseded((p_queue).id, v_released.message_key, v_released.id) then
+      perform trunkline._delete_selected_batch(p_queue, array[v_released.id], false, p_now, false);
     end if;
   end loop;
   if p_keeps_place then

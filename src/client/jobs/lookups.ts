@@ -33,7 +33,7 @@ export async function* list<Output>(
   deadLetterQueueName: string,
   filter: JobFilter,
   transaction: unknown,
-): AsyncGenerator<ListedJob<Output>> {
+): AsyncGenerator<ListedJob<Output | undefined>> {
   if (typeof filter !== 'object' || filter === null) {
     throw new TypeError(
       `A job's list takes a filter such as { phase: 'queued' }, not ${show(filter)}.`,

@@ -1,4 +1,3 @@
-import { DeadLetterError } from '../consumer/errors.ts';
 import { TrunklineError } from '../error.ts';
 import { warnOnce } from '../mistakes/warn-once.ts';
 import { defineQueue, isEnvelope, type QueueDefinition } from '../typed/definitions.ts';
@@ -56,17 +55,10 @@ function orNoValue<Input, Output>(
   };
 }
 
-/** Returns undefined for an invalid body, which is often the reason why its job has failed. */
-export async function valueIn<Output>(
+/** Returns undefined if the schema rejects the body or throws, which is often the reason why a job has failed. */
+export function valueIn<Output>(
   queue: QueueDefinition<never, Output>,
   body: string,
 ): Promise<Output | undefined> {
-  try {
-    return await queue.parse(body);
-  } catch (error) {
-    if (error instanceof DeadLetterError) {
-      return undefined;
-    }
-    throw error;
-  }
+  return queue.parse(body).catch(() => undefined);
 }

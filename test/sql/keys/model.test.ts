@@ -32,6 +32,7 @@ interface Stored {
   handle?: string | undefined;
   /** Whether a job's send has stored it last, so that its key addresses it until it leaves the queue. */
   isJob: boolean;
+  isSuperseded?: boolean;
 }
 
 const key = fc.constantFrom('a', 'b');
@@ -46,7 +47,13 @@ const sends = fc.record({
 });
 const steps = fc.oneof(
   { weight: 6, arbitrary: sends },
-  fc.record({ name: fc.constant('cancel' as const), key, isJob: fc.boolean(), isUndone }),
+  fc.record({
+    name: fc.constant('cancel' as const),
+    key,
+    isJob: fc.boolean(),
+    takesInFlight: fc.boolean(),
+    isUndone,
+  }),
   {
     weight: 3,
     arbitrary: fc.record({
@@ -89,12 +96,15 @@ it('does what the model of keyed messages does', { timeout: 300_000 }, async () 
         visibility_timeout_seconds: timeoutSeconds,
       });
       let model: Stored[] = [];
-      /** The message that a job has sent last with each key, unless another kind of send has followed. */
-      let latest: Record<string, string | undefined> = {};
       const isRunning = ({ handle, visibleAt }: Stored) => handle !== undefined && visibleAt > now;
       const isLive = ({ sentAt }: Stored) => sentAt > now - retentionSeconds;
       const isAddressed = (stored: Stored, key: string) =>
         stored.key === key && stored.isJob && isLive(stored);
+      function supersede(key: string): void {
+        for (const stored of model.filter((each) => isAddressed(each, key) && each.isReceived)) {
+          stored.isSuperseded = true;
+        }
+      }
       /** Using a key removes its expired message. */
       function waitingFor(key: string): Stored | undefined {
         model = model.filter((stored) => stored.key !== key || stored.isReceived || isLive(stored));
@@ -103,7 +113,7 @@ it('does what the model of keyed messages does', { timeout: 300_000 }, async () 
 
       try {
         for (const [index, step] of run.entries()) {
-          const before = structuredClone({ model, latest });
+          const before = structuredClone(model);
           const isUndone = 'isUndone' in step && step.isUndone;
           if (isUndone) {
             await client.query('begin');
@@ -134,7 +144,6 @@ it('does what the model of keyed messages does', { timeout: 300_000 }, async () 
             }
             stored.sentAt = now;
             stored.isJob = kind === 'job';
-            latest[key] = stored.isJob ? id : undefined;
             if (stored.isJob) {
               await client.query(
                 'select trunkline._supersede_retries(trunkline._require_queue($1), $2, $3)',
@@ -143,19 +152,25 @@ it('does what the model of keyed messages does', { timeout: 300_000 }, async () 
               model = model.filter(
                 (each) => !(isAddressed(each, key) && each.isReceived && !isRunning(each)),
               );
+              supersede(key);
             }
             model.push(...(waiting ? [] : [stored]));
           } else if (step.name === 'cancel' && step.isJob) {
             const { rows } = await client.query(
-              'select trunkline._cancel_unfinished_messages(trunkline._require_queue($1), $2, true, $3) as outcome',
-              [queueId, step.key, at()],
+              'select trunkline._cancel_unfinished_messages(trunkline._require_queue($1), $2, $3, $4) as outcome',
+              [queueId, step.key, step.takesInFlight, at()],
             );
             const waiting = waitingFor(step.key);
-            const kept = model.filter((each) => each !== waiting && !isAddressed(each, step.key));
+            const kept = model.filter(
+              (each) =>
+                each !== waiting &&
+                (!isAddressed(each, step.key) || (isRunning(each) && !step.takesInFlight)),
+            );
             expect(rows).toEqual([
               { outcome: kept.length < model.length ? 'discarded' : 'not_found' },
             ]);
             model = kept;
+            supersede(step.key);
           } else if (step.name === 'fail') {
             for (const stored of model.filter((each) => each.handle && isLive(each))) {
               await client.query(
@@ -163,7 +178,7 @@ it('does what the model of keyed messages does', { timeout: 300_000 }, async () 
                 [queueId, stored.handle, step.retryIn, at()],
               );
               Object.assign(stored, { handle: undefined, visibleAt: now + step.retryIn });
-              if (stored.isJob && (latest[stored.key] ?? stored.id) !== stored.id) {
+              if (stored.isSuperseded) {
                 model = model.filter((each) => each !== stored);
               }
             }
@@ -207,7 +222,7 @@ it('does what the model of keyed messages does', { timeout: 300_000 }, async () 
           }
           if (isUndone) {
             await client.query('rollback');
-            ({ model, latest } = before);
+            model = before;
           }
           const hidden = model.filter(({ visibleAt }) => visibleAt > now);
           const inFlight = hidden.filter(({ isReceived }) => isReceived).length;
