@@ -32,6 +32,11 @@ export function redriveCommand(parser: Argv<{ json: boolean }>) {
       options.positional('queue', queueName).options({
         ...repairOptions,
         to: { type: 'string', describe: 'A queue that gets all of them instead' },
+        'keep-ids': {
+          type: 'boolean',
+          default: false,
+          describe: 'Keep message IDs, errors and the keys of jobs, as job.retry does',
+        },
         rate: wholeNumber('Messages per second, at most'),
         wait: {
           type: 'boolean',
@@ -40,13 +45,16 @@ export function redriveCommand(parser: Argv<{ json: boolean }>) {
         },
       }),
     async (options) => {
-      const { queue, to, rate, wait, json } = options;
+      const { queue, to, keepIds, rate, wait, json } = options;
       const filter = filterOf(options);
-      if (hasConditions(filter) && (rate !== undefined || !wait)) {
-        throw new CommandError('--rate and --no-wait cannot be combined with a search.');
+      const request = { action: 'redrive', filter, to, keepsIds: keepIds } as const;
+      if ((keepIds || hasConditions(filter)) && (rate !== undefined || !wait)) {
+        throw new CommandError(
+          `--rate and --no-wait cannot be combined with ${keepIds ? '--keep-ids' : 'a search'}.`,
+        );
       }
       if (hasConditions(filter)) {
-        return await repairMatches({ action: 'redrive', filter, to }, options);
+        return await repairMatches(request, options);
       }
       await withDatabases({ queue }, async ({ pool, databases, accountId, findQueue, actor }) => {
         const source = await findQueue(queue);
@@ -55,9 +63,14 @@ export function redriveCommand(parser: Argv<{ json: boolean }>) {
           source,
           to === undefined ? to : { accountId, name: to },
         );
+        if (keepIds) {
+          // A move task cannot keep IDs. Its checks still apply, because nothing asks before the whole queue moves.
+          await tryStart(pool, [queue, to, rate]);
+          return await repairMatches(request, { ...options, yes: true });
+        }
         if (options.dryRun) {
           await tryStart(pool, [queue, to, rate]);
-          await repairMatches({ action: 'redrive', filter, to }, options);
+          await repairMatches(request, options);
           return await noteDelayed(pool, source, to);
         }
         // The task may move the messages before they could be counted.
@@ -81,7 +94,7 @@ export function redriveCommand(parser: Argv<{ json: boolean }>) {
   );
 }
 
-/** Starts the task and rolls it back, so that a dry run fails for the same reasons as the real one. */
+/** Starts the task and rolls it back, so that a command fails for the same reasons as the task would. */
 async function tryStart(pool: Pool, values: unknown[]): Promise<void> {
   const client = await pool.connect();
   try {

@@ -77,7 +77,7 @@ export function listSources(sources: readonly (readonly [name: string, count: nu
 
 /** Counts the matches, asks for confirmation, and then acts on them. */
 export async function repairMatches(
-  request: Pick<RepairRequest, 'action' | 'filter' | 'to'>,
+  request: Pick<RepairRequest, 'action' | 'filter' | 'to' | 'keepsIds'>,
   options: { queue: string; dryRun: boolean; yes: boolean; json: boolean },
 ): Promise<void> {
   const { action, to } = request;

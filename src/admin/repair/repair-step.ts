@@ -21,6 +21,8 @@ export interface RepairRequest {
   filter: MessageFilter;
   /** Defaults to each message's source. */
   to?: string | undefined;
+  /** Makes a redrive keep message IDs, errors and the keys of jobs. */
+  keepsIds?: boolean | undefined;
   isDryRun: boolean;
   position?: RepairPosition | undefined;
 }
@@ -208,13 +210,18 @@ function countSkipped(
 
 async function repairBatch(
   { queue, counts, actor }: RepairContext,
-  { action, to }: RepairRequest,
+  { action, to, keepsIds = false }: RepairRequest,
   batch: Match[],
   blockedGroups: Set<string>,
 ): Promise<void> {
   const [call, ...values] =
     action === 'redrive'
-      ? ['_redrive_selection(queue, $2, $3, $4, true)', to, [...blockedGroups]]
+      ? [
+          '_redrive_selection(queue, $2, $3, $4, true, p_keeps_ids => $5)',
+          to,
+          [...blockedGroups],
+          keepsIds,
+        ]
       : [
           action === 'expedite'
             ? '_expedite_selection(queue, $2)'
