@@ -6,7 +6,7 @@ import { queueName } from './options.ts';
 import { report, table } from './output.ts';
 
 const explanations: Partial<Record<MessageStatus['state'], string>> = {
-  gone: 'The message is not in this queue, its dead-letter queue or an archive. It was deleted, purged, redriven or has expired, or it was never sent here.',
+  gone: 'The message is not in this queue, its dead-letter queue or an archive. It was deleted, purged, redriven with a new ID or to another queue, or has expired, or it was never sent here.',
   other_database: 'The message is not stored in this database, but may be in another.',
 };
 
@@ -54,5 +54,8 @@ function describeStatus(status: MessageStatus): string {
     errors.length > 0
       ? table(['attempt', 'failed at', 'error'], errors)
       : explanations[status.state];
-  return details === undefined ? lines.join('\n') : `${lines.join('\n')}\n\n${details}`;
+  const stackTrace =
+    status.stackTrace &&
+    `Stack trace of the last error:\n${status.stackTrace.replace(/^/gm, '  ')}`;
+  return [lines.join('\n'), details, stackTrace].filter(Boolean).join('\n\n');
 }

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { Trunkline } from '../../src/client/index.ts';
 import { runCli } from '../support/command.ts';
 import { useDatabase } from '../support/database.ts';
 import { receiveOne, send } from '../support/sql-api-calls.ts';
@@ -21,6 +22,7 @@ it('shows the state and the errors of a message', async () => {
   expect(JSON.parse((await status(id, '--json')).output)).toMatchObject({
     state: 'in_flight',
     archivedAt: null,
+    stackTrace: null,
     errors: [{ attempt: 1, error: 'Refused\n  at line 1' }],
   });
 
@@ -30,4 +32,18 @@ it('shows the state and the errors of a message', async () => {
     exitCode: 1,
     errors: expect.stringContaining('must be a UUID'),
   });
+});
+
+it('shows the stack trace of the last error', async () => {
+  await pool.query(`select trunkline.create_queue('orders')`);
+  const { message_id: id } = await send(pool, 'orders', 'a');
+  const { receipt_handle: receiptHandle } = await receiveOne(pool, 'orders');
+  const frames = ['at charge (/app/pay.js:1:1)', 'at run (/app/main.js:2:2)'];
+  const error = new Error('Refused');
+  error.stack = ['Error: Refused', ...frames].join('\n    ');
+  await new Trunkline(pool).failMessage({ queueName: 'orders', receiptHandle, error });
+  expect((await status(id)).output).toContain(
+    `Refused\n\nStack trace of the last error:\n  ${frames[0]}\n  ${frames[1]}\n`,
+  );
+  expect(JSON.parse((await status(id, '--json')).output).stackTrace).toBe(frames.join('\n'));
 });
