@@ -47,17 +47,28 @@ function ErrorText({ error }: { error: string }) {
 function describePast(message: Message): Step[] {
   const { receiveCount, receiveCountOnArrival, sentAt, firstReceivedAt } = message;
   const source = message.deadLetterQueueSourceArn;
-  // Dead-lettering resets sentAt in a FIFO queue.
-  const isSentAtReset = source !== null && message.sequenceNumber !== null;
-  const steps: Step[] = isSentAtReset
-    ? []
-    : [{ title: `Sent ${formatDuration(secondsSince(sentAt))} ago`, time: sentAt }];
+  // Dead-lettering resets sentAt in a FIFO queue, and sometimes in a standard one.
+  const isSentAtReset =
+    source !== null && (message.sequenceNumber !== null || sentAt === message.deadLetteredAt);
+  // A retry keeps the errors, but resets the times and counts the attempts from 1 again.
+  const startMs = Date.parse(isSentAtReset ? (firstReceivedAt ?? sentAt) : sentAt);
+  const beforeRetry = message.errors.filter(({ at }) => at !== null && Date.parse(at) < startMs);
+  const steps: Step[] = beforeRetry.map(({ at, error }) => ({
+    title: 'An earlier attempt failed',
+    time: at,
+    error,
+  }));
+  if (beforeRetry.length > 0) {
+    steps.push({ title: 'Retried with fresh attempts', time: isSentAtReset ? null : sentAt });
+  } else if (!isSentAtReset) {
+    steps.push({ title: `Sent ${formatDuration(secondsSince(sentAt))} ago`, time: sentAt });
+  }
   if (firstReceivedAt !== null) {
     const title =
       receiveCount <= 1 ? 'Received' : `Received for the first of ${plural(receiveCount, 'time')}`;
     steps.push({ title, time: firstReceivedAt });
   }
-  for (const { attempt, at, error } of message.errors) {
+  for (const { attempt, at, error } of message.errors.filter((one) => !beforeRetry.includes(one))) {
     steps.push({ title: attempt ? `Attempt ${attempt} failed` : 'Failed', time: at, error });
   }
   if (source !== null) {
