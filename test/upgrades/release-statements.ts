@@ -211,6 +211,7 @@ export async function exerciseConsole(call: Call): Promise<void> {
       '/oldest-message',
       '/messages',
       '/messages?id=1',
+      '/messages/1/stack-trace',
       `/messages?id=${id}`,
       '/messages.ndjson',
       '/messages.ndjson?state=visible&errors=true',

@@ -16,6 +16,9 @@ import { QueueField } from '../../parts/queue-field.tsx';
 import { Failure } from '../../parts/states.tsx';
 import { useCan } from '../../session.ts';
 
+/** A retry is a redrive to the source queue that keeps the message ID. */
+type DialogAction = RepairAction | 'retry';
+
 interface MatchingActionsProps {
   queue: Pick<QueueDetails, 'name' | 'type'>;
   filter: Record<string, string | undefined>;
@@ -61,7 +64,11 @@ export function RetryNowButton(props: ButtonProps) {
   return <RepairButton {...props} action="expedite" />;
 }
 
-function RepairButton({ queue, filter, label, action }: ButtonProps & { action: RepairAction }) {
+export function RetryButton(props: ButtonProps) {
+  return <RepairButton {...props} action="retry" />;
+}
+
+function RepairButton({ queue, filter, label, action }: ButtonProps & { action: DialogAction }) {
   const [counted, setCounted] = useState<typeof filter>();
   return (
     <>
@@ -81,7 +88,7 @@ function RepairButton({ queue, filter, label, action }: ButtonProps & { action: 
 }
 
 interface RepairDialogProps extends MatchingActionsProps {
-  action: RepairAction;
+  action: DialogAction;
   title?: string;
   onClose(): void;
 }
@@ -102,7 +109,8 @@ export function RepairDialog({ queue, filter, action, title, onClose }: RepairDi
     options: object,
     signal?: AbortSignal,
   ): AsyncGenerator<RepairStep> {
-    const path = `queues/${encodeURIComponent(queue.name)}/messages/${action}`;
+    const route = action === 'retry' ? 'redrive' : action;
+    const path = `queues/${encodeURIComponent(queue.name)}/messages/${route}`;
     for (
       let position: RepairStep['next'] | undefined = from;
       position !== null && isOpen.current;
@@ -158,11 +166,12 @@ export function RepairDialog({ queue, filter, action, title, onClose }: RepairDi
     [],
   );
 
-  const submit = async (): Promise<void> => {
+  const submit = async (form: FormData): Promise<void> => {
+    const keepsIds = action === 'retry' || form.has('keepsIds');
     let total = noCounts;
     try {
       setHandled(0);
-      for await (const { counts, next } of steps(start, { isDryRun: false })) {
+      for await (const { counts, next } of steps(start, { isDryRun: false, keepsIds })) {
         total = addCounts(total, counts);
         setHandled(total.matched);
         // A retry must not replay the finished steps again.
@@ -181,7 +190,13 @@ export function RepairDialog({ queue, filter, action, title, onClose }: RepairDi
   };
 
   const expedite = filter['state'] === 'retrying' ? 'Retry' : 'Expedite';
-  const verb = { redrive: 'Redrive', discard: 'Discard', replay: 'Replay', expedite }[action];
+  const verb = {
+    redrive: 'Redrive',
+    retry: 'Retry',
+    discard: 'Discard',
+    replay: 'Replay',
+    expedite,
+  }[action];
   const eligible = countEligible(found);
   return (
     <FormDialog
@@ -200,22 +215,37 @@ export function RepairDialog({ queue, filter, action, title, onClose }: RepairDi
         </p>
       )}
       {action === 'redrive' ? (
-        <QueueField
-          label="To the queue"
-          hint="Leave empty to return each message to its source queue."
-          type={queue.type}
-          isOptional
-          onChange={setTo}
-        />
+        <>
+          <QueueField
+            label="To the queue"
+            hint="Leave empty to return each message to its source queue."
+            type={queue.type}
+            isOptional
+            onChange={setTo}
+          />
+          <label class="choice">
+            <input type="checkbox" name="keepsIds" />
+            <span>
+              Keep message IDs and errors
+              <small>Choose this to retry failed jobs, which then also keep their keys.</small>
+            </span>
+          </label>
+        </>
       ) : (
-        eligible > 0 && (
+        eligible > 0 &&
+        (action === 'retry' ? (
+          <p>
+            A retried message returns to its source queue with fresh attempts, and keeps its ID and
+            errors.
+          </p>
+        ) : (
           <p>
             {action === 'replay'
               ? 'Copies with new message IDs will be sent to'
               : `${eligible < found.matched ? 'The rest' : 'They'} will be ${action === 'discard' ? 'deleted from' : 'due at once in'}`}{' '}
             <b>{queue.name}</b>.
           </p>
-        )
+        ))
       )}
       {handled !== undefined && (
         <>

@@ -1,13 +1,19 @@
 import { useMemo, useState } from 'preact/hooks';
-import type { Message, QueueDetails } from '../../../src/admin/console/shapes.ts';
+import type {
+  Message,
+  MessageStackTrace,
+  QueueDetails,
+} from '../../../src/admin/console/shapes.ts';
 import { type Envelope, parseEnvelope } from '../../../src/admin/envelope.ts';
 import { queueAddress, queueNameOf } from '../../addresses.ts';
 import { formatBytes, formatTime } from '../../format.ts';
+import { useLive } from '../../live.ts';
 import { CopyButton } from '../../parts/copy-button.tsx';
+import { Failure } from '../../parts/states.tsx';
 import { detectFormat, prettify, type Token, toHexDump } from '../../pretty.ts';
 import { priorityOf } from '../../priority.ts';
 import { useCan } from '../../session.ts';
-import { ReplayButton, RetryNowButton } from './matching-actions.tsx';
+import { ReplayButton, RetryButton, RetryNowButton } from './matching-actions.tsx';
 import { MessageActions } from './message-actions.tsx';
 import { State } from './message-list.tsx';
 import { Timeline } from './timeline.tsx';
@@ -23,6 +29,10 @@ interface MessageDetailsProps {
 
 export function MessageDetails({ queue, message, onClose }: MessageDetailsProps) {
   const can = useCan(queue);
+  const canSendSomewhere = useCan()('SendMessage');
+  // A dead letter that waits for a retry in this queue has "Retry now" instead.
+  const isDeadLetter =
+    message.deadLetterQueueSourceArn !== null && message.archivedAt === null && !message.retryAt;
   const envelope = useMemo(() => parseEnvelope(message.body), [message.body]);
   const attributes = Object.entries(message.messageAttributes);
   return (
@@ -37,6 +47,9 @@ export function MessageDetails({ queue, message, onClose }: MessageDetailsProps)
             filter={{ id: message.id, state: 'retrying' }}
             label="Retry now"
           />
+        )}
+        {isDeadLetter && can('DeleteMessage') && canSendSomewhere && (
+          <RetryButton queue={queue} filter={{ id: message.id }} label="Retry" />
         )}
         {can(message.archivedAt === null ? 'DeleteMessage' : 'SendMessage') &&
           (message.archivedAt === null ? (
@@ -55,6 +68,11 @@ export function MessageDetails({ queue, message, onClose }: MessageDetailsProps)
             {message.lastErrorAt && <span class="muted">{formatTime(message.lastErrorAt)}</span>}
           </h3>
           <pre class="dead full-error">{message.lastError}</pre>
+          <StackTrace
+            key={`${message.id} ${message.lastErrorAt}`}
+            queue={queue}
+            message={message}
+          />
         </section>
       )}
       <Body key={message.id} stored={message.body} inner={envelope?.message} />
@@ -106,6 +124,21 @@ export function MessageDetails({ queue, message, onClose }: MessageDetailsProps)
         </dl>
       </section>
     </article>
+  );
+}
+
+function StackTrace({ queue, message }: Omit<MessageDetailsProps, 'onClose'>) {
+  const { data, error } = useLive<MessageStackTrace>(
+    `queues/${encodeURIComponent(queue.name)}/messages/${message.id}/stack-trace`,
+  );
+  if (!data?.stackTrace) {
+    return error ? <Failure error={error} /> : null;
+  }
+  return (
+    <details class="stack-trace">
+      <summary>Stack trace</summary>
+      <pre>{data.stackTrace}</pre>
+    </details>
   );
 }
 

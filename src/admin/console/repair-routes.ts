@@ -36,7 +36,7 @@ export function addRepairRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): vo
       },
       async (request) => {
         requireChanges(calls.config);
-        const { filter, to, isDryRun } = request.body;
+        const { filter, to, keepsIds, isDryRun } = request.body;
         const use = { name: request.params.name, actions };
         return await withQueue(calls, request, use, async (queue, { engine: { databases } }) => {
           const counts = { ...noCounts };
@@ -49,7 +49,7 @@ export function addRepairRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): vo
           } finally {
             if (!isDryRun && counts.matched > 0) {
               // The values of a filter can quote message contents.
-              const details = { ...counts, to, filteredBy: Object.keys(filter) };
+              const details = { ...counts, to, keepsIds, filteredBy: Object.keys(filter) };
               logChange(request, calls, queue, details, `Matching messages were ${verb}.`);
             }
           }

@@ -8,13 +8,16 @@ import { queuePath } from './queue-routes.ts';
 import {
   type DeadLetterReasons,
   deadLetterReasons,
+  type MessageStackTrace,
   messageFilter,
   messageLocation,
+  messageStackTrace,
   messages,
   type OldestMessage,
   oldestMessage,
   type RetryReasons,
   retryReasons,
+  rowId,
 } from './shapes.ts';
 
 const cursor = Type.Optional(
@@ -115,6 +118,28 @@ export function addSearchRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): vo
         }
         return found;
       });
+    },
+  );
+
+  // A stack trace can have 4 kB, which is too much for every message of a list.
+  app.get(
+    '/queues/:name/messages/:id/stack-trace',
+    {
+      schema: {
+        summary: 'The stack trace of the last error of a stored or archived message, by its `id`',
+        params: Type.Object({ ...queuePath.properties, id: rowId }),
+        response: { 200: messageStackTrace },
+      },
+    },
+    async (request): Promise<MessageStackTrace> => {
+      const use = { name: request.params.name, actions: ['ReceiveMessage'] };
+      const [found] = await withQueue(calls, request, use, (queue) =>
+        queue.home.statements.run<MessageStackTrace>(
+          'select trunkline._show_stack_trace(trunkline._require_queue($1), $2) as "stackTrace"',
+          [queue.id, request.params.id],
+        ),
+      );
+      return { stackTrace: found?.stackTrace ?? null };
     },
   );
 

@@ -270,6 +270,11 @@ export const message = Type.Object({
   reason: nullable(Type.String()),
 });
 
+export const messageStackTrace = Type.Object({
+  /** Null if the last error has none, or if the message is gone. */
+  stackTrace: nullable(Type.String()),
+});
+
 /** The result of a search by message ID in all queues and archives. */
 export const messageLocation = Type.Object({
   /** Also null if the caller may not receive from its queue. */
@@ -337,9 +342,11 @@ export const retryReasons = Type.Object({
   isPartial: Type.Boolean(),
 });
 
+export const rowId = Type.String({ pattern: '^[0-9]{1,18}$' });
+
 /** Messages to delete or to move, by their `id`. */
 export const selectedMessages = Type.Object({
-  ids: Type.Array(Type.String({ pattern: '^[0-9]{1,18}$' }), { minItems: 1, maxItems: 1000 }),
+  ids: Type.Array(rowId, { minItems: 1, maxItems: 1000 }),
   /** Takes them from the consumers that have them in flight, too. These may still finish their work. */
   takesInFlight: Type.Optional(Type.Boolean()),
 });
@@ -369,6 +376,8 @@ export const repairRequest = Type.Object({
   filter: Type.Record(Type.String(), Type.String()),
   /** The destination of a redrive. Defaults to each message's source. */
   to: Type.Optional(Type.String({ maxLength: 80 })),
+  /** Makes a redrive keep message IDs, errors and the keys of jobs. */
+  keepsIds: Type.Optional(Type.Boolean()),
   /** With the type `boolean`, Fastify would coerce null to false and make the changes. */
   isDryRun: Type.Unsafe<boolean>({ enum: [true, false], default: true }),
   /** `next` of the previous step, or `start` of a dry run's first step. */
@@ -448,6 +457,7 @@ export type MessageGroups = Static<typeof messageGroups>;
 export type GroupBacklog = Static<typeof groupBacklog>;
 export type ArchiveStatus = Static<typeof archiveStatus>;
 export type Message = Static<typeof message>;
+export type MessageStackTrace = Static<typeof messageStackTrace>;
 export type Messages = Static<typeof messages>;
 export type MessageLocation = Static<typeof messageLocation>;
 export type DeadLetterReasons = Static<typeof deadLetterReasons>;

@@ -56,6 +56,7 @@ export function describeDryRun(counts: RepairCounts): string {
   return `${messages(counts.matched)} ${verb}.${describeSkipped('To be skipped', counts)}`;
 }
 
-export function describeRepair(action: RepairAction, counts: RepairCounts): string {
-  return `${messages(counts.done)} ${participles[action]}.${describeSkipped('Skipped', counts)}`;
+export function describeRepair(action: RepairAction | 'retry', counts: RepairCounts): string {
+  const participle = action === 'retry' ? 'retried' : participles[action];
+  return `${messages(counts.done)} ${participle}.${describeSkipped('Skipped', counts)}`;
 }

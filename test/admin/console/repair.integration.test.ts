@@ -122,7 +122,7 @@ it('requires a writable console, and permission for the queue and the destinatio
     `update trunkline.messages set dead_letter_source_arn = 'arn:aws:sqs:us-east-1:000000000000:' || $1 where body = 'kept'`,
     [other],
   );
-  for (const body of [{ filter: {}, to: other }, { filter: {} }]) {
+  for (const body of [{ filter: {}, to: other }, { filter: {} }, { filter: {}, keepsIds: true }]) {
     expect((await call(`queues/${own}/messages/redrive`, { headers, body })).status).toBe(403);
   }
   expect(await bodiesIn(own)).toEqual(['kept']);

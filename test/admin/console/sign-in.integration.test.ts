@@ -75,6 +75,7 @@ it('shows and does what the key and the queues allow, in its own account', async
     '/history',
     '/messages',
     '/messages?text=a',
+    '/messages/1/stack-trace',
     '/dead-letter-reasons',
     '/retry-reasons',
     '/oldest-message',

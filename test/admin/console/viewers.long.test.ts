@@ -45,7 +45,7 @@ const pages = {
 };
 
 const changes =
-  /^(Add|Ask|Change|Create|Delete|Discard|Edit|Expedite|Move|Pause|Publish|Purge|Receive|Redrive|Replay|Retry now|Save|Send|Subscribe|Unsubscribe)\b/;
+  /^(Add|Ask|Change|Create|Delete|Discard|Edit|Expedite|Move|Pause|Publish|Purge|Receive|Redrive|Replay|Retry|Save|Send|Subscribe|Unsubscribe)\b/;
 
 async function findButtons(page: Page, url: string): Promise<string[]> {
   const found = new Set<string>();
