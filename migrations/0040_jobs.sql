@@ -8,7 +8,6 @@ lock table trunkline.settings;
 alter table trunkline.schedules add column is_job boolean;
 -- The latest run of a job's schedule.
 alter table trunkline.schedules add column last_message_id uuid;
-alter type trunkline.schedule_run add attribute message_id uuid;
 
 -- The messages that a job has sent with this key, and that may still be in the queue. Null for any other key.
 alter table trunkline.message_keys add column unfinished_ids bigint[];

@@ -125,7 +125,7 @@ async function noteDelayed(
   );
   const delayed = rows[0]?.delayed ?? 0;
   if (delayed > 0) {
-    const command = `trunkline redrive ${name} --state delayed`;
+    const command = `trunkline redrive ${name} --state delayed --keep-ids`;
     const advice =
       to === undefined
         ? `\`${command}\`. Add --to for those without a source queue`

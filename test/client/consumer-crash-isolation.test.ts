@@ -123,6 +123,26 @@ describe('A message from a crash', () => {
     expect(steps).toEqual(inTurn('last', 'suspect'));
   });
 
+  it.each(['handler', 'transactionalHandler'])(
+    'holds up neither its queue nor other last attempts while it waits, with a %s',
+    async (kind) => {
+      const [other, queueName] = [await openWithLastAttempt(1), await openWithAttempts(3)];
+      const { steps, finish, consume } = record('last');
+      await consume(sourceOf(other)).untilHeld('last');
+      // They outnumber the tickets.
+      await send(queueName, Array(12).fill('suspect'));
+      await trunkline.receiveMessages({ queueName, maxNumberOfMessages: 12, visibilityTimeout: 0 });
+      await consume(sourceOf(queueName), kind).untilHeld('suspect');
+      await send(queueName, ['email']);
+      await send(other, ['charge']);
+      await expect.poll(() => steps).toEqual(expect.arrayContaining(['end email', 'end charge']));
+      expect(steps).not.toContain('start suspect');
+      finish.open();
+      await untilEmpty(queueName);
+      expect(steps.filter((step) => step === 'end suspect')).toHaveLength(12);
+    },
+  );
+
   it('waits neither for first attempts nor for long polls', async () => {
     const [other, queueName] = [await openWithAttempts(3), await openWithAttempts(3)];
     await send(other, ['first']);

@@ -81,6 +81,11 @@ it.each<[string, z.ZodType, unknown]>([
     z.object({ due: z.coerce.date() }).transform(({ due }) => ({ at: due })),
     { due: new Date('31/12/2026') },
   ],
+  [
+    'a: due: Invalid Date',
+    z.object({ due: z.coerce.date() }).transform(({ due }) => ({ at: due.toDateString() })),
+    { due: new Date('31/12/2026') },
+  ],
   ['a: -Infinity', unlimited, Number.NEGATIVE_INFINITY],
   ['a: NaN', z.coerce.number().max(10), Number.NaN],
 ])('refuses a value that would be coerced from null (%s)', async (reason, schema, value) => {
@@ -100,8 +105,11 @@ it('sends a null that was given, that stays null, or that the schema drops', asy
 
 it('sends an Infinity that the schema restores, also under another name', async () => {
   const limits = z.object({ limit: unlimited });
-  const renamed = limits.transform(({ limit }) => ({ max: limit, limit: 0, id: Math.random() }));
-  for (const schema of [limits, renamed]) {
+  const renamed = limits.transform(({ limit }) => ({ max: limit }));
+  const worded = z
+    .object({ limit: z.number().nullable() })
+    .transform(({ limit }) => ({ max: limit || 'none' }));
+  for (const schema of [limits, renamed, worded]) {
     const { serialize } = defineQueue<{ limit: number | null }, unknown>('a', { schema });
     expect(await serialize({ limit: Number.POSITIVE_INFINITY })).toBe('{"limit":null}');
   }

@@ -137,11 +137,17 @@ async function check(
   await validated.schedule('', { cron: '' });
   // @ts-expect-error: an unknown option
   trunkline.defineJob('unknown', { handler, retries: 1 });
-  await trunkline.defineJob('untyped', { handler }).send();
+  await trunkline.defineJob<void>('none', { handler }).send();
   await trunkline.defineJob<void>('void', { handler }).send(undefined, client);
-  await trunkline.defineJob('nothing', { schema: z.undefined(), handler }).send();
+  await trunkline.defineJob('nothing', { schema: z.void(), handler }).send();
   // @ts-expect-error: it needs a value
   await page.send();
+  // Test doubles for the released methods stay valid.
+  ({
+    ...page,
+    send: (value, ...rest) => page.send(value, ...rest),
+    cancel: async (id: string) => id === '',
+  }) satisfies typeof page;
   await migrate('', { jobs });
   const plain: Trunkline = trunkline;
   return [plain, new Worker([onPg, onDrizzle, onKysely, onPrisma, page])];

@@ -36,6 +36,7 @@ it.for<[string, unknown]>([
   ['value.0.prices is a Map', [{ prices: new Map() }, { prices: new Map() }]],
   ['value.cause is an Error', { cause: Object.assign(new Error('a'), { code: 1 }) }],
   ['value.user.name is a promise', { user: { name: Promise.resolve('Ada') } }],
+  ['value.query is a URLSearchParams', { query: new URLSearchParams('a=1') }],
   ['value is a Set', new Set()],
 ])('warns once that %s', async ([text, value]) => {
   const warnings = watchWarnings();

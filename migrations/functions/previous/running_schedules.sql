@@ -5,6 +5,6 @@ language plpgsql
 set search_path = pg_catalog, pg_temp
 as $$
 begin
-  return (trunkline._send_schedule_messages(p_tids, p_due_ats))[cardinality(p_tids)];
+  return (trunkline._send_schedule_messages(p_tids, p_due_ats)).message_ids[cardinality(p_tids)];
 end
 $$;

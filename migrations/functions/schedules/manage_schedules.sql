@@ -93,7 +93,7 @@ begin
   if v_refusal.code is not null then
     raise exception using errcode = v_refusal.code, message = v_refusal.error;
   end if;
-  v_message_id := (trunkline._send_schedule_messages(array[v_tid], array[v_now]))[1];
+  v_message_id := (trunkline._send_schedule_messages(array[v_tid], array[v_now])).message_ids[1];
   if v_schedule.cron is null then
     perform trunkline._delete_schedules(array[v_tid]);
   else

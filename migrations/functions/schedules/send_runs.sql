@@ -107,20 +107,26 @@ $$;
 
 -- Sends a message for each of these locked rows, all or none, with one call per target. Returns their message IDs in
 -- the same order, with null for a skipped run. The caller has checked _schedule_refusal.
-create or replace function trunkline._send_schedule_messages(p_tids tid[], p_due_ats timestamptz[])
-returns uuid[]
+create or replace function trunkline._send_schedule_messages(
+  p_tids tid[],
+  p_due_ats timestamptz[],
+  out message_ids uuid[],
+  out has_jobs boolean
+)
 language plpgsql
 set search_path = pg_catalog, pg_temp
 as $$
 declare
   v_target record;
   v_ids uuid[];
-  v_all_ids uuid[] := array_fill(null::uuid, array[cardinality(p_tids)]);
 begin
+  message_ids := array_fill(null::uuid, array[cardinality(p_tids)]);
+  has_jobs := false;
   for v_target in
     select
       account_id, queue_name, topic_name,
       array_agg(place) as places,
+      count(is_job) > 0 as has_jobs,
       array_agg(body) as bodies,
       array_agg(subject) as subjects,
       array_agg(group_id) as group_ids,
@@ -131,7 +137,7 @@ begin
       select schedule.*, run.run_at, run.place
       from unnest(p_tids, p_due_ats) with ordinality as run (tid, run_at, place)
       cross join lateral (
-        select account_id, queue_name, topic_name, name, body, subject, group_id, attributes
+        select account_id, queue_name, topic_name, name, body, subject, group_id, attributes, is_job
         from trunkline.schedules
         where ctid = run.tid
         limit 1
@@ -160,9 +166,9 @@ begin
       )).message_ids;
     end if;
     for v_number in 1..cardinality(v_target.places) loop
-      v_all_ids[v_target.places[v_number]] := v_ids[v_number];
+      message_ids[v_target.places[v_number]] := v_ids[v_number];
     end loop;
+    has_jobs := has_jobs or v_target.has_jobs;
   end loop;
-  return v_all_ids;
 end
 $$;

@@ -1,5 +1,5 @@
 import { perPool } from '../pools.ts';
-import { abortable, endsWithin } from '../waits.ts';
+import { endsWithin } from '../waits.ts';
 import type { Delivery } from './delivery.ts';
 import type { ExchangeReport } from './source.ts';
 
@@ -7,6 +7,8 @@ import type { ExchangeReport } from './source.ts';
 const limitMs = 300_000;
 /** How soon a waiting consumer receives again, since another may have taken the last attempt. */
 const recheckMs = 1_000;
+/** A message from a crash holds up other work for last attempts up to this age, or a fifth of its own wait. */
+const patienceMs = 2_000;
 
 /** The consumers that share a pool, and would therefore die together. */
 interface Group {
@@ -41,8 +43,8 @@ export class Isolation {
   readonly #suspects = new Set<Delivery>();
   /** Those that arrived with a last attempt. The report does not say which of them it is. */
   readonly #lastAttempts = new Set<Delivery>();
-  /** Resolves with whether a suspect may start. */
-  readonly #clearances = new WeakMap<Delivery, Promise<boolean>>();
+  /** When each suspect arrived that has to wait for the last attempts of others. */
+  readonly #uncleared = new WeakMap<Delivery, number>();
   readonly #receives = new Set<object>();
   readonly #onStart = new Map<Delivery | undefined, () => void>();
   #onEnd: (() => void) | undefined;
@@ -56,6 +58,7 @@ export class Isolation {
       waiters: [],
     }));
     this.#group.members.add(this);
+    options.stopping.addEventListener('abort', () => this.#wakeOthers());
   }
 
   /** Whether another consumer has the turn. */
@@ -102,7 +105,6 @@ export class Isolation {
     report: ExchangeReport | undefined,
   ): Promise<unknown> | undefined {
     const nowMs = performance.now();
-    let clearance: Promise<boolean> | undefined;
     for (const delivery of deliveries) {
       this.#held.set(delivery, nowMs);
       const isSuspect = report?.waitUntil && delivery.message.receiveCount > 1;
@@ -112,8 +114,7 @@ export class Isolation {
       if (report?.hasLastAttempt) {
         this.#lastAttempts.add(delivery);
       } else if (isSuspect) {
-        clearance ??= this.#untilLastAttemptsEnd(deliveries);
-        this.#clearances.set(delivery, clearance);
+        this.#uncleared.set(delivery, nowMs);
       }
     }
     if (report?.waitUntil === 'ended' && !report.hasLastAttempt) {
@@ -129,15 +130,27 @@ export class Isolation {
       return this.#runAlone(deliveries);
     }
     this.endTurn();
-    return report?.waitUntil && deliveries.length > 0
-      ? this.#untilStarted(deliveries, clearance)
-      : undefined;
+    return report?.waitUntil && deliveries.length > 0 ? this.#untilStarted(deliveries) : undefined;
   }
 
-  /** Resolves with false if the consumer has stopped while these messages were waiting, so they have to go back. */
+  /** Resolves with false if these messages have to step aside, because they are from a crash. */
   mayStart(deliveries: readonly Delivery[]): Promise<boolean> | true {
-    const suspect = deliveries.find((delivery) => this.#clearances.has(delivery));
-    return (suspect && this.#clearances.get(suspect)) ?? true;
+    const suspect = deliveries.find((delivery) => this.#uncleared.has(delivery));
+    return suspect === undefined || this.#untilLastAttemptsEnd(suspect);
+  }
+
+  /**
+   * Lets all other work go on while a slow last attempt runs. The messages stay with the consumer, because a release
+   * would erase the sign of their crash. Resolves with false if the consumer stops.
+   */
+  async stepAside(deliveries: readonly Delivery[]): Promise<boolean> {
+    const { stopping } = this.#options;
+    const suspects = deliveries.filter((delivery) => this.#uncleared.has(delivery));
+    this.onEnd(deliveries);
+    while (!stopping.aborted && suspects.some((each) => this.#isBehindSlowAttempt(each))) {
+      await this.#untilWoken();
+    }
+    return !stopping.aborted;
   }
 
   /** Returns what to call just before the handler of these messages, if a receive is waiting for that. */
@@ -220,38 +233,49 @@ export class Isolation {
     return nowMs - sinceMs < limitMs && (this.#suspects.has(delivery) || !delivery.isLost(nowMs));
   }
 
-  /**
-   * Waits for the last attempts of the pool, and for the receives that began too early to leave them in the queue. The
-   * suspects stay with the consumer meanwhile, because a release would erase the sign of their crash.
-   */
-  async #untilLastAttemptsEnd(deliveries: readonly Delivery[]): Promise<boolean> {
-    const { members, waiters } = this.#group;
-    const { stopping } = this.#options;
+  /** Waits for the last attempts of the pool, and for the receives that began too early to leave them in the queue. */
+  async #untilLastAttemptsEnd(suspect: Delivery): Promise<boolean> {
+    const { members } = this.#group;
     const earlier = new Set([...members].flatMap((member) => [...member.#receives]));
+    this.#suspects.add(suspect);
+    this.#held.set(suspect, performance.now());
     for (const member of members) {
       member.#options.endWaits();
     }
     const isInTheWay = (member: Isolation): boolean =>
       [...member.#receives].some((receive) => earlier.has(receive)) ||
       [...member.#lastAttempts].some((delivery) => member.#holdsUp(delivery));
-    const untilMs = performance.now() + limitMs;
-    while ([...members].some(isInTheWay) && performance.now() < untilMs) {
-      const ended = new Promise<void>((resolve) => waiters.push(resolve));
-      await endsWithin(abortable(ended, stopping), recheckMs, { ref: false }).catch(() => {});
-      if (stopping.aborted) {
+    while ([...members].some(isInTheWay) && this.#holdsUp(suspect)) {
+      if (this.#options.stopping.aborted || this.#isBehindSlowAttempt(suspect)) {
         return false;
       }
+      await this.#untilWoken();
     }
-    // The wait must not shorten the time for which they keep last attempts from starting.
-    for (const delivery of deliveries.filter((each) => this.#suspects.has(each))) {
-      this.#held.set(delivery, performance.now());
-    }
+    // The wait must not shorten the time for which it keeps last attempts from starting.
+    this.#held.set(suspect, performance.now());
     return true;
   }
 
-  async #untilStarted([first]: readonly Delivery[], clearance?: Promise<unknown>): Promise<void> {
+  /** A suspect's patience grows, or a queue whose slow last attempts overlap would starve it. */
+  #isBehindSlowAttempt(suspect: Delivery): boolean {
+    const nowMs = performance.now();
+    const waitedMs = nowMs - (this.#uncleared.get(suspect) ?? nowMs);
+    const slowSinceMs = nowMs - Math.max(patienceMs, waitedMs / 5);
+    return [...this.#group.members].some((member) =>
+      [...member.#lastAttempts].some(
+        (delivery) =>
+          member.#holdsUp(delivery) && (member.#held.get(delivery) ?? nowMs) < slowSinceMs,
+      ),
+    );
+  }
+
+  #untilWoken(): Promise<unknown> {
+    const woken = new Promise<void>((resolve) => this.#group.waiters.push(resolve));
+    return endsWithin(woken, recheckMs, { ref: false });
+  }
+
+  async #untilStarted([first]: readonly Delivery[]): Promise<void> {
     const started = new Promise<void>((resolve) => this.#onStart.set(first, resolve));
-    await clearance;
     await endsWithin(started, this.#options.startTimeoutMs, { ref: false });
     this.#onStart.delete(first);
   }

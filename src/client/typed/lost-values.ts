@@ -1,4 +1,4 @@
-import { types } from 'node:util';
+import { isDeepStrictEqual, types } from 'node:util';
 import { warnOnce } from '../mistakes/warn-once.ts';
 import type { Validation } from './standard-schema.ts';
 
@@ -19,68 +19,49 @@ interface Emptied {
   kind: string;
 }
 
-const emptiedKinds: [kind: string, test: (value: object) => boolean][] = [
-  ['a Set', types.isSet],
-  ['a Map', types.isMap],
-  ['an Error', (value) => value instanceof Error || types.isNativeError(value)],
-  ['a promise', types.isPromise],
-  ['a RegExp', types.isRegExp],
-];
-
-/** Visits a value and the members that JSON would write. */
-function walk(root: unknown, visit: (value: unknown, path: Path) => void): void {
-  const path: string[] = [];
-  const parents: unknown[] = [];
-  (function enter(value: unknown): void {
-    visit(value, path);
-    // A schema's output can be circular.
-    if (
-      typeof value !== 'object' ||
-      value === null ||
-      types.isDate(value) ||
-      parents.includes(value)
-    ) {
-      return;
-    }
-    parents.push(value);
-    const members = hasToJson(value) ? value.toJSON(path.at(-1) ?? '') : value;
-    for (const key of typeof members === 'object' ? Object.keys(members ?? {}) : []) {
-      path.push(key);
-      enter(Object(members)[key]);
-      path.pop();
-    }
-    parents.pop();
-  })(root);
-}
-
-function hasToJson(value: object): value is { toJSON(key: string): unknown } {
-  return typeof Reflect.get(value, 'toJSON') === 'function';
-}
-
 export function findLostValues(root: unknown): { nulled: Nulled[]; emptied: Emptied[] } {
   const nulled: Nulled[] = [];
   const emptied: Emptied[] = [];
-  walk(root, (value, path) => {
-    if ((typeof value === 'number' || types.isDate(value)) && !Number.isFinite(Number(value))) {
-      const message = `${value} is null in JSON, which the schema turns into another value`;
-      nulled.push({ path: [...path], value, message });
-    } else if (isInstance(value) && !hasToJson(value)) {
-      const [kind] = emptiedKinds.find(([, test]) => test(value)) ?? [];
-      if (kind !== undefined) {
-        emptied.push({ path: [...path], kind });
+  const path: string[] = [];
+  (function visit(value: unknown): void {
+    if (typeof value === 'number' || (typeof value === 'object' && types.isDate(value))) {
+      if (!Number.isFinite(Number(value))) {
+        const message = `${value} is null in JSON, which the schema turns into another value`;
+        nulled.push({ path: [...path], value, message });
       }
+      return;
     }
-  });
+    const toJson: unknown = typeof value === 'object' && Object(value).toJSON;
+    const json: unknown =
+      typeof toJson === 'function' ? toJson.call(value, path.at(-1) ?? '') : value;
+    if (typeof json !== 'object' || json === null) {
+      return;
+    }
+    const keys = Object.keys(json);
+    const kind = emptiedKindOf(json, keys);
+    if (kind !== undefined) {
+      emptied.push({ path: [...path], kind });
+    }
+    for (const key of keys) {
+      path.push(key);
+      visit(Reflect.get(json, key));
+      path.pop();
+    }
+  })(root);
   return { nulled, emptied };
 }
 
-function isInstance(value: unknown): value is object {
-  return (
-    typeof value === 'object' &&
-    value !== null &&
-    !Array.isArray(value) &&
-    Object.getPrototypeOf(value) !== Object.prototype
-  );
+/** Built-in objects such as `Set` have a tag, and keep their content out of sight. An error may show a `code`. */
+function emptiedKindOf(value: object, keys: readonly string[]): string | undefined {
+  if (value instanceof Error) {
+    return 'an Error';
+  }
+  if (keys.length > 0 || Array.isArray(value) || types.isBoxedPrimitive(value)) {
+    return undefined;
+  }
+  const tag = Object.prototype.toString.call(value).slice('[object '.length, -1);
+  const name = tag === 'Promise' ? 'promise' : tag;
+  return tag === 'Object' ? undefined : `${/^[AEIO]/.test(name) ? 'an' : 'a'} ${name}`;
 }
 
 /** Only warns, because working programs send such members and never read them. */
@@ -97,39 +78,34 @@ export function warnOfEmptied(name: string, emptied: readonly Emptied[]): void {
   }
 }
 
-/**
- * Returns the nulled values that the schema turns into something else, as coercion makes them 0 or 1970.
- *
- * A schema can rename a member. So the body is validated again with a recognizable value in place of each null, which
- * shows where the member ends up.
- */
+/** Returns the nulled values that the schema turns into something else, as coercion makes them 0 or 1970. */
 export async function findReplaced(
   nulled: readonly Nulled[],
   body: string,
   output: unknown,
   validate: (body: string) => Promise<Validation<unknown>>,
 ): Promise<Nulled[]> {
-  if (nulled.length === 0) {
-    return [];
+  const replaced = nulled.filter(({ path, value }) => {
+    const present = valueAt(output, path);
+    return present !== null && present !== undefined && !isSame(present, value);
+  });
+  // A schema may have its own word for infinity.
+  const invalid = nulled.filter(({ value }) => Number.isNaN(Number(value)));
+  if (replaced.length > 0 || invalid.length === 0) {
+    return replaced;
   }
-  const firstMarker = 1_234_567_891;
-  const marked = { root: JSON.parse(body) };
-  for (const [index, { path, value }] of nulled.entries()) {
-    const keys = ['root', ...path];
-    const marker = types.isDate(value) ? new Date(firstMarker + index) : firstMarker + index;
-    Reflect.set(Object(valueAt(marked, keys.slice(0, -1))), String(keys.at(-1)), marker);
-  }
-  const probe = await validate(JSON.stringify(marked.root)).catch(() => undefined);
-  const destinations = new Map<Nulled | undefined, Path>();
-  walk(probe?.issues ? undefined : probe?.value, (value, path) => {
-    if (typeof value === 'number' || types.isDate(value)) {
-      destinations.set(nulled[Number(value) - firstMarker], [...path]);
+  // A schema that renames a member has coerced it if the output is that for zero, but not that for any other value.
+  async function hasSameOutput(number: number): Promise<boolean> {
+    const holder = { root: JSON.parse(body) };
+    for (const { path, value } of invalid) {
+      const keys = ['root', ...path];
+      const parent = Object(valueAt(holder, keys.slice(0, -1)));
+      Reflect.set(parent, String(keys.at(-1)), types.isDate(value) ? new Date(number) : number);
     }
-  });
-  return nulled.filter((lost) => {
-    const value = valueAt(output, destinations.get(lost) ?? lost.path);
-    return value !== null && value !== undefined && !isSame(value, lost.value);
-  });
+    const result = await validate(JSON.stringify(holder.root)).catch(() => undefined);
+    return result !== undefined && !result.issues && isDeepStrictEqual(result.value, output);
+  }
+  return (await hasSameOutput(0)) && !(await hasSameOutput(1e12)) ? invalid : [];
 }
 
 function valueAt(root: unknown, path: Path): unknown {
