@@ -118,6 +118,7 @@ security definer
 set search_path = pg_catalog, pg_temp
 as $$
 begin
+  perform trunkline._find_queue(queue_name, 'peek');
   return trunkline.message_stack_trace(queue_name, trunkline._require_message_id(message_id));
 end
 $$;

@@ -75,7 +75,9 @@ it('names the retention in the library and the CLI when a delay is too long', as
     .sendMessage({ queueName, messageBody: 'x', delaySeconds: 90 * day })
     .catch((thrown) => thrown);
   expect(error.message).toMatch(/MessageRetentionPeriod.*setQueueAttributes/);
-  expect(explain(error)).toMatch(/MessageRetentionPeriod\.$/);
+  expect(explain(error)).toMatch(
+    /MessageRetentionPeriod.* `trunkline apply` with a queues file\.$/,
+  );
 });
 
 it('names the size limit in the library when a message is too large', async () => {

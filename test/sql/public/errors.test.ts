@@ -274,6 +274,10 @@ const wrongCalls: Record<string, WrongCall[]> = {
     ['TQ013', { ...standard, message_ids: null }],
     ['TQ012', { ...standard, message_ids: ['x'] }],
   ],
+  message_stack_trace: [
+    ...wrongQueues({ message_id: 'x' }),
+    ['TQ012', { ...standard, message_id: 'x' }],
+  ],
   message_status: [
     ...wrongQueues({ message_id: 'x' }),
     ['TQ012', { ...standard, message_id: 'x' }],
