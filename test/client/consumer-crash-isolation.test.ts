@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { sql } from 'drizzle-orm';
 import { drizzle } from 'drizzle-orm/node-postgres';
 import { describe, expect, it, vi } from 'vitest';
@@ -142,6 +143,25 @@ describe('A message from a crash', () => {
       expect(steps.filter((step) => step === 'end suspect')).toHaveLength(12);
     },
   );
+
+  it('does not start if it was canceled while it had stepped aside', async () => {
+    const [other, queueName] = [await openWithLastAttempt(1), await openWithAttempts(3)];
+    const { steps, finish, consume } = record('last');
+    await consume(sourceOf(other)).untilHeld('last');
+    await addSuspect(queueName);
+    const { consumer, saw } = startConsumer({
+      source: sourceOf(queueName),
+      visibilityTimeout: 3_600,
+      handler: ({ body }) => void steps.push(body),
+    });
+    const [[{ messageId }]] = await once(consumer, 'received');
+    await send(queueName, ['email']);
+    await saw('deleted email');
+    await trunkline.cancelMessages({ queueName, messageIds: [messageId] });
+    finish.open();
+    await saw('stale suspect');
+    expect(steps).toEqual(['start last', 'email', 'end last']);
+  });
 
   it('waits neither for first attempts nor for long polls', async () => {
     const [other, queueName] = [await openWithAttempts(3), await openWithAttempts(3)];

@@ -69,6 +69,25 @@ it('does not dead-letter a job that was replaced during its last attempt', async
   expect(await job.status(id)).toMatchObject({ phase: 'canceled', lastError: 'failed' });
 });
 
+it('does not dead-letter a replaced job that gives up', async () => {
+  const queueName = await deploy();
+  const id = await queueName.send('old', { key });
+  const { receiptHandle } = await start(queueName);
+  await queueName.send('new', { key });
+  await trunkline.deadLetterMessage({ queueName, receiptHandle, reason: 'invalid' });
+  expect((await queueName.status(id)).phase).toBe('canceled');
+  expect(await listed(queueName)).toEqual(['new queued']);
+});
+
+it('makes a retried job the one that the next send of its key changes', async () => {
+  const job = await deploy({ attempts: 1 });
+  const id = await job.send('old', { key });
+  await failNext(job);
+  await job.retry(id);
+  expect(await job.send('new', { key })).toBe(id);
+  expect(await trunkline.cancelKeyedMessage({ queueName: job, messageKey: key })).toBe(true);
+});
+
 it('cancels a running job, except that under a limit it keeps the key until its attempt ends', async () => {
   const unlimited = await deploy();
   await unlimited.send('running', { key });

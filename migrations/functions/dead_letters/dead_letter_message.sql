@@ -1,6 +1,6 @@
 -- Moves the message of a receipt handle to the dead-letter queue, whatever its receive count. Waits for other
 -- transactions, as a delete in SQL does. Returns an outcome of _delete_messages or _delete_fifo_messages, where deleted
--- says that the message has moved; or no_dead_letter_queue.
+-- says that the message has moved; or no_dead_letter_queue. A superseded job is discarded instead.
 create or replace function trunkline._dead_letter_message(
   p_queue trunkline.queues,
   p_receipt_handle text,
@@ -25,7 +25,7 @@ begin
   if (p_queue).is_fifo then
     v_groups := trunkline._lock_group_rows((p_queue).id, array[v_handle.id], false);
   end if;
-  select message.ctid as tid, message.group_id, message.visible_at into v_message
+  select message.ctid as tid, message.group_id, message.visible_at, message.message_key into v_message
   from trunkline.messages as message
   where message.queue_id = (p_queue).id and message.id = v_handle.id and message.receipt_nonce = v_handle.nonce
   limit 1
@@ -37,6 +37,14 @@ begin
     end;
   elsif (p_queue).is_fifo and v_message.visible_at <= coalesce(p_now, clock_timestamp()) then
     return 'stale';
+  elsif v_message.message_key is not null
+    and trunkline._is_superseded((p_queue).id, v_message.message_key, v_handle.id)
+  then
+    if (p_queue).archive_id is not null then
+      perform trunkline._archive_messages(p_queue, array[v_message.tid], 'discarded', p_now);
+    end if;
+    perform trunkline._remove_messages((p_queue).id, array[v_message.tid], 'discarded');
+    return 'deleted';
   end if;
 
   -- Locked, so that it is neither purged nor deleted before the commit.

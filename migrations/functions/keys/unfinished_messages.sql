@@ -34,26 +34,6 @@ begin
 end
 $$;
 
--- Returns whether a job's key was sent again or canceled while this message was running. It does not lock the key.
-create or replace function trunkline._is_superseded(p_queue_id bigint, p_message_key text, p_id bigint)
-returns boolean
-language plpgsql
-stable
-set search_path = pg_catalog, pg_temp
-set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
-set enable_seqscan = off set enable_bitmapscan = off set enable_sort = off
-as $$
-begin
-  return coalesce((
-    select p_id <= known.superseded_until_id and p_id = any (known.unfinished_ids)
-    from trunkline.message_keys as known
-    where known.queue_id = p_queue_id and known.message_key = p_message_key and known.id > 0
-    order by known.id desc
-    limit 1
-  ), false);
-end
-$$;
-
 -- Lets their keys address retried jobs again. They have just been stored under p_ids.
 create or replace function trunkline._restore_keys(p_queue trunkline.queues, p_ids bigint[], p_now timestamptz)
 returns void
@@ -75,8 +55,11 @@ begin
     order by stored.message_key, given.id
   loop
     v_key := (trunkline._take_key(p_queue, v_message.message_key)).latest;
-    if v_key.id is null then
+    -- Unless a newer message waits, this is the one that a send replaces.
+    if not exists (select from trunkline._keyed_messages(v_key)) then
       v_key.first_sent_at := p_now;
+      v_key.max_delay_seconds := null;
+      v_key.original_id := null;
       perform trunkline._save_key(v_key, v_message.id, p_now);
       v_key.id := v_message.id;
     end if;
