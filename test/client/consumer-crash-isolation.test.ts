@@ -152,7 +152,7 @@ describe('A message from a crash', () => {
     const { consumer, saw } = startConsumer({
       source: sourceOf(queueName),
       visibilityTimeout: 3_600,
-      handler: ({ body }) => void steps.push(body),
+      handler: async ({ body }) => steps.push(body),
     });
     const [[{ messageId }]] = await once(consumer, 'received');
     await send(queueName, ['email']);
