@@ -20,7 +20,7 @@ begin atomic
     case when known.still_holds then before.removed_total else first.removed_total end
   from (select p_now - interval '5 minutes' as start) as asked
   left join lateral (
-    select sample.*
+    select queue_id, sampled_at, unchanged_until, added_total, removed_total
     from trunkline.queue_statistics as sample
     where sample.account_id = (p_queue).account_id
       and sample.queue_name = (p_queue).name
@@ -29,7 +29,7 @@ begin atomic
     limit 1
   ) as before on before.queue_id = (p_queue).id
   left join lateral (
-    select sample.*
+    select queue_id, sampled_at, unchanged_until, added_total, removed_total
     from trunkline.queue_statistics as sample
     where sample.account_id = (p_queue).account_id
       and sample.queue_name = (p_queue).name
