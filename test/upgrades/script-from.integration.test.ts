@@ -7,6 +7,7 @@ import { runCli } from '../support/command.ts';
 import { useDatabase } from '../support/database.ts';
 import { openSession } from '../support/sessions.ts';
 import { type Recording, readShifted, restoreDump } from './fixtures.ts';
+import { releases } from './releases.ts';
 
 const script = await buildScript(thisRelease, '0.9.0');
 const fullScript = await buildScript();
@@ -29,7 +30,10 @@ describe('trunkline sql --from', () => {
     const { output } = await runCli(['sql', '--from', '0.9.0']);
     expect(output === `${script}\n`).toBe(true);
     expect(output).not.toContain('create table trunkline.messages');
-    expect(output.length).toBeLessThan(fullScript.length / 2);
+    expect(output.length).toBeLessThan(fullScript.length);
+    const recent = await runCli(['sql', '--from', releases.at(-1)?.version ?? '']);
+    expect(recent.output).toContain('trunkline');
+    expect(recent.output.length).toBeLessThan(fullScript.length / 2);
   });
 
   it.each(['0.9.7', '99.0.0', 'latest'])('lists the releases when given %s', async (version) => {
