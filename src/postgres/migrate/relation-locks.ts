@@ -24,6 +24,8 @@ export function relationsNamed(names: string): string {
         join pg_depend as dependency on dependency.classid = 'pg_rewrite'::regclass and dependency.objid = rule.oid
         where view.relname = any (${names})
       )
+      -- The file of this function creates a trigger.
+      or relname = 'count_deltas' and '_ring_bell' = any (${names})
       -- Nearly every call begins with queues, so holding it lets the other tables drain.
       order by relname <> 'queues', relkind
     )`;

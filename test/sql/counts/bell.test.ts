@@ -1,0 +1,207 @@
+import { randomUUID } from 'node:crypto';
+import { beforeEach, describe, expect, it } from 'vitest';
+import { useDatabase } from '../../support/database.ts';
+import { until } from '../../support/server-events.ts';
+import { openSession } from '../../support/sessions.ts';
+
+const database = useDatabase();
+const { pool } = database;
+
+async function createQueue(suffix = '') {
+  const name = randomUUID() + suffix;
+  const attributes = suffix ? { FifoQueue: true, ContentBasedDeduplication: true } : {};
+  await pool.query('select trunkline.create_queue($1, $2)', [name, attributes]);
+  const { rows } = await pool.query('select id::text from trunkline.queues where name = $1', [
+    name,
+  ]);
+  const send = (connection: Pick<typeof pool, 'query'> = pool) =>
+    connection.query(`select trunkline.send_message($1, $2, message_group_id => 'group')`, [
+      name,
+      randomUUID(),
+    ]);
+  async function hold() {
+    await send();
+    const held = await pool.query('select * from trunkline.receive_message($1, 1, 60)', [name]);
+    return held.rows[0].receipt_handle;
+  }
+  return { name, id: rows[0].id, send, hold };
+}
+
+/** Returns a function that takes the rings since its last call. A marker shows that all of them have arrived. */
+async function listen({ isAsleep = true } = {}) {
+  const session = await openSession(database);
+  const rings: (string | undefined)[] = [];
+  session.on('notification', ({ payload }) => rings.push(payload));
+  await session.query('listen trunkline');
+  if (isAsleep) {
+    await session.query(
+      `select pg_advisory_lock_shared(hashtext('trunkline'), hashtext('watchers asleep'))`,
+    );
+  }
+  return async () => {
+    await pool.query(`notify trunkline, 'marker'`);
+    await until(() => rings.includes('marker'));
+    return rings.splice(0).slice(0, -1);
+  };
+}
+
+async function allowsPrepared() {
+  const { rows } = await pool.query('show max_prepared_transactions');
+  return rows[0].max_prepared_transactions !== '0';
+}
+
+it('lets a sender prepare its transaction beside a listener', async ({ skip }) => {
+  skip(!(await allowsPrepared()), 'Prepared transactions are disabled.');
+  const queue = await createQueue();
+  const rings = await listen();
+  const session = await openSession(database);
+  await session.query('begin');
+  await queue.send(session);
+  await session.query(`prepare transaction '${queue.name}'`);
+  await pool.query(`commit prepared '${queue.name}'`);
+  expect(await rings()).toEqual([]);
+  expect(
+    (await pool.query('select from trunkline.receive_message($1)', [queue.name])).rowCount,
+  ).toBe(1);
+});
+
+describe('The bell', () => {
+  beforeEach(async ({ skip }) => skip(await allowsPrepared(), 'Prepared transactions disable it.'));
+
+  it('is silent unless a watcher is asleep', async () => {
+    const queue = await createQueue();
+    const rings = await listen({ isAsleep: false });
+    const session = await openSession(database);
+    await queue.send(session);
+    expect(await rings()).toEqual([]);
+    const locks = await session.query(
+      `select from pg_locks where pid = pg_backend_pid() and locktype = 'advisory'`,
+    );
+    expect(locks.rowCount).toBe(0);
+  });
+
+  it('names each queue of a commit once, and nothing of a rollback', async () => {
+    const [first, second] = [await createQueue(), await createQueue()];
+    const rings = await listen();
+    const session = await openSession(database);
+    await session.query('begin');
+    await first.send(session);
+    await session.query('rollback; begin');
+    for (const queue of [second, first, second]) {
+      await queue.send(session);
+    }
+    await session.query('commit');
+    expect(await rings()).toEqual([second.id, first.id]);
+  });
+
+  it('is not held by an open transaction', async () => {
+    const [open, other] = [await createQueue(), await createQueue()];
+    const rings = await listen();
+    for (const session of [await openSession(database), await openSession(database)]) {
+      await session.query('begin');
+      await open.send(session);
+    }
+    await other.send();
+    expect(await rings()).toEqual([other.id]);
+  });
+
+  it('is rung by at most two transactions at once, and nobody waits for it', async () => {
+    const queue = await createQueue();
+    const rings = await listen();
+    async function takeBell() {
+      const session = await openSession(database);
+      await session.query('begin; set constraints all immediate');
+      await queue.send(session);
+      return session;
+    }
+    const first = await takeBell();
+    await queue.send();
+    expect(await rings()).toEqual(['']);
+    const second = await takeBell();
+    await queue.send();
+    expect(await rings()).toEqual([]);
+    await first.query('rollback');
+    await second.query('rollback');
+    await queue.send();
+    expect(await rings()).toEqual([queue.id]);
+  });
+
+  it("leaves the application's own notifications alone", async () => {
+    const queue = await createQueue();
+    const rings = await listen();
+    const session = await openSession(database);
+    await session.query(`begin; notify trunkline, 'own'`);
+    await queue.send(session);
+    await session.query('commit');
+    expect(await rings()).toEqual(['own', queue.id]);
+  });
+
+  it.each([
+    ['a standard queue', '', null, false],
+    ['a queue with slots', '', 1, true],
+    ['a FIFO queue', '.fifo', null, true],
+  ])(
+    'rings for a delete from %s only if that can unblock a message',
+    async (_, suffix, limit, rang) => {
+      const queue = await createQueue(suffix);
+      await pool.query('select trunkline.set_queue_limits($1, max_in_flight => $2)', [
+        queue.name,
+        limit,
+      ]);
+      const handle = await queue.hold();
+      const rings = await listen();
+      await pool.query('select trunkline.delete_message($1, $2)', [queue.name, handle]);
+      expect(await rings()).toEqual(rang ? [queue.id] : []);
+    },
+  );
+
+  it.each(['', '.fifo'])(
+    'rings for a timeout that ends sooner than an idle check expects: %j',
+    async (suffix) => {
+      const queue = await createQueue(suffix);
+      const handle = await queue.hold();
+      const rings = await listen();
+      const counts = [];
+      for (const seconds of [30, 5, 9, 0]) {
+        await pool.query('select trunkline.change_message_visibility($1, $2, $3::integer)', [
+          queue.name,
+          handle,
+          seconds,
+        ]);
+        counts.push((await rings()).length);
+      }
+      expect(counts).toEqual([0, 1, 0, 1]);
+    },
+  );
+});
+
+describe('An idle check that looks ahead', () => {
+  async function quietForMs(name: string) {
+    const { rows } = await pool.query('select * from trunkline._check_idle_queues($1, true)', [
+      JSON.stringify([name]),
+    ]);
+    return rows[0]?.quiet_for_ms;
+  }
+
+  it.each([
+    [0, undefined],
+    [8, 0],
+    [60, 10_000],
+  ])('reports a message that is due in %i seconds', async (seconds, expected) => {
+    const { name } = await createQueue();
+    await pool.query(`select trunkline.send_message($1, 'body', $2::integer)`, [name, seconds]);
+    expect(await quietForMs(name)).toBe(expected);
+  });
+
+  it.each(['max_in_flight', 'max_in_flight_per_group'])(
+    'expects a timeout to free a slot under %s',
+    async (limit) => {
+      const queue = await createQueue();
+      await pool.query(`select trunkline.set_queue_limits($1, ${limit} => 1)`, [queue.name]);
+      expect(await quietForMs(queue.name)).toBe(10_000);
+      await queue.hold();
+      await queue.send();
+      expect(await quietForMs(queue.name)).toBe(0);
+    },
+  );
+});
