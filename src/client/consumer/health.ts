@@ -1,6 +1,9 @@
 import { AsyncResource } from 'node:async_hooks';
+import { isOverridden } from '../overrides.ts';
+import { perPool } from '../pools.ts';
 import { pause } from '../waits.ts';
 import type { Calls } from './calls.ts';
+import { whenOnDuty } from './pool-duty.ts';
 import type { Reporter } from './reporter.ts';
 import type { MinimalSource, TransactionPermits } from './source.ts';
 
@@ -18,7 +21,7 @@ const poolAdvice =
 export class Health {
   /** Whether the latest receive, heartbeat or ping to end got a response. */
   #isReachable = false;
-  readonly #source: MinimalSource;
+  readonly #source: MinimalSource & { transactions?: object };
   readonly #calls: Calls;
   readonly #reporter: Reporter;
   readonly #stopping: AbortSignal;
@@ -97,16 +100,38 @@ export class Health {
     this.#reporter.noteResponse();
   }
 
+  /** The consumers of a pool share their pings, unless the application has replaced the method. */
   async #ping(): Promise<void> {
     const source = this.#source;
+    const stopping = this.#stopping;
+    if (source.ping === undefined) {
+      return;
+    }
+    const pool = (isOverridden(source.ping) ? undefined : source.transactions) ?? this;
+    const members = perPool(pool, Health, () => new Set<Health>());
     const timeoutMs = Math.min(this.#calls.timeoutMs, maxPingTimeoutMs);
     // The first receive goes first, because only it shows that the queue exists.
-    await pause(intervalMs / 2, this.#stopping);
-    while (source.ping !== undefined && !this.#stopping.aborted) {
-      const ping = this.#calls.run(async (call) => await source.ping?.(call), timeoutMs);
-      // The receives and heartbeats report an outage.
-      await this.observe(ping).catch(() => {});
-      await pause(intervalMs, this.#stopping);
+    await pause(intervalMs / 2, stopping);
+    members.add(this);
+    await whenOnDuty(pool, 'ping', stopping, async () => {
+      while (!stopping.aborted) {
+        const ping = this.#calls.run(async (call) => await source.ping?.(call), timeoutMs);
+        // The receives and heartbeats report an outage.
+        const [{ status }] = await Promise.allSettled([ping]);
+        for (const member of stopping.aborted ? [] : members) {
+          member.#notePing(status === 'fulfilled');
+        }
+        await pause(intervalMs, stopping);
+      }
+    });
+    members.delete(this);
+  }
+
+  #notePing(hasResponded: boolean): void {
+    if (hasResponded) {
+      this.#noteResponse();
+    } else {
+      this.#isReachable = false;
     }
   }
 }

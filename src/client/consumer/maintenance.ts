@@ -1,7 +1,7 @@
-import { perPool } from '../pools.ts';
 import { pause } from '../waits.ts';
 import type { Calls } from './calls.ts';
 import { isFunctionUnavailable } from './database/unavailable.ts';
+import { whenOnDuty } from './pool-duty.ts';
 import type { MessageSource } from './source.ts';
 
 const intervalMs = 2_000;
@@ -18,17 +18,9 @@ export async function maintainUntilStopped(
   onError: (error: unknown) => void,
 ): Promise<void> {
   // A source's transaction permits name its pool.
-  const turn = perPool(source.transactions ?? source, 'maintenance', () => ({ isTaken: false }));
-  while (turn.isTaken) {
-    await pause(intervalMs, signal);
-    if (signal.aborted) {
-      return;
-    }
-  }
-  turn.isTaken = true;
-  await maintainPeriodically(source, calls, signal, onError).finally(() => {
-    turn.isTaken = false;
-  });
+  await whenOnDuty(source.transactions ?? source, 'maintenance', signal, () =>
+    maintainPeriodically(source, calls, signal, onError),
+  );
 }
 
 async function maintainPeriodically(
