@@ -58,7 +58,7 @@ export class DatabaseRuntime {
     const listener: CommitListener = {
       isWaiting: () => !database.polls.isEmpty,
       isInterestedIn: ({ id }) => database.polls.isPolled(id),
-      onCommit: ({ id }) => database.polls.onCommit(id),
+      onCommit: ({ id }, mayRepeat) => database.polls.onCommit(id, mayRepeat),
       onDown: (error) => void watcherWarnings.onDown(error, listener.isWaiting),
       onUp: () => watcherWarnings.onUp(),
     };

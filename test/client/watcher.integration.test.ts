@@ -55,7 +55,7 @@ const poll = (trunkline: Pick<Trunkline, 'receiveMessages'>) =>
 
 async function watcherPids(): Promise<number[]> {
   const { rows } = await database.pool.query(
-    `select pid from pg_stat_activity where application_name = $1 and query like 'call %'`,
+    `select pid from pg_stat_activity where application_name = $1 and query ~ '^call |_has_unseen_deltas\\('`,
     [queueName],
   );
   return rows.map(({ pid }) => pid);
@@ -95,7 +95,11 @@ it('wakes a consumer, overriding the isolation level and statement timeout of it
   expect((await settings)?.rows).toEqual([{ isolation: 'read committed', timeout: '5s' }]);
 });
 
-it('stops blocking on a quiet queue, and starts again after a message', async () => {
+it('without the bell, stops blocking on a quiet queue, and starts again after a message', async () => {
+  await database.pool.query('alter table trunkline.count_deltas disable trigger ring_bell');
+  onTestFinished(async () => {
+    await database.pool.query('alter table trunkline.count_deltas enable trigger ring_bell');
+  });
   const trunkline = new Trunkline(openPool(), options);
   const polled = poll(trunkline);
   const statements = async () => {
@@ -282,7 +286,7 @@ describe.runIf(prerequisite('PgBouncer', isRunnable(program, '--version')))(
       await until(() => pauses.length > 0);
       await send();
       expect(await polled).toHaveLength(1);
-      expect(sent).not.toContain('_wait_for_commits');
+      expect(sent).not.toMatch(/_wait_for_commits|listen/);
       expect((await pool.query('show statement_timeout')).rows).toEqual([
         { statement_timeout: '0' },
       ]);

@@ -11,11 +11,13 @@ it('ignores a busy queue until it is polled, and then reports what it may have s
   const watcher = new CommitWatcher({ read });
   onTestFinished(() => watcher.unwatch(listener));
   watcher.watch(listener);
-  await expect.poll(() => read.mock.lastCall).toEqual(['2', ['7'], expect.any(Boolean)]);
+  await expect
+    .poll(() => read.mock.lastCall)
+    .toEqual(['2', ['7'], expect.any(Boolean), expect.any(Function)]);
   expect(listener.onCommit).not.toHaveBeenCalled();
   listener.isInterestedIn.mockReturnValue(true);
-  await expect.poll(() => read.mock.lastCall).toEqual(['2', [], true]);
-  expect(listener.onCommit.mock.calls).toEqual([[queue]]);
+  await expect.poll(() => read.mock.lastCall).toEqual(['2', [], true, expect.any(Function)]);
+  expect(listener.onCommit.mock.calls).toEqual([[queue, false]]);
 });
 
 it('blocks only while a polled queue has changed recently', async () => {

@@ -31,6 +31,7 @@ export class DueChecks {
   readonly #dueTimers = new Map<QueueId, NodeJS.Timeout>();
   /** The queues with a check of their own that is pending or running. */
   readonly #checkedSoon = new Set<QueueId>();
+  readonly #checkedNow = new Set<QueueId>();
   #timer: NodeJS.Timeout | undefined;
   #lastEndedAtMs = Number.NEGATIVE_INFINITY;
   #hasFailed = false;
@@ -54,6 +55,17 @@ export class DueChecks {
   /** Includes a queue in the next check. */
   prefer(queueId: QueueId): void {
     this.#order.prefer(queueId);
+  }
+
+  /** Checks a queue at once, along with the others that are passed before the caller yields. */
+  checkNow(queueId: QueueId): void {
+    if (this.#checkedNow.size === 0) {
+      queueMicrotask(() => {
+        this.#check([...this.#checkedNow]).catch(this.#options.onError);
+        this.#checkedNow.clear();
+      });
+    }
+    this.#checkedNow.add(queueId);
   }
 
   /**

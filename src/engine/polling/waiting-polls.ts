@@ -142,9 +142,17 @@ export class WaitingPolls {
     return this.#find(queueId) !== undefined;
   }
 
-  /** Called when a commit changed a queue. Its messages may be delayed, so it also gets a due check. */
-  onCommit(queueId: QueueId): void {
-    this.wake(queueId);
+  /**
+   * Called when a commit changed a queue. Its messages may be delayed, so it also gets a due check.
+   *
+   * @param mayRepeat whether it has probably been reported before. One check is then cheaper than a receive per queue.
+   */
+  onCommit(queueId: QueueId, mayRepeat = false): void {
+    if (mayRepeat && this.#queues.get(queueId)?.waiting.size) {
+      this.#dueChecks.checkNow(queueId);
+    } else {
+      this.wake(queueId);
+    }
     this.#dueChecks.prefer(queueId);
   }
 
