@@ -2,10 +2,11 @@ import { open, readFile } from 'node:fs/promises';
 import { constants } from 'node:os';
 import { archive } from './archive.ts';
 import { batches } from './batches.ts';
+import { bell } from './bell/benchmark.ts';
 import { fair } from './fair.ts';
 import { growth } from './growth/benchmark.ts';
 import type { Benchmark, Report, Run } from './harness/benchmark.ts';
-import { createClosers } from './harness/closers.ts';
+import { closingAfter, createClosers } from './harness/closers.ts';
 import { describeMachine } from './harness/machine.ts';
 import { readOptions, reasonOf, UsageError } from './harness/options.ts';
 import { openPostgres } from './harness/postgres.ts';
@@ -19,6 +20,7 @@ import { library } from './library/benchmark.ts';
 import { limits } from './limits.ts';
 import { manyQueues } from './many-queues.ts';
 import { push } from './push.ts';
+import { quiet } from './quiet/benchmark.ts';
 import { scale } from './scale.ts';
 import { schedules } from './schedules.ts';
 import { search } from './search.ts';
@@ -46,6 +48,8 @@ const benchmarks: Record<string, Benchmark> = {
   schedules,
   latency,
   idle,
+  quiet,
+  bell,
   startup,
   growth,
   horizon,
@@ -64,7 +68,7 @@ const notInAll = ['scale', 'soak'];
 
 const names = [...Object.keys(benchmarks), 'all'];
 
-const usage = `Usage: npm run bench -- ${names.join('|')} [--only CELL,...] [--seconds N] [--json FILE] [--pgmq FILE] [--pgque FILE] [--moto] [--quick]`;
+const usage = `Usage: npm run bench -- ${names.join('|')} [--only CELL,...] [--seconds N] [--json FILE] [--pgmq FILE] [--pgque FILE] [--checkout DIRECTORY] [--moto] [--quick]`;
 
 function say(text: string): void {
   process.stdout.write(`${text}\n`);
@@ -108,17 +112,10 @@ async function measure(
   run: Omit<Run, 'seconds' | 'closeAtEnd'>,
   seconds = run.isQuick ? benchmark.quickSeconds : benchmark.seconds,
 ): Promise<Report> {
-  const own = createClosers();
-  const closeOwn = async () => {
-    const [failure] = await own.closeAll();
-    if (failure !== undefined) {
-      throw failure;
-    }
-  };
-  closeAtEnd(closeOwn);
   progress.show(`Benchmark ${name}`);
-  const report = await benchmark.run({ ...run, seconds, closeAtEnd: own.closeAtEnd });
-  await closeOwn();
+  const report = await closingAfter(closeAtEnd, (closeAfter) =>
+    benchmark.run({ ...run, seconds, closeAtEnd: closeAfter }),
+  );
   await run.postgres.dropDatabases();
   progress.clear();
   for (const table of report.tables) {
@@ -161,9 +158,19 @@ async function main(): Promise<void> {
   );
 
   const isAll = options.name === 'all';
-  const { isQuick, seconds, only, hasMoto } = options;
+  const { isQuick, seconds, only, hasMoto, checkout } = options;
   const rounds = isQuick ? (isAll ? 1 : 3) : 5;
-  const run = { rounds, isQuick, pgmq, pgque, hasMoto, only, postgres, progress: progress.show };
+  const run = {
+    rounds,
+    isQuick,
+    pgmq,
+    pgque,
+    hasMoto,
+    checkout,
+    only,
+    postgres,
+    progress: progress.show,
+  };
   const reports: Report[] = [];
   for (const [name, benchmark] of Object.entries(benchmarks)) {
     if (name === options.name || (isAll && !notInAll.includes(name))) {

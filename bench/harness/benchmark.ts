@@ -13,6 +13,8 @@ export interface Run {
   pgmq: string | undefined;
   /** The SQL that installs PgQue. */
   pgque: string | undefined;
+  /** The directory of another built checkout of Trunkline, which `quiet` adds as a contender. */
+  checkout: string | undefined;
   /** Whether `http` includes moto, which is slow. */
   hasMoto: boolean;
   /** The cells that `--only` names; undefined for all. */

@@ -26,3 +26,24 @@ export function createClosers(): Closers {
     },
   };
 }
+
+/** Closes what the work opens as soon as it is over, or at the end of the run if that comes first. */
+export async function closingAfter<Result>(
+  closeAtEnd: CloseAtEnd,
+  work: (closeAfter: CloseAtEnd) => Promise<Result>,
+): Promise<Result> {
+  const own = createClosers();
+  const closeOwn = async () => {
+    const [failure] = await own.closeAll();
+    if (failure !== undefined) {
+      throw failure;
+    }
+  };
+  closeAtEnd(closeOwn);
+  const result = await work(own.closeAtEnd).catch(async (error: unknown) => {
+    await own.closeAll();
+    throw error;
+  });
+  await closeOwn();
+  return result;
+}

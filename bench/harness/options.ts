@@ -10,6 +10,7 @@ export interface Options {
   /** The SQL file that installs pgmq, to compare with it. */
   pgmqFile: string | undefined;
   pgqueFile: string | undefined;
+  checkout: string | undefined;
   hasMoto: boolean;
   only: string[] | undefined;
   isQuick: boolean;
@@ -60,6 +61,7 @@ export function readOptions(
     jsonFile: fromCaller(values.json),
     pgmqFile: fromCaller(values.pgmq),
     pgqueFile: fromCaller(values.pgque),
+    checkout: fromCaller(values.checkout),
     hasMoto: values.moto === true,
     only: values.only?.split(','),
     isQuick: values.quick === true,
@@ -88,6 +90,7 @@ function parse(argv: readonly string[]) {
       json: { type: 'string' },
       pgmq: { type: 'string' },
       pgque: { type: 'string' },
+      checkout: { type: 'string' },
       moto: { type: 'boolean' },
       only: { type: 'string' },
       quick: { type: 'boolean' },

@@ -15,6 +15,7 @@ export interface PostgresServer {
   isDurable: boolean;
   /** A new database with Trunkline's schema; answers its URL. */
   createDatabase(purpose: string): Promise<string>;
+  createEmptyDatabase(purpose: string): Promise<string>;
   /** Drops those created so far, so that vacuuming them does not disturb the next benchmark. */
   dropDatabases(): Promise<void>;
 }
@@ -93,8 +94,14 @@ async function prepare(
     isDurable: rows[0]?.is_durable === true,
     createDatabase: (purpose) =>
       create(purpose, `trunkline_bench_${process.pid}_template`, databases.closeAtEnd),
+    createEmptyDatabase: (purpose) => create(purpose, 'template0', databases.closeAtEnd),
     dropDatabases,
   };
+}
+
+export async function backendPid(client: Client): Promise<number> {
+  const { rows } = await client.query<{ pid: number }>('select pg_backend_pid() as pid');
+  return rows[0]?.pid ?? 0;
 }
 
 /** A connected client that is ended at the end of a run. */

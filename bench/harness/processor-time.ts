@@ -13,9 +13,9 @@ interface ProcessTimes {
 }
 
 /** One after the other without promises, which would cost ten times as much: there are hundreds of processes. */
-function readStat(pid: string | number): string | undefined {
+function readProc(pid: string | number, file: string): string | undefined {
   try {
-    return readFileSync(`/proc/${pid}/stat`, 'utf8');
+    return readFileSync(`/proc/${pid}/${file}`, 'utf8');
   } catch {
     return undefined;
   }
@@ -23,7 +23,7 @@ function readStat(pid: string | number): string | undefined {
 
 /** Undefined: the process has ended, or the system is not Linux. */
 function timesOf(pid: string | number): ProcessTimes | undefined {
-  const stat = readStat(pid);
+  const stat = readProc(pid, 'stat');
   // The name comes first, in parentheses, and may have spaces.
   const fields = stat?.slice(stat.lastIndexOf(')') + 2).split(' ');
   const [parentPid = 0, user = 0, system = 0, endedUser = 0, endedSystem = 0] = [
@@ -61,4 +61,40 @@ export async function postgresProcessorSeconds(client: Client): Promise<number |
     seconds += times?.parentPid === postmasterPid ? times.seconds : 0;
   }
   return seconds;
+}
+
+/** Processor time of a process with one thread, to the nanosecond; undefined where the system does not tell. */
+export function preciseSeconds(pid: number): number | undefined {
+  const schedstat = readProc(pid, 'schedstat');
+  return schedstat === undefined ? undefined : Number.parseInt(schedstat, 10) / 1e9;
+}
+
+/**
+ * Processor time of a whole PostgreSQL except the given backends of a database; undefined when it is on another machine.
+ * Only the sum of the processes that have ended is counted in ticks.
+ */
+export function precisePostgresSeconds(
+  database: string,
+  excludedPids: readonly [number, ...number[]],
+): number | undefined {
+  // The backend of a remote PostgreSQL can have the number of any local process.
+  const isLocal = readProc(excludedPids[0], 'cmdline')?.includes(` ${database} `);
+  const postmasterPid = isLocal ? parentOf(excludedPids[0]) : undefined;
+  if (postmasterPid === undefined || preciseSeconds(postmasterPid) === undefined) {
+    return undefined;
+  }
+  for (;;) {
+    const endedSeconds = timesOf(postmasterPid)?.endedSeconds;
+    const pids = readdirSync('/proc')
+      .map(Number)
+      .filter((pid) => pid > 0 && parentOf(pid) === postmasterPid && !excludedPids.includes(pid));
+    const seconds = [postmasterPid, ...pids].reduce(
+      (sum, pid) => sum + (preciseSeconds(pid) ?? 0),
+      0,
+    );
+    // A process that has ended meanwhile may be in neither sum.
+    if (endedSeconds === timesOf(postmasterPid)?.endedSeconds) {
+      return seconds + (endedSeconds ?? 0);
+    }
+  }
 }

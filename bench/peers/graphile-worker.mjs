@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Logger, makeWorkerUtils, run } from 'graphile-worker';
 
 /** The batching of its own published measurement: https://worker.graphile.org/docs/performance */
-const worker = {
+export const worker = {
   concurrentJobs: 24,
   maxPoolSize: 25,
   localQueue: { size: 500 },
@@ -10,7 +10,7 @@ const worker = {
   failJobBatchDelay: 0,
 };
 
-const logger = new Logger(() => () => {});
+export const logger = new Logger(() => () => {});
 
 /**
  * @param {string} connectionString

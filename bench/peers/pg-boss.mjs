@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { PgBoss } from 'pg-boss';
 
 /** Large batches, fetched one after the other while they are full, by two workers. */
-const options = {
+export const options = {
   batchSize: 500,
   localConcurrency: 2,
   burstWhenBatchFull: true,
