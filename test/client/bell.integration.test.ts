@@ -101,7 +101,9 @@ describe('An idle worker', () => {
       const { consumers, count } = await startWorker({ waitTimeSeconds: 1, watchCommits });
       let polls = 0;
       for (const consumer of consumers) {
-        consumer.on('empty', () => void (polls += 1));
+        consumer.on('empty', () => {
+          polls += 1;
+        });
       }
       await until(() => polls >= 3);
       const receives = count('_receive_messages_for_consumer');
