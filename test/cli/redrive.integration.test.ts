@@ -93,7 +93,7 @@ it('retries a job with --keep-ids, and gives it a new ID without', async () => {
     phase: 'queued',
     receiveCount: 0,
     lastError: expect.stringContaining('Declined'),
-    stackTrace: expect.stringContaining('redrive.test.ts'),
+    stackTrace: expect.stringContaining('redrive.integration.test.ts'),
   });
   expect(await runJson(['peek', job.name])).toMatchObject([{ messageKey: 'order-7' }]);
 
