@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { contention } from '../../src/postgres/contention/contention.ts';
 import { defaults } from '../../src/sqs/defaults.ts';
 import { useDatabase } from '../support/database.ts';
 
@@ -23,4 +24,15 @@ it('gives a new schema the account, region and limits of a server without settin
       retention_limit_seconds: defaults.limits.retentionSeconds,
     },
   ]);
+});
+
+// Other tests lower these numbers, because reaching them would take too long.
+it('has the documented in-flight limits, and retries locks for the documented times', () => {
+  expect(defaults.inFlightLimits).toEqual({ standard: 120_000, fifo: 20_000 });
+  expect(contention).toMatchObject({
+    message: { limitMs: 250 },
+    receiveAttempt: { limitMs: 250 },
+    queue: { limitMs: 250 },
+    messageGroup: { limitMs: 10_000 },
+  });
 });

@@ -1,6 +1,8 @@
-import { expect, it } from 'vitest';
+import { once } from 'node:events';
+import { type AddressInfo, createServer } from 'node:net';
+import { expect, it, onTestFinished } from 'vitest';
 import { version } from '../../src/config/package.ts';
-import { runCommand, useCompiledServer } from '../support/compiled-server.ts';
+import { runCommand, runServerProcess, useCompiledServer } from '../support/compiled-server.ts';
 
 const compiled = useCompiledServer();
 
@@ -31,4 +33,16 @@ it('starts despite other arguments, and says that it ignores them', async () => 
   });
   expect(await runMain('serve')).toEqual(started);
   expect(await runCommand(compiled, ['serve', '--port', 'none'], {})).toEqual(started);
+});
+
+it('refuses to listen beyond loopback without a key', async () => {
+  // The port is taken, so that a server without this check fails too, and exposes nothing.
+  const holder = createServer().listen(0, '127.0.0.1');
+  onTestFinished(() => void holder.close());
+  await once(holder, 'listening');
+  const PORT = String((holder.address() as AddressInfo).port);
+  expect(await runServerProcess(compiled, { HOST: '0.0.0.0', PORT })).toEqual({
+    output: expect.stringContaining('there is no key that could sign requests'),
+    exitCode: 1,
+  });
 });

@@ -130,6 +130,13 @@ it('A request with more parameters than any action has is refused', async () => 
   expect(() => verify(request)).toThrow(signatureDoesNotMatch());
 });
 
+it.each(Object.entries(signers))('UNSIGNED-PAYLOAD is refused %s', async (_name, sign) => {
+  const headers = { ...send.headers, 'X-Amz-Content-Sha256': 'UNSIGNED-PAYLOAD' };
+  const request = await sign({ ...send, headers }, now);
+  const changed = { ...request, body: Buffer.from('{"MessageBody":"bye"}') };
+  expect(() => verify(changed)).toThrow(signatureDoesNotMatch());
+});
+
 /** Requests that are written as no library does, with their canonical form by the rules of AWS. */
 it.each([
   {

@@ -9,7 +9,7 @@ import {
 import type { Credentials } from '../../support/clients.ts';
 import { useDatabase } from '../../support/database.ts';
 import { createQueue } from '../../support/sql-api-calls.ts';
-import { openConsole } from './console-port.ts';
+import { openAdminPort, openConsole } from './console-port.ts';
 
 /** The console's API where there are access keys. */
 
@@ -130,3 +130,50 @@ it('refuses an address that has sent many wrong secrets, also with a right one',
   expect(await statusFrom('192.0.2.1', rootKey.secretAccessKey)).toBe('RequestThrottled');
   expect(await statusFrom('192.0.2.2', rootKey.secretAccessKey)).toBe('signed in');
 });
+
+it('counts wrong secrets in an Authorization header too', async () => {
+  const call = await open();
+  const wrong = basic({ ...rootKey, secretAccessKey: 'a-secret-that-is-wrong' });
+  for (let time = 1; time <= 10; time += 1) {
+    expect((await call('queues', wrong)).body.code).toBe('InvalidClientTokenId');
+  }
+  expect((await call('queues', basic(rootKey))).body.code).toBe('RequestThrottled');
+  expect((await call('session', { body: rootKey })).body.code).toBe('RequestThrottled');
+});
+
+it('refuses a request from another site, even with a correct key', async () => {
+  const call = await open();
+  for (const site of [
+    { 'sec-fetch-site': 'cross-site' },
+    { origin: 'https://pages.example.com' },
+  ]) {
+    const headers = { ...basic(rootKey).headers, ...site };
+    expect((await call('queues', { headers })).status).toBe(403);
+    expect((await call('session', { headers: site, body: rootKey })).status).toBe(403);
+  }
+});
+
+it('sends the session cookie only over TLS if the user came that way', async () => {
+  const call = await open();
+  const { headers } = await call('session', {
+    headers: { 'x-forwarded-proto': 'https' },
+    body: rootKey,
+  });
+  expect(headers.getSetCookie()).toEqual([expect.stringContaining('; Secure')]);
+});
+
+it.each(['', 'queues/orders', 'api/session'])(
+  'forbids framing and foreign scripts on /console/%s',
+  async (path) => {
+    const { headers } = await fetch(`${await openAdminPort(database)}/console/${path}`);
+    expect(headers.get('x-frame-options')).toBe('DENY');
+    expect(headers.get('x-content-type-options')).toBe('nosniff');
+    expect(headers.get('content-security-policy')?.split(';')).toEqual([
+      "default-src 'self'",
+      "base-uri 'none'",
+      "form-action 'none'",
+      "frame-ancestors 'none'",
+      "object-src 'none'",
+    ]);
+  },
+);

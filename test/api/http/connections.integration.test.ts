@@ -1,12 +1,14 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
+import aws4 from 'aws4';
 import { expect, it, onTestFinished } from 'vitest';
 import type { Config } from '../../../src/config/config.ts';
+import { createCertificate, writeCertificate } from '../../support/certificates.ts';
 import { useDatabase } from '../../support/database.ts';
 import { inMainDatabase } from '../../support/other-databases.ts';
 import { createQueue, receive, send } from '../../support/plain-requests.ts';
 import { sendOnOwnConnection } from '../../support/protocol-requests.ts';
-import { openServer } from '../../support/server.ts';
+import { openServer, requiresSignatures } from '../../support/server.ts';
 
 const database = useDatabase();
 
@@ -38,6 +40,50 @@ function connectTo(url: string): Socket {
   });
   return socket;
 }
+
+it.each(['HTTP', 'HTTPS'])('has the documented time limits over %s', async (protocol) => {
+  const isSecure = protocol === 'HTTPS';
+  const { app } = await open({
+    statementTimeoutMs: 7_000,
+    ...(isSecure && { certificateFiles: await writeCertificate(await createCertificate()) }),
+  });
+  const { requestTimeout, keepAliveTimeout, timeout } = app.server;
+  expect([requestTimeout, keepAliveTimeout, timeout]).toEqual([60_000, 75_000, 67_000]);
+  // Node.js keeps this option under a private symbol.
+  const handshakeTimeouts = Object.getOwnPropertySymbols(app.server)
+    .filter(({ description }) => description === 'handshake-timeout')
+    .map((symbol) => Reflect.get(app.server, symbol));
+  expect(handshakeTimeouts).toEqual(isSecure ? [10_000] : []);
+});
+
+/** Sends only the head of a request, and returns the status. A server that waits for the body never responds. */
+async function statusBeforeBody(url: string, headers: Record<string, unknown>): Promise<number> {
+  const socket = connectTo(url);
+  const lines = Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`);
+  socket.write(`POST / HTTP/1.1\r\n${lines.join('')}\r\n`);
+  const [response] = await once(socket, 'data', { signal: AbortSignal.timeout(20_000) });
+  return Number(String(response).split(' ')[1]);
+}
+
+const form = { Host: 'here', 'Content-Type': 'application/x-www-form-urlencoded' };
+
+it('reads no body that is too long for any message', async () => {
+  const { url } = await open();
+  expect(await statusBeforeBody(url, { ...form, 'Content-Length': 8 * 1024 * 1024 })).toBe(413);
+});
+
+it.each([{ 'Content-Length': 64 * 1024 + 1 }, { 'Transfer-Encoding': 'chunked' }])(
+  'reads no body with %j from a client without a known key',
+  async (length) => {
+    const { url } = await open(requiresSignatures);
+    const { headers: signed } = aws4.sign(
+      { service: 'sqs', method: 'POST', headers: { ...form } },
+      { accessKeyId: 'UNKNOWNUNKNOWNUNKNOWN', secretAccessKey: 'unknown' },
+    );
+    expect(await statusBeforeBody(url, { ...form, ...length })).toBe(403);
+    expect(await statusBeforeBody(url, { ...signed, ...length })).toBe(403);
+  },
+);
 
 it.each([
   { part: 'headers', begin: 'GET /health HTTP/1.1\r\nHost: here\r\nX-Slow: ' },

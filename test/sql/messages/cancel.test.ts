@@ -1,6 +1,8 @@
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import { Trunkline } from '../../../src/client/index.ts';
 import { useDatabase } from '../../support/database.ts';
+import { call } from '../../support/plain-requests.ts';
+import { openServer } from '../../support/server.ts';
 import { openParty } from '../../support/sessions.ts';
 import { createQueue } from '../../support/sql-api-calls.ts';
 import { onlyItem } from '../../support/values.ts';
@@ -45,3 +47,18 @@ it('frees the key of a canceled message', async () => {
   await trunkline.cancelMessages({ queueName, messageIds: [messageId] });
   expect(await trunkline.sendKeyedMessage(request)).toMatchObject({ outcome: 'sent' });
 });
+
+it.each([{}, { FifoQueue: true, ContentBasedDeduplication: true }])(
+  'lets an SQS client delete a canceled message, but not change its visibility: %o',
+  async (type) => {
+    const queueName = await createQueue(database.pool, type);
+    await trunkline.sendMessage({ queueName, messageBody: 'a', messageGroupId: 'group' });
+    const { messageId, receiptHandle } = onlyItem(await trunkline.receiveMessages({ queueName }));
+    await trunkline.cancelMessages({ queueName, messageIds: [messageId] });
+    const { url, close } = await openServer(database.url);
+    onTestFinished(close);
+    const input = { QueueUrl: `${url}/000000000000/${queueName}`, ReceiptHandle: receiptHandle };
+    const changed = await call(url, 'ChangeMessageVisibility', { ...input, VisibilityTimeout: 5 });
+    expect([changed.status, (await call(url, 'DeleteMessage', input)).status]).toEqual([400, 200]);
+  },
+);
