@@ -33,7 +33,7 @@ jobs:
   ci:
     name: PostgreSQL ${{ matrix.postgres }}, Node.js ${{ matrix.node }}
     runs-on: ubuntu-24.04
-    timeout-minutes: ${{ (github.event_name == 'schedule' || inputs.full) && 120 || 40 }}
+    timeout-minutes: ${{ (github.event_name == 'schedule' || inputs.full) && 120 || 60 }}
     strategy:
       fail-fast: false
       matrix:
@@ -81,7 +81,7 @@ jobs:
   testcontainers:
     name: PostgreSQL from Testcontainers
     runs-on: ubuntu-24.04
-    timeout-minutes: ${{ (github.event_name == 'schedule' || inputs.full) && 120 || 40 }}
+    timeout-minutes: ${{ (github.event_name == 'schedule' || inputs.full) && 120 || 60 }}
     env:
       # Fails instead of falling back to the embedded PostgreSQL.
       REQUIRE_CONTAINER: "true"
