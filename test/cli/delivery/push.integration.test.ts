@@ -228,14 +228,19 @@ it('spares a message whose first three attempts other processes have used', asyn
 
 it('dead-letters a message that causes a 502 while others succeed', async () => {
   const queueName = 'crashing';
-  await fill(queueName, ['bad', 'good'], { maxReceiveCount: 2 });
-  const { url, requests } = await startEndpoint(({ body }, response) =>
-    response.writeHead(body === 'bad' ? 502 : 200).end(),
-  );
+  await fill(queueName, ['bad'], { maxReceiveCount: 2 });
+  const { url, requests } = await startEndpoint(async ({ body }, response) => {
+    // Only a success after the first 502 rules out an outage, and a standard queue promises no order.
+    if (requests.length === 1) {
+      await trunkline.sendMessage({ queueName, messageBody: 'good' });
+    }
+    response.writeHead(body === 'bad' ? 502 : 200).end();
+  });
   start(['push', queueName, '--url', url, '--concurrency', '1', '--backoff', '1']);
   await emptied(queueName);
-  expect(requests.map(({ body }) => body)).toEqual(['bad', 'good', 'bad']);
-  expect(await stored('dead-crashing')).toHaveLength(1);
+  // A retry that overtakes the good message is postponed, and a later one fails.
+  expect(requests.map(({ body }) => body).join()).toMatch(/^(bad,)+good,bad$/);
+  expect(await stored('dead-crashing')).toMatchObject([{ body: 'bad' }]);
 });
 
 it('does not pause for the retries of messages that failed among healthy ones', async () => {
