@@ -31,15 +31,31 @@ async function openImpatientServer(checkEveryMs?: number): Promise<string> {
   return url;
 }
 
-function connectTo(url: string): Socket {
+function connectTo(url: string, localAddress?: string): Socket {
   const { hostname, port } = new URL(url);
-  const socket = connect(Number(port), hostname);
+  const socket = connect({
+    host: hostname,
+    port: Number(port),
+    ...(localAddress && { localAddress }),
+  });
   socket.on('error', () => {});
   onTestFinished(() => {
     socket.destroy();
   });
   return socket;
 }
+
+/** Requires that the server closes the connection instead of responding. A time limit would close it later too. */
+async function expectClosedOn(socket: Socket, requests: string): Promise<void> {
+  const outcome = new Promise((resolve) => {
+    socket.once('data', (chunk) => resolve(String(chunk)));
+    socket.once('close', () => resolve('closed'));
+  });
+  socket.write(requests);
+  expect(await outcome).toBe('closed');
+}
+
+const healthRequest = 'GET /health HTTP/1.1\r\nHost: here\r\n\r\n';
 
 it.each(['HTTP', 'HTTPS'])('has the documented time limits over %s', async (protocol) => {
   const isSecure = protocol === 'HTTPS';
@@ -153,17 +169,17 @@ it('answers ten requests that come at once on a connection, and refuses further 
   socket.write(send);
   await expect.poll(statuses).toEqual([...expected, '200']);
 
-  socket.write(request('Action=ReceiveMessage&WaitTimeSeconds=20').repeat(101));
-  await once(socket, 'close');
+  answers = '';
+  socket.write(send.repeat(100));
+  await expect.poll(statuses).toEqual([...Array(10).fill('200'), ...Array(90).fill('403')]);
+  await expectClosedOn(connectTo(url), send.repeat(101));
 });
 
 it('closes new connections beyond the limit, and accepts them again when others have ended', async () => {
   const { url } = await open({ connectionLimit: 2 });
   const held = [connectTo(url), connectTo(url)];
   await Promise.all(held.map((socket) => once(socket, 'connect')));
-  const refused = connectTo(url);
-  refused.resume();
-  await once(refused, 'close');
+  await expectClosedOn(connectTo(url), healthRequest);
 
   held[0]?.destroy();
   const { hostname, port } = new URL(url);
@@ -173,15 +189,20 @@ it('closes new connections beyond the limit, and accepts them again when others 
 });
 
 // Other systems have one address on loopback.
+it.runIf(process.platform === 'linux')('applies the limit to all addresses together', async () => {
+  const { url } = await open({ connectionLimit: 2 });
+  const held = [connectTo(url), connectTo(url)];
+  await Promise.all(held.map((socket) => once(socket, 'connect')));
+  await expectClosedOn(connectTo(url, '127.0.0.2'), healthRequest);
+});
+
 it.runIf(process.platform === 'linux')(
   'keeps a quarter of the connections for other addresses',
   async () => {
     const { url } = await open({ connectionLimit: 4 });
     const held = [connectTo(url), connectTo(url), connectTo(url)];
     await Promise.all(held.map((socket) => once(socket, 'connect')));
-    const refused = connectTo(url);
-    refused.resume();
-    await once(refused, 'close');
+    await expectClosedOn(connectTo(url), healthRequest);
 
     const { hostname, port } = new URL(url);
     const other = { hostname, port, path: '/health', localAddress: '127.0.0.2' };

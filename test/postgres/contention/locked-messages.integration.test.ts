@@ -1,11 +1,15 @@
-import { describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 import { jsonClient } from '../../support/clients.ts';
 import { useDatabase } from '../../support/database.ts';
 import { useServer } from '../../support/server.ts';
+import { retryLockFor } from '../../support/server-events.ts';
 import { openSession } from '../../support/sessions.ts';
 
 const database = useDatabase();
 const server = useServer(database);
+
+// Only a send to a busy group retries for long. A request that did so here would never be answered.
+beforeEach(() => retryLockFor('messageGroup', Number.POSITIVE_INFINITY));
 
 /** A queue with messages in flight, each in a group of its own, of which a transaction has the first. */
 async function holdFirst(queueName: string, count: number) {

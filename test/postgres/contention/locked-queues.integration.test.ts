@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 import { jsonClient } from '../../support/clients.ts';
 import { useDatabase } from '../../support/database.ts';
 import { useServer } from '../../support/server.ts';
@@ -7,6 +7,9 @@ import { openSession } from '../../support/sessions.ts';
 
 const database = useDatabase();
 const server = useServer(database, { poolSize: 3 });
+
+// Only a send to a busy group retries for long. A request that did so here would never be answered.
+beforeEach(() => retryLockFor('messageGroup', Number.POSITIVE_INFINITY));
 
 const retryable = {
   name: 'ServiceUnavailable',

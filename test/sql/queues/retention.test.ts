@@ -1,8 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { useDatabase } from '../../support/database.ts';
-import { call, createQueue, receive, send } from '../../support/sql-api-calls.ts';
+import { openParty } from '../../support/sessions.ts';
+import { call, createQueue, receive, receiveOne, send } from '../../support/sql-api-calls.ts';
 
-const { pool } = useDatabase();
+const database = useDatabase();
+const { pool } = database;
 
 describe.each([
   { kind: 'standard', type: {}, group: {} },
@@ -63,4 +65,45 @@ describe.each([
     ]);
     expect(await survives(name)).toBe(false);
   });
+
+  it('cannot be extended, failed or released after it has expired in flight', async () => {
+    const name = await queueWithMessage();
+    await pool.query('select trunkline.set_queue_limits($1, max_in_flight => 1)', [name]);
+    const { receipt_handle } = await receiveOne(pool, name, { visibility_timeout: 600 });
+    await pool.query(
+      `update trunkline.messages set sent_at = sent_at - interval '96 hours' where body = $1`,
+      [name],
+    );
+    const dueAt = async () =>
+      (await pool.query('select visible_at from trunkline.messages where body = $1', [name])).rows;
+    const before = await dueAt();
+    const run = async (change: string) =>
+      (await pool.query(`select trunkline.${change} as result`, [name, receipt_handle])).rows[0]
+        .result;
+    await expect(run('change_message_visibility($1, $2, 900)')).rejects.toMatchObject({
+      code: expect.stringMatching(/^TQ/),
+    });
+    expect(await run(`fail_message($1, $2, 'no', 0)`)).toBe('stale');
+    expect(await run('release_message($1, $2)')).toBe(false);
+    expect(await dueAt()).toEqual(before);
+    await send(pool, name, `after ${name}`, group);
+    expect(await receive(pool, name)).toEqual([]);
+  });
+
+  it.each(['purge_queue', 'delete_queue'])(
+    'is discarded if it was sent under a snapshot from before %s',
+    async (removal) => {
+      const name = await queueWithMessage();
+      const sender = await openParty(database);
+      await sender.begin('repeatable read');
+      const bodies = 'select body from trunkline.queue_messages where queue_name = $1';
+      await sender.client.query(bodies, [name]);
+      await call(pool, removal, { queue_name: name });
+      expect((await sender.client.query(bodies, [name])).rows).toEqual([{ body: name }]);
+      await send(sender.client, name, 'late', group);
+      await sender.commit();
+      await call(pool, 'create_queue', { queue_name: name, attributes: JSON.stringify(type) });
+      expect(await receive(pool, name)).toEqual([]);
+    },
+  );
 });
