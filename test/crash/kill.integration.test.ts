@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type Message, type SQS, SQSServiceException } from '@aws-sdk/client-sqs';
 import { expect, it, onTestFinished } from 'vitest';
+import { query } from '../server/embedded/test-postgres.ts';
 import { jsonClient } from '../support/clients.ts';
 import { startServerProcess, useCompiledServer } from '../support/compiled-server.ts';
 import { useDatabase } from '../support/database.ts';
@@ -100,6 +101,12 @@ it('loses nothing acknowledged when its own PostgreSQL is killed, and then the s
   const server = await startServerProcess(compiled, environment);
   const load = new Load(server.url, await queueAt(server.url, 'durable'));
   await load.progress(300);
+
+  // A kill spares the operating system's cache, so only the settings show that a power cut would lose nothing.
+  const url = (await readFile(join(dataDirectory, 'connection-url'), 'utf8')).trim();
+  const settings = `select name from pg_settings
+    where name in ('fsync', 'full_page_writes', 'synchronous_commit') and setting = 'on'`;
+  expect(await query(url, settings)).toHaveLength(3);
 
   const pidFile = await readFile(join(dataDirectory, 'postgresql/postmaster.pid'), 'utf8');
   process.kill(Number.parseInt(pidFile, 10), 'SIGKILL');

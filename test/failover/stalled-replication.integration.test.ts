@@ -205,6 +205,27 @@ describe('A server', () => {
     return { url: server.url, QueueUrl };
   }
 
+  it.each([
+    { action: 'SendMessage', isFifo: false },
+    { action: 'SendMessage', isFifo: true },
+    { action: 'SendMessageBatch', isFifo: false },
+    { action: 'SendMessageBatch', isFifo: true },
+  ])(
+    'acknowledges $action only after a durable commit (FIFO: $isFifo)',
+    async ({ action, isFifo }) => {
+      const { url, QueueUrl } = await open(await createQueue(2, isFifo), 60_000);
+      const message = { MessageBody: 'durable', MessageGroupId: 'group' };
+      const input = action === 'SendMessage' ? message : { Entries: [{ Id: 'only', ...message }] };
+      await stall();
+      const sent = call(url, action, { QueueUrl, ...input });
+      // An asynchronous commit would not wait for the standby.
+      await expect.poll(() => waitingFor('SyncRep', '_send_')).toHaveLength(1);
+      expect(await Promise.race([sent, 'unanswered'])).toBe('unanswered');
+      await resume();
+      expect(await sent).toMatchObject({ status: 200 });
+    },
+  );
+
   it('does not repeat an unanswered receive until replication resumes', async () => {
     const queueName = await createQueue(2);
     await trunkline.sendMessage({ queueName, messageBody: 'second' });

@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import {
   encryptionKey,
   otherAccount,
@@ -131,14 +131,20 @@ it('refuses an address that has sent many wrong secrets, also with a right one',
   expect(await statusFrom('192.0.2.2', rootKey.secretAccessKey)).toBe('signed in');
 });
 
-it('counts wrong secrets in an Authorization header too', async () => {
+it('counts wrong secrets in an Authorization header too, for a minute', async () => {
   const call = await open();
+  const startMs = performance.now();
+  const clock = vi.spyOn(performance, 'now').mockReturnValue(startMs);
+  onTestFinished(() => clock.mockRestore());
   const wrong = basic({ ...rootKey, secretAccessKey: 'a-secret-that-is-wrong' });
   for (let time = 1; time <= 10; time += 1) {
     expect((await call('queues', wrong)).body.code).toBe('InvalidClientTokenId');
   }
+  clock.mockReturnValue(startMs + 59_000);
   expect((await call('queues', basic(rootKey))).body.code).toBe('RequestThrottled');
   expect((await call('session', { body: rootKey })).body.code).toBe('RequestThrottled');
+  clock.mockReturnValue(startMs + 61_000);
+  await expect.poll(async () => (await call('session', { body: rootKey })).status).toBe(200);
 });
 
 it('refuses a request from another site, even with a correct key', async () => {

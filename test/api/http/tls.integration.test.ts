@@ -5,7 +5,7 @@ import { connect as connectTcp } from 'node:net';
 import { join } from 'node:path';
 import { connect } from 'node:tls';
 import { SQS } from '@aws-sdk/client-sqs';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { responseTimeoutMs } from '../../../src/api/http/shutdown.ts';
 import { encryptionKey, policyOf, rootKey, TestKeys } from '../../access/access-keys.ts';
 import { refusal } from '../../support/both-protocols.ts';
@@ -35,8 +35,9 @@ async function servedName(url: string): Promise<string | undefined> {
 describe('A server with a certificate', () => {
   async function openTlsServer() {
     const certificate = await createCertificate();
+    const files = await writeCertificate(certificate);
     const server = await openServer(database.url, {
-      certificateFiles: await writeCertificate(certificate),
+      certificateFiles: files,
       access: { rootKey, encryptionKeys: [encryptionKey], isOpenWithoutKeys: false },
     });
     onTestFinished(() => server.close().catch(() => {}));
@@ -51,7 +52,7 @@ describe('A server with a certificate', () => {
       onTestFinished(() => sqs.destroy());
       return sqs;
     };
-    return { server, client };
+    return { server, client, files };
   }
 
   it('serves SDKs, names queues with https, and tells policies of the TLS', async () => {
@@ -67,6 +68,19 @@ describe('A server with a certificate', () => {
     expect(
       await refusal(client(await keys.issue(withTls('false'))).sendMessage(message)),
     ).toMatchObject({ code: 'AccessDenied' });
+  });
+
+  it('looks for a renewed certificate at least every five seconds', async () => {
+    const intervals = vi.spyOn(globalThis, 'setInterval');
+    onTestFinished(() => intervals.mockRestore());
+    const { server, files } = await openTlsServer();
+    const look = intervals.mock.calls.find(([run]) => String(run).includes('setSecureContext'));
+    expect(look?.[1]).toBeLessThanOrEqual(5_000);
+    const renewed = await createCertificate('renewed');
+    await writeFile(files.certFile, renewed.cert);
+    await writeFile(files.keyFile, renewed.private);
+    look?.[0]();
+    expect(await servedName(server.url)).toBe('renewed');
   });
 
   it('closes though a client has connected and not agreed on TLS', async () => {
