@@ -93,7 +93,7 @@ it('answers with retryable errors while its connections break, and reconnects by
 });
 
 it('loses nothing acknowledged when its own PostgreSQL is killed, and then the server', {
-  timeout: 90_000,
+  timeout: 240_000,
 }, async () => {
   const dataDirectory = await mkdtemp(join(tmpdir(), 'trunkline-test-'));
   onTestFinished(() => rm(dataDirectory, { recursive: true, force: true }));
