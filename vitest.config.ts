@@ -33,6 +33,12 @@ const scalingTests = testsContaining(/\/(run-length|model-harness|fuzz)\.ts'/);
 /** `npm test` runs these over the JSON protocol, and the integration project repeats them over Query. */
 const protocolTests = testsContaining(/describeOverBothProtocols\(/);
 
+/** These run again on a PostgreSQL that allows prepared transactions, where the watcher has no bell. */
+const preparedTests = [
+  ...testsContaining(/prepare transaction/),
+  'test/client/watcher.integration.test.ts',
+];
+
 const costTests = testFiles.filter((file) => file.endsWith('.cost.test.ts'));
 const longCostTests = costTests.filter(
   (file) => file.includes('.long.') || scalingTests.includes(file),
@@ -66,6 +72,7 @@ export default defineConfig({
           env: { TEST_PROTOCOL: 'Query' },
         },
       },
+      { test: { ...withDatabase, name: 'prepared', include: preparedTests } },
       {
         test: {
           ...withDatabase,

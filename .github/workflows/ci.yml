@@ -70,7 +70,6 @@ jobs:
         run: |
           docker exec "$CONTAINER" psql --username postgres --quiet \
             --command 'alter system set max_connections = 300' \
-            --command 'alter system set max_prepared_transactions = 10' \
             --command 'alter system set fsync = off' \
             --command 'alter system set synchronous_commit = off' \
             --command 'alter system set full_page_writes = off'

@@ -33,7 +33,6 @@ const commonSettings = {
   fsync: 'off',
   synchronous_commit: 'off',
   full_page_writes: 'off',
-  max_prepared_transactions: '10',
 };
 
 /** Page counts must not depend on when a background process runs. A test that needs a vacuum runs it itself. */
@@ -43,6 +42,9 @@ const costSettings = {
   // Until the WAL writer has flushed a commit, scans cannot mark index entries as dead, nor vacuum pages as all-visible.
   synchronous_commit: 'on',
 };
+
+/** The other projects keep PostgreSQL's default, because prepared transactions disable the bell. */
+const preparedSettings = { max_prepared_transactions: '10' };
 
 type Settings = Record<string, string>;
 
@@ -112,6 +114,7 @@ export default async function setup(project: TestProject): Promise<() => Promise
   const postgres = await startPostgres({
     ...commonSettings,
     ...(project.name === 'costs' && costSettings),
+    ...(project.name === 'prepared' && preparedSettings),
   });
   // A signal ends vitest at once, without what is returned below, and a container would outlive it.
   for (const signal of ['SIGINT', 'SIGTERM'] as const) {
