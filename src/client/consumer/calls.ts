@@ -84,18 +84,18 @@ export class Calls {
     };
     try {
       for (let failures = 0, lockWaits = 0; ; failures += 1) {
-        let isLocked = false;
+        let hasWaitedForLock = false;
         const onLockWait = (): void => {
-          isLocked = true;
+          hasWaitedForLock = true;
         };
         try {
           return await this.run(({ signal }) => call({ signal, onLockWait }));
         } catch (error) {
-          lockWaits += Number(isLocked);
+          lockWaits += Number(hasWaitedForLock);
           if (this.isClosed || isRefusal(error) || lockWaits > quickRetries) {
             throw error;
           }
-          setUnanswered(!isLocked);
+          setUnanswered(!hasWaitedForLock);
           if (error instanceof TimeoutError || failures >= quickRetries) {
             onError(error);
           }

@@ -1,17 +1,16 @@
 import type { Message } from '../message.ts';
+import { type Result, resultOf } from './results.ts';
 
 /** How many messages one statement deletes at most. */
 const batchSize = 500;
 /** With two, the database works on one batch while the answer to another is on its way. */
 const batchesAtOnce = 2;
 
-/** Whether the message was deleted, or `locked` if the source skipped it. */
-type DeleteResult = boolean | 'locked';
-type DeleteAll = (messages: readonly Message[]) => Promise<DeleteResult[]>;
+type DeleteAll = (messages: readonly Message[]) => Promise<Result[]>;
 
 export interface Deletion {
   message: Message;
-  resolve(result: DeleteResult): void;
+  resolve(result: Result): void;
   reject(error: unknown): void;
 }
 
@@ -35,8 +34,7 @@ export class Deletions {
     return this.#flushed;
   }
 
-  /** Resolves to false when the message was no longer the consumer's. */
-  delete(message: Message): Promise<DeleteResult> {
+  delete(message: Message): Promise<Result> {
     return new Promise((resolve, reject) => {
       this.#gathered.push({ message, resolve, reject });
       this.#onChange();
@@ -51,7 +49,7 @@ export class Deletions {
   /** Returns the deletions that have no result. */
   resolve(deletions: readonly Deletion[], results: readonly boolean[]): Deletion[] {
     for (const [index, isDeleted] of results.entries()) {
-      deletions[index]?.resolve(isDeleted);
+      deletions[index]?.resolve(resultOf(isDeleted));
     }
     return deletions.slice(results.length);
   }
@@ -82,7 +80,7 @@ export class Deletions {
     try {
       const outcomes = await this.#deleteAll(batch.map(({ message }) => message));
       for (const [index, { resolve }] of batch.entries()) {
-        resolve(outcomes[index] ?? false);
+        resolve(outcomes[index] ?? 'stale');
       }
     } catch (error) {
       for (const { reject } of batch) {
