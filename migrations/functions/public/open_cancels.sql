@@ -14,10 +14,7 @@ begin
     if (case when pg_try_advisory_lock(v_lock) then pg_advisory_unlock(v_lock) else false end) then
       return;
     end if;
-    -- No queue allows this visibility timeout, so the call only locks.
-    if 'busy' <> all (
-      trunkline._extend_for_consumer((p_queue).name, p_handles, array_fill(2147483647, array[cardinality(p_handles)]))
-    ) then
+    if true <> all (trunkline._try_lock_received_messages(p_queue, p_handles)) then
       return;
     end if;
     perform pg_sleep(0.02);
