@@ -79,6 +79,10 @@ export function sqlStateOf(error: unknown): string | undefined {
   return findRaised(error, (code) => sqlStatePattern.test(code))?.sqlState;
 }
 
+export function isSerializationFailure(error: unknown): boolean {
+  return sqlStateOf(error) === '40001';
+}
+
 /**
  * Returns the library's error for what Trunkline's functions raised, whichever driver passed it on; any other error as
  * it is.

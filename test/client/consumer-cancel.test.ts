@@ -275,6 +275,21 @@ it('uses an attempt if every delete of a transactional handler conflicts', async
   expect(runs).toBe(3);
 });
 
+it('uses an attempt at once if the commit conflicts, and not the delete', async () => {
+  const { options } = await openWith(['a']);
+  await database.pool.query(`
+    create table conflicting ();
+    create function conflict() returns trigger language plpgsql as $$ begin raise serialization_failure; end $$;
+    create constraint trigger conflicts after insert on conflicting initially deferred
+      for each row execute function conflict()`);
+  const transactionalHandler = vi.fn((_: Message, transaction: PoolClient) =>
+    transaction.query('insert into conflicting default values'),
+  );
+  const { history } = startConsumer({ source: options.source, transactionalHandler });
+  await expect.poll(() => history.join()).toContain('failed a');
+  expect(transactionalHandler).toHaveBeenCalledTimes(1);
+});
+
 it('deletes a message after its cancel rolls back, even if the poll never returns', async () => {
   const { options, cancel } = await openWith(['a']);
   const poll = vi.spyOn(options.source, 'findLocked').mockReturnValue(new Promise(() => {}));
@@ -377,6 +392,8 @@ it.each([false, true])(
     await party.rollback();
     expect(await options.source.findLocked(messages)).toEqual([]);
     expect(await timeouts()).toEqual(before);
+    await cancel(messages[1] as Message);
+    expect(await options.source.findLocked(messages)).toEqual([]);
   },
 );
 

@@ -6,12 +6,12 @@ const batchSize = 500;
 /** With two, the database works on one batch while the answer to another is on its way. */
 const batchesAtOnce = 2;
 
+/** Must not reject. */
 type DeleteAll = (messages: readonly Message[]) => Promise<Result[]>;
 
 export interface Deletion {
   message: Message;
   resolve(result: Result): void;
-  reject(error: unknown): void;
 }
 
 /** Gathers handled messages, until a receive takes them along or they are flushed in calls of their own. */
@@ -35,8 +35,8 @@ export class Deletions {
   }
 
   delete(message: Message): Promise<Result> {
-    return new Promise((resolve, reject) => {
-      this.#gathered.push({ message, resolve, reject });
+    return new Promise((resolve) => {
+      this.#gathered.push({ message, resolve });
       this.#onChange();
     });
   }
@@ -77,15 +77,9 @@ export class Deletions {
 
   async #run(batch: readonly Deletion[]): Promise<void> {
     this.#running += 1;
-    try {
-      const outcomes = await this.#deleteAll(batch.map(({ message }) => message));
-      for (const [index, { resolve }] of batch.entries()) {
-        resolve(outcomes[index] ?? 'stale');
-      }
-    } catch (error) {
-      for (const { reject } of batch) {
-        reject(error);
-      }
+    const results = await this.#deleteAll(batch.map(({ message }) => message));
+    for (const [index, { resolve }] of batch.entries()) {
+      resolve(results[index] ?? 'stale');
     }
     this.#running -= 1;
     this.#flushed -= batch.length;

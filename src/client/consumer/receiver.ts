@@ -1,9 +1,7 @@
 import type { Message } from '../message.ts';
 import { pause, TimeoutError } from '../waits.ts';
-import type { Calls } from './calls.ts';
-import type { ConsumerSettings } from './options.ts';
-import type { Reporter } from './reporter.ts';
-import type { Exchange, MinimalSource } from './source.ts';
+import type { Scope } from './scope.ts';
+import type { Exchange } from './source.ts';
 
 /** How long the response to a commit that has just completed may take to arrive. */
 const responseGraceMs = 100;
@@ -20,23 +18,11 @@ export interface Receive {
 
 /** Makes receive calls, and decides how long to wait for one that is overdue. */
 export class Receiver {
-  readonly #source: MinimalSource;
-  readonly #settings: ConsumerSettings;
-  readonly #reporter: Reporter;
-  readonly #calls: Calls;
+  readonly #scope: Scope;
   readonly #stopping: AbortSignal;
 
-  constructor(
-    source: MinimalSource,
-    settings: ConsumerSettings,
-    reporter: Reporter,
-    calls: Calls,
-    stopping: AbortSignal,
-  ) {
-    this.#source = source;
-    this.#settings = settings;
-    this.#reporter = reporter;
-    this.#calls = calls;
+  constructor(scope: Scope, stopping: AbortSignal) {
+    this.#scope = scope;
     this.#stopping = stopping;
   }
 
@@ -47,8 +33,8 @@ export class Receiver {
     exchange,
     onLateResponse,
   }: Receive): Promise<Message[]> {
-    const { requestTimeoutMs } = this.#settings;
-    const waitTimeSeconds = wait === undefined ? 0 : this.#settings.waitTimeSeconds;
+    const { source, settings, calls } = this.#scope;
+    const waitTimeSeconds = wait === undefined ? 0 : settings.waitTimeSeconds;
     const waiting = wait ?? new AbortController();
     const request = {
       maxNumberOfMessages: count,
@@ -59,16 +45,16 @@ export class Receiver {
       ...(exchange && { exchange }),
     };
     try {
-      return await this.#calls.run(
+      return await calls.run(
         async (call) => {
-          const received = await this.#source.receive(request, call);
-          if (call.signal.aborted && !this.#calls.isClosed) {
+          const received = await source.receive(request, call);
+          if (call.signal.aborted && !calls.isClosed) {
             await onLateResponse(received);
           }
           return received;
         },
-        waitTimeSeconds * 1000 + requestTimeoutMs,
-        this.#source.explainDelay && (() => this.#mayStillRespond()),
+        waitTimeSeconds * 1000 + settings.requestTimeoutMs,
+        source.explainDelay && (() => this.#mayStillRespond()),
       );
     } catch (error) {
       waiting.abort();
@@ -86,11 +72,12 @@ export class Receiver {
    * would only claim more messages and occupy another backend. Nor would it help while the database is unreachable.
    */
   async #mayStillRespond(): Promise<boolean> {
-    const { timeoutMs } = this.#calls;
+    const { source, reporter, calls } = this.#scope;
+    const { timeoutMs } = calls;
     let failure: unknown;
     try {
-      const explanation = await this.#calls.run(
-        async (call) => await this.#source.explainDelay?.(timeoutMs / 2, call),
+      const explanation = await calls.run(
+        async (call) => await source.explainDelay?.(timeoutMs / 2, call),
       );
       if (explanation === undefined) {
         await pause(responseGraceMs, this.#stopping);
@@ -100,8 +87,8 @@ export class Receiver {
     } catch (error) {
       failure = error;
     }
-    if (!this.#calls.isClosed) {
-      this.#reporter.error(failure, 'receive');
+    if (!calls.isClosed) {
+      reporter.error(failure, 'receive');
     }
     return true;
   }

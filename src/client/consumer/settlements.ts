@@ -1,30 +1,32 @@
 import type { Message } from '../message.ts';
 import { TimeoutError } from '../waits.ts';
-import type { Calls } from './calls.ts';
+import { Deletions } from './deletions.ts';
 import type { Delivery } from './delivery.ts';
 import type { FailedCall } from './events.ts';
-import type { Reporter } from './reporter.ts';
 import { type Answer, type Result, withResults } from './results.ts';
-import type { MessageCallOptions, MinimalSource } from './source.ts';
+import type { Scope } from './scope.ts';
+import type { CallOptions, MessageCallOptions } from './source.ts';
 
 const pollIntervalMs = 250;
 
-interface SettlementsOptions {
-  source: MinimalSource;
-  calls: Calls;
-  reporter: Reporter;
+interface SettlementsListener {
+  /** There are deletions to take or flush, or some have ended. */
+  onDeletionsChanged(): void;
+  onDeleted(): void;
   /** Receives the work that has resumed, so that a stop can wait for it. */
   onResumed(work: Promise<unknown>): void;
 }
 
-export interface Outcome {
-  during: FailedCall;
-  /** Tells the source. The messages that are not locked all have the same result. */
-  send(messages: Message[]): Promise<Result[]>;
-  onError(error: unknown): void;
+interface Request {
+  kind: 'delete' | 'fail' | 'release' | 'dead-letter';
+  call(options: MessageCallOptions, messages: readonly Message[]): Promise<Answer>;
+}
+
+/** A delete has no call of its own, because it shares one with others. */
+type Outcome = (Request | { kind: 'delete' }) & {
   /** Reports the result, or falls back to other calls. It never gets `locked`, and must not reject. */
   conclude(result: Result, deliveries: Delivery[], sentAtMs: number): Promise<void> | void;
-}
+};
 
 interface Postponed {
   deliveries: readonly Delivery[];
@@ -39,29 +41,37 @@ interface Postponed {
  * postponed, and holds no ticket and no connection. One statement polls for all such messages.
  */
 export class Settlements {
-  readonly #options: SettlementsOptions;
+  readonly deletions: Deletions;
+  readonly #scope: Scope;
+  readonly #listener: SettlementsListener;
   readonly #postponed = new Set<Postponed>();
   #isPolling = false;
   #lastResumed: Promise<unknown> = Promise.resolve();
 
-  constructor(options: SettlementsOptions) {
-    this.#options = options;
+  constructor(scope: Scope, listener: SettlementsListener) {
+    this.#scope = scope;
+    this.#listener = listener;
+    const call: Request['call'] = (options, messages) => scope.source.delete(messages, options);
+    this.deletions = new Deletions(
+      (messages) => this.#send(messages, { kind: 'delete', call }).finally(listener.onDeleted),
+      listener.onDeletionsChanged,
+    );
   }
 
   get hasPostponed(): boolean {
     return this.#postponed.size > 0;
   }
 
-  /** Resolves when the outcome of each message is concluded or postponed. Never rejects. */
+  /** Returns the result that the unlocked messages share, once it is concluded. Never rejects. */
   async settle(deliveries: readonly Delivery[], outcome: Outcome): Promise<Result> {
-    const { calls } = this.#options;
+    const { calls } = this.#scope;
     const { failures } = calls;
     const sentAtMs = performance.now();
     const hiddenUntilMs = deliveries[0]?.hiddenUntilMs ?? sentAtMs;
-    const results = await outcome.send(deliveries.map(({ message }) => message)).catch((error) => {
-      outcome.onError(error);
-      return deliveries.map((): Result => 'failed');
-    });
+    const messages = deliveries.map(({ message }) => message);
+    const results = await ('call' in outcome
+      ? this.#send(messages, outcome)
+      : Promise.all(messages.map((message) => this.deletions.delete(message))));
     const locked = deliveries.filter((_, index) => results[index] === 'locked');
     if (locked.length > 0) {
       this.#postpone(locked, outcome);
@@ -78,19 +88,26 @@ export class Settlements {
     return result;
   }
 
-  /** Repeats a call until the source responds, as `Calls.retry` does, and lets the source skip locked messages. */
-  async retry(
-    during: FailedCall,
-    messages: readonly Message[],
-    call: (options: MessageCallOptions) => Promise<Answer>,
-  ): Promise<Result[]> {
-    const { source, calls, reporter } = this.#options;
-    const resultFor = await calls.retry(
-      (options) =>
-        withResults((onLocked) => call(source.findLocked ? { ...options, onLocked } : options)),
-      (error) => reporter.error(error, during),
-    );
-    return messages.map(resultFor);
+  async #send(messages: readonly Message[], { kind, call }: Request): Promise<Result[]> {
+    const { source, settings, calls, reporter } = this.#scope;
+    // A retry could hit the next receive of a message. That is harmless if the handle is checked, or for a delete.
+    const mayRetry = settings.canExchange || kind === 'release' || kind === 'delete';
+    const maySkip = mayRetry && source.findLocked !== undefined;
+    const attempt = (options: CallOptions): ReturnType<typeof withResults> =>
+      withResults((onLocked) => call(maySkip ? { ...options, onLocked } : options, messages));
+    const onError = (error: unknown): void => reporter.error(error, during(kind));
+    try {
+      return messages.map(await (mayRetry ? calls.retry(attempt, onError) : calls.run(attempt)));
+    } catch (error) {
+      if (kind === 'delete') {
+        for (const message of messages) {
+          reporter.undeleted(message, error);
+        }
+      } else {
+        reporter.error(error, during(kind), kind !== 'dead-letter');
+      }
+      return messages.map(() => 'failed');
+    }
   }
 
   #postpone(deliveries: readonly Delivery[], outcome: Outcome): void {
@@ -104,7 +121,7 @@ export class Settlements {
   }
 
   async #poll(): Promise<void> {
-    const { calls, reporter } = this.#options;
+    const { calls, reporter } = this.#scope;
     let hasReported = false;
     this.#isPolling = true;
     while (this.hasPostponed) {
@@ -115,14 +132,14 @@ export class Settlements {
         hasReported = true;
         const explanation = `An open transaction has locked message ${oldest.deliveries[0]?.message.messageId}. The consumer will retry when it ends.`;
         const error = new TimeoutError(calls.timeoutMs, explanation);
-        reporter.error(error, oldest.outcome.during, false);
+        reporter.error(error, during(oldest.outcome.kind), false);
       }
     }
     this.#isPolling = false;
   }
 
   async #resumeUnlocked(): Promise<void> {
-    const { source, calls, onResumed } = this.#options;
+    const { source, calls } = this.#scope;
     const entries = [...this.#postponed];
     const messages = entries.flatMap(({ deliveries }) => deliveries.map(({ message }) => message));
     // After a failure they all resume, because their own calls know how to handle an outage or a stop.
@@ -139,12 +156,17 @@ export class Settlements {
         continue;
       }
       // Deletes share a statement. The other calls take turns, or a bulk cancel would fill the application's pool.
-      if (entry.outcome.during === 'delete') {
-        onResumed(this.settle(unlocked, entry.outcome));
+      if (entry.outcome.kind === 'delete') {
+        this.#listener.onResumed(this.settle(unlocked, entry.outcome));
       } else {
         this.#lastResumed = this.#lastResumed.then(() => this.settle(unlocked, entry.outcome));
-        onResumed(this.#lastResumed);
+        this.#listener.onResumed(this.#lastResumed);
       }
     }
   }
+}
+
+/** In `error` events, ending a failed attempt counts as a release. */
+function during(kind: Request['kind']): FailedCall {
+  return kind === 'fail' ? 'release' : kind;
 }

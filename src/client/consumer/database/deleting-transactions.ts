@@ -1,6 +1,6 @@
 import { call } from '../../call.ts';
 import { databaseOf, toConnection } from '../../database.ts';
-import { sqlStateOf, toTrunklineError } from '../../database-error.ts';
+import { isSerializationFailure, sqlStateOf, toTrunklineError } from '../../database-error.ts';
 import type { Executor } from '../../executor.ts';
 import type { Message } from '../../message.ts';
 import { isOverridden } from '../../overrides.ts';
@@ -9,7 +9,7 @@ import { statements } from '../../statements.ts';
 import type { Trunkline } from '../../trunkline.ts';
 import { abortable } from '../../waits.ts';
 import type { TransactionOptions } from '../source.ts';
-import { yieldingToCancels, yieldSetting } from './lock-waits.ts';
+import { withSetting, yieldSetting } from './lock-waits.ts';
 import type { Connections } from './pools/connections.ts';
 
 /** Queue names and receipt handles consist of such characters. */
@@ -17,7 +17,6 @@ const needsNoEscaping = /^[\w.+/-]+$/;
 
 /** SQLSTATE active_sql_transaction, which SET TRANSACTION raises after the transaction's first query. */
 const tooLateToSetLevel = '25001';
-const serializationFailure = '40001';
 const stricterLevels: Levels = ['repeatable read', 'serializable'];
 
 /** Returns both names of each backend that holds the lock of `_note_canceled_handles`. */
@@ -29,14 +28,14 @@ where locktype = 'advisory' and classid = hashtext('trunkline canceled handles')
 export type Work = (transaction: unknown) => Promise<void>;
 /** Isolation levels, where undefined stands for the session's default. */
 type Levels = readonly (string | undefined)[];
+type Attempt = { isDeletedFirst: boolean; level?: string | undefined };
 type Client = Pick<Trunkline, 'deleteMessage' | 'deleteMessageBatch'>;
 
 /** The transactions of transactional handlers. Each deletes its messages, and has to get along with their heartbeats. */
 export class DeletingTransactions {
   readonly #trunkline: Client;
   readonly #connections: Connections;
-  readonly #locked = new Set<Message>();
-  readonly #backends = new Map<Message, string>();
+  readonly #open = new Map<Message, { backend: string; hasDeleted: boolean }>();
   readonly #extendedAtMs = new WeakMap<Message, number>();
   #canDeleteFirst = true;
 
@@ -46,8 +45,8 @@ export class DeletingTransactions {
   }
 
   /** Whether an open transaction has deleted the message. Its lock hides the message, which then needs no heartbeat. */
-  isLocked(message: Message): boolean {
-    return this.#locked.has(message);
+  hasDeleted(message: Message): boolean {
+    return this.#open.get(message)?.hasDeleted === true;
   }
 
   /**
@@ -55,18 +54,25 @@ export class DeletingTransactions {
    * flight. That lock hides them, and aborting their handlers would roll them back on every attempt.
    */
   async findSelfCanceled(messages: readonly Message[], executor: Executor): Promise<Message[]> {
-    if (!messages.some((message) => this.#backends.has(message))) {
+    if (!messages.some((message) => this.#open.has(message))) {
       return [];
     }
     const canceling = new Set<unknown>(await call<string>(executor, cancelingBackends, []));
-    return messages.filter((message) => canceling.has(this.#backends.get(message)));
+    return messages.filter((message) => canceling.has(this.#open.get(message)?.backend));
   }
 
-  /** @param endedAtMs Infinity while the heartbeat is running, since it may commit after any snapshot */
-  noteHeartbeat(changes: readonly { message: Message }[], endedAtMs: number): void {
-    for (const { message } of changes) {
-      this.#extendedAtMs.set(message, endedAtMs);
-    }
+  /** Runs a heartbeat. Until it ends, it may commit after any snapshot. */
+  async whileExtending<Result>(
+    changes: readonly { message: Message }[],
+    extend: () => Promise<Result>,
+  ): Promise<Result> {
+    const note = (endedAtMs: number): void => {
+      for (const { message } of changes) {
+        this.#extendedAtMs.set(message, endedAtMs);
+      }
+    };
+    note(Number.POSITIVE_INFINITY);
+    return await extend().finally(() => note(performance.now()));
   }
 
   async run(
@@ -78,36 +84,29 @@ export class DeletingTransactions {
     // Above read committed, a heartbeat after the transaction's snapshot would make its delete fail with 40001.
     const needsLock =
       this.#connections.isSingle || !defaultsToReadCommitted(databaseOf(this.#trunkline));
-    const isDeletedFirst = needsLock && this.#canDeleteFirst;
-    try {
-      await this.#transact(queueName, messages, work, options, { isDeletedFirst });
-    } catch (error) {
-      if (error instanceof HeartbeatConflict) {
-        return await this.#rerun(queueName, messages, work, options, error.levels);
-      }
-      if (isDeletedFirst && sqlStateOf(error) === tooLateToSetLevel) {
-        this.#canDeleteFirst = false;
-        return await this.run(queueName, messages, work, options);
-      }
-      throw error;
+    // If the handler's `SET TRANSACTION` disagrees with an early delete, the next of these is tried.
+    let attempts: Attempt[] = [{ isDeletedFirst: false }];
+    if (needsLock && this.#canDeleteFirst) {
+      attempts.unshift({ isDeletedFirst: true });
     }
-  }
-
-  /** Deletes first, under one level after another until the handler's `SET TRANSACTION` agrees with it. */
-  async #rerun(
-    queueName: string,
-    messages: readonly Message[],
-    work: Work,
-    options: TransactionOptions,
-    [level, ...others]: Levels,
-  ): Promise<void> {
-    try {
-      await this.#transact(queueName, messages, work, options, { isDeletedFirst: true, level });
-    } catch (error) {
-      if (others.length === 0 || sqlStateOf(error) !== tooLateToSetLevel) {
-        throw error;
+    for (;;) {
+      try {
+        return await this.#transact(
+          queueName,
+          messages,
+          work,
+          options,
+          attempts.shift() as Attempt,
+        );
+      } catch (error) {
+        if (error instanceof HeartbeatConflict) {
+          attempts = error.levels.map((level) => ({ isDeletedFirst: true, level }));
+        } else if (attempts[0] !== undefined && sqlStateOf(error) === tooLateToSetLevel) {
+          this.#canDeleteFirst &&= attempts[0].isDeletedFirst;
+        } else {
+          throw error;
+        }
       }
-      await this.#rerun(queueName, messages, work, options, others);
     }
   }
 
@@ -116,7 +115,7 @@ export class DeletingTransactions {
     messages: readonly Message[],
     work: Work,
     options: TransactionOptions,
-    { isDeletedFirst, level }: { isDeletedFirst: boolean; level?: string | undefined },
+    { isDeletedFirst, level }: Attempt,
   ): Promise<void> {
     const { signal } = options;
     const trunkline = this.#trunkline;
@@ -130,7 +129,7 @@ export class DeletingTransactions {
       if (!mayBypass) {
         await transaction.query(`set local ${yieldSetting} = on`, []);
       }
-      const executor = mayBypass ? yieldingToCancels(transaction) : transaction;
+      const executor = mayBypass ? withSetting(transaction, yieldSetting, 'on') : transaction;
       isDeleting = true;
       await (only === undefined
         ? trunkline.deleteMessageBatch({ queueName, receiptHandles }, executor)
@@ -146,8 +145,9 @@ export class DeletingTransactions {
         async (transaction, executor, { backend, withCommit }) => {
           signal.throwIfAborted();
           beganAtMs = performance.now();
+          const state = { backend, hasDeleted: false };
           for (const message of messages) {
-            this.#backends.set(message, backend);
+            this.#open.set(message, state);
           }
           if (level !== undefined) {
             await executor.query(`set transaction isolation level ${level}`, []);
@@ -155,16 +155,14 @@ export class DeletingTransactions {
           if (isDeletedFirst) {
             signal.throwIfAborted();
             // Before the delete, so that no heartbeat starts that would wait for its lock.
-            for (const message of messages) {
-              this.#locked.add(message);
-            }
+            state.hasDeleted = true;
             await deleteIn(executor);
           }
           try {
             await work(transaction);
           } catch (error) {
             // A cancel of its own message conflicts with a heartbeat too, and then no query can tell the level.
-            throw wasExtended() && sqlStateOf(error) === serializationFailure
+            throw wasExtended() && isSerializationFailure(error)
               ? new HeartbeatConflict([undefined, ...stricterLevels])
               : error;
           }
@@ -177,6 +175,7 @@ export class DeletingTransactions {
           if (withCommit && only && mayBypass && needsNoEscaping.test(queueName + only)) {
             withCommit(
               `set local ${yieldSetting} = on; select trunkline.delete_message('${queueName}', '${only}')`,
+              options.onConflict,
             );
           } else {
             await deleteIn(executor);
@@ -187,16 +186,14 @@ export class DeletingTransactions {
       );
       await abortable(committed, signal);
     } catch (error) {
-      // The delete that went with the commit fails with the driver's own error.
-      isDeleting ||= String(Object(error).where).includes('_delete_from_queue');
-      if (isDeleting && sqlStateOf(error) === serializationFailure) {
+      if (isDeleting && isSerializationFailure(error)) {
         options.onConflict?.();
       }
+      // The delete that went with the commit fails with the driver's own error.
       throw Object(error).severity === undefined ? error : toTrunklineError(error);
     } finally {
       for (const message of messages) {
-        this.#locked.delete(message);
-        this.#backends.delete(message);
+        this.#open.delete(message);
       }
     }
   }

@@ -62,10 +62,6 @@ export class AdapterConnections implements Connections {
     this.#declaredSize = size;
   }
 
-  executor(): undefined {
-    return undefined;
-  }
-
   async waitForPermit(wanted: number, signal: AbortSignal): Promise<void> {
     const size = this.#size;
     if (size !== undefined) {

@@ -6,8 +6,11 @@ import type { TransactionOptions, TransactionPermits } from '../../source.ts';
 export interface TransactionDetails {
   /** The transaction's `pid` or `application_name` in `pg_stat_activity`. */
   backend: string;
-  /** Sends a statement without parameters in the same round trip as the commit, if the driver can. */
-  withCommit?: (statement: string) => void;
+  /**
+   * Sends a statement without parameters in the same round trip as the commit, if the driver can. It calls `onConflict`
+   * if that statement, and not the commit, has a serialization failure.
+   */
+  withCommit?: (statement: string, onConflict?: () => void) => void;
 }
 
 export type TransactionWork = (
@@ -29,7 +32,7 @@ export interface Connections extends TransactionPermits {
   /** Takes the application's word for the size of a pool that does not reveal it. */
   declareSize?(size: number): void;
   /** Returns an executor whose connection closes when the signal aborts, if the driver allows that. */
-  executor(signal: AbortSignal, options: CheckoutOptions): Executor | undefined;
+  executor?(signal: AbortSignal, options: CheckoutOptions): Executor;
   /**
    * When the signal aborts, rolls back without waiting for `work`, whose later statements fail. A commit
    * that has begun is never canceled: if it waited for replication, PostgreSQL would complete it without the standby.

@@ -1,7 +1,7 @@
 import { backgroundOf } from '../../../background.ts';
-import { sqlStateOf } from '../../../database-error.ts';
+import { isSerializationFailure, sqlStateOf } from '../../../database-error.ts';
 import type { Executor } from '../../../executor.ts';
-import { Checkout, connectTo } from '../../../executors/pg.ts';
+import { Checkout, type Commit, connectTo, plainCommit } from '../../../executors/pg.ts';
 import { type Client, isFull, onCheckout, overflowFor, type Pool } from '../../../pools.ts';
 import { StatementNames } from '../../../statement-names.ts';
 import { abortable, endsWithin, pause } from '../../../waits.ts';
@@ -74,15 +74,15 @@ export class PgConnections implements Connections {
     work: TransactionWork,
     { signal, mayGiveBack }: TransactionOptions,
   ): Promise<void> {
-    let commit = 'commit';
-    const withCommit = (statement: string): void => {
-      commit = `${statement}; commit`;
+    let commit = plainCommit;
+    const withCommit = (statement: string, onConflict?: () => void): void => {
+      commit = commitAfter(statement, onConflict);
     };
     const client = await (mayGiveBack ? this.#connectOrGiveUp() : this.#connect());
     const details = { backend: String(client.processID), withCommit };
     await this.#use(client, signal, (checkout) =>
       checkout.transaction((own, executor) => work(own, executor, details), {
-        commit: () => commit,
+        commit: (executor) => commit(executor),
         signal,
       }),
     );
@@ -172,6 +172,17 @@ export class PgConnections implements Connections {
     }
     return first;
   }
+}
+
+function commitAfter(statement: string, onConflict: (() => void) | undefined): Commit {
+  return (executor) =>
+    executor.query(`${statement}; commit`, []).catch(async (error: unknown) => {
+      // A failed commit ends the transaction, but a failed statement leaves it open, and every query then fails.
+      if (onConflict !== undefined && isSerializationFailure(error)) {
+        await executor.query('select', []).catch(() => onConflict());
+      }
+      throw error;
+    });
 }
 
 function releaseLater(pooled: Promise<Client>): void {

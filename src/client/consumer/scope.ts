@@ -1,0 +1,12 @@
+import type { Calls } from './calls.ts';
+import type { ConsumerSettings } from './options.ts';
+import type { Reporter } from './reporter.ts';
+import type { MinimalSource } from './source.ts';
+
+/** What the parts of a session need to call its source. */
+export interface Scope {
+  source: MinimalSource;
+  settings: ConsumerSettings;
+  reporter: Reporter;
+  calls: Calls;
+}
