@@ -1,7 +1,7 @@
 import { TrunklineError } from '../error.ts';
+import { isPool } from '../executors/drivers.ts';
 import { isConnection } from '../executors/require-executor.ts';
 import { type Unnamed, withNames } from '../typed/outgoing.ts';
-import { isPool } from './is-pool.ts';
 import { entryMembers, requestMembers } from './members.ts';
 import { warnOfUnknown } from './unknown-options.ts';
 

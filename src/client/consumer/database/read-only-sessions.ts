@@ -1,12 +1,13 @@
 import { backgroundOf } from '../../background.ts';
 import { call, onlyResult } from '../../call.ts';
-import type { DatabaseLike } from '../../database.ts';
+import { type DatabaseLike, toConnection } from '../../database.ts';
 import { sqlStateOf } from '../../database-error.ts';
-import type { Executor } from '../../executor.ts';
+import type { Connection, Executor } from '../../executor.ts';
+import type { Lender } from '../../executors/driver.ts';
+import { lenderOf } from '../../executors/drivers.ts';
 import { poolSizeOf } from '../../pools.ts';
 import { endsWithin } from '../../waits.ts';
 import { Semaphore } from '../semaphore.ts';
-import { type Lender, lenderOf } from './pools/lenders.ts';
 
 /** SQLSTATE read_only_sql_transaction. */
 const readOnlyState = '25006';
@@ -91,7 +92,7 @@ export class ReadOnlySessions {
 
   /** Holding the writable sessions makes the pool hand out the others. A new session shows that none is left. */
   async #visitAll(signal: AbortSignal | undefined): Promise<boolean> {
-    const lend = lenderOf(this.#database);
+    const lend = lenderOf(this.#database, toConnection(this.#database) as Connection<unknown>);
     const size = poolSizeOf(this.#database) ?? assumedPoolSize;
     const startedAtMs = performance.now();
     const elapsedMs = (): number => performance.now() - startedAtMs;
