@@ -19,7 +19,9 @@ declare
   v_own_ids bigint[];
 begin
   if (p_queue).is_fifo then
-    v_ids := array(select handle.id from trunkline._read_receipt_handles(p_handles) as handle order by handle.ordinality);
+    v_ids := array(
+      select handle.id from trunkline._read_receipt_handles(p_handles) as handle order by handle.ordinality
+    );
     v_groups := trunkline._lock_group_rows((p_queue).id, v_ids, true);
     return array(
       select found.id is not null

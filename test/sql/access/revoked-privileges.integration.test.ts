@@ -86,6 +86,18 @@ it('lets exactly the roles that may discard cancel', async () => {
   expect(await usableBy(revoked)).not.toContain('cancel_messages');
 });
 
+it('lets a role with handwritten grants for heartbeats find locked messages', async () => {
+  const [direct, outsider] = [await temporaryRole(pool), await temporaryRole(pool)];
+  await pool.query(`
+    grant execute on function trunkline._extend_for_consumer to ${direct};
+    drop function trunkline._find_locked_for_consumer;
+    delete from trunkline.installed_files;
+  `);
+  await migrate(database.url);
+  expect(await usableBy(direct)).toContain('_find_locked_for_consumer');
+  expect(await usableBy(outsider)).not.toContain('_find_locked_for_consumer');
+});
+
 it('lets the overloads for fractional seconds follow the privileges of their bigint functions', async () => {
   const [direct, revoked] = [await temporaryRole(pool), await temporaryRole(pool)];
   const original = 'function trunkline.receive_message(text, bigint, bigint, text)';
