@@ -60,10 +60,12 @@ for (const [number, { poolSize, episodes, ...setup }] of histories.entries()) {
         queue,
         application: new Application(trunkline, client, queueName),
         source: new DatabaseSource(new Trunkline(pool), queueName),
-        async isReceiving() {
+        async mayBeReceiving() {
+          // A transaction's delete can outlast its connection, by waiting for the application's lock.
           const { rows } = await database.pool.query(
             `select from pg_stat_activity
-            where datname = current_database() and application_name = $1 and query like '%receive%'`,
+            where datname = current_database() and application_name = $1
+              and (wait_event_type is distinct from 'Lock' or query like '%receive%')`,
             [applicationName],
           );
           return rows.length > 0;

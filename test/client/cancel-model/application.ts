@@ -1,8 +1,8 @@
 import type { Client } from 'pg';
 import { sqlStateOf } from '../../../src/client/database-error.ts';
 import type { Trunkline } from '../../../src/client/index.ts';
+import { longSeconds } from './histories.ts';
 import type { Job } from './job.ts';
-import { longSeconds } from './observed-consumer.ts';
 
 /** The application beside the consumer. It cancels and locks messages in one transaction at a time. */
 export class Application {
@@ -31,7 +31,7 @@ export class Application {
   }
 
   async begin(): Promise<void> {
-    await this.#client.query('begin');
+    await this.#client.query(`begin; set local lock_timeout = '40s'`);
   }
 
   /** Returns the jobs that it has removed. The others were finished, or locked by the consumer. */

@@ -1,11 +1,18 @@
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import type { Pool } from 'pg';
 import { expect, vi } from 'vitest';
+import { sqlStateOf } from '../../../src/client/database-error.ts';
 import type { DatabaseSource } from '../../../src/client/index.ts';
 import { gate } from '../../support/consuming.ts';
 import type { DatabaseProxy } from '../../support/database-proxy.ts';
 import type { Application } from './application.ts';
-import type { Episode, Round, Setup } from './histories.ts';
+import {
+  type Episode,
+  hasShortTimeout,
+  type Round,
+  type Setup,
+  shortSeconds,
+} from './histories.ts';
 import { expectInvariants } from './invariants.ts';
 import { Job } from './job.ts';
 import type { ModeledQueue } from './modeled-queue.ts';
@@ -18,8 +25,8 @@ export interface Stage {
   application: Application;
   source: DatabaseSource<Pool>;
   proxy: DatabaseProxy;
-  /** Whether the database is still running a receive of the consumer. */
-  isReceiving(): Promise<boolean>;
+  /** Whether the database may still commit a receive of the consumer. */
+  mayBeReceiving(): Promise<boolean>;
 }
 
 /** Waits until nothing violates the invariant. The timeout only ends a test that hangs. */
@@ -31,6 +38,14 @@ async function eventually(
     timeout: 40_000,
     interval: 25,
   });
+}
+
+/**
+ * On a busy machine, a heartbeat can miss its deadline, and a statement can wait long for the pool. Slow heartbeats can
+ * also keep conflicting with a delete that comes before its handler. None of these may cost an attempt.
+ */
+function isFromLoad(error: unknown): boolean {
+  return /TimeoutError|pool/.test(String(error)) || sqlStateOf(error) === '40001';
 }
 
 /** Plays an episode. It holds each lock until the consumer has done what the lock must not prevent. */
@@ -82,10 +97,11 @@ export class EpisodeRun {
 
     const jobs = [...this.#jobs.values()];
     await expectInvariants(queue, jobs, setup, this.#episode);
-    if (!jobs.some(({ metOutage }) => metOutage)) {
-      // A busy machine can make a heartbeat miss its deadline, or keep a statement waiting for the pool.
-      const unexpected = errors.filter((error) => !/TimeoutError|pool/.test(String(error)));
-      expect(unexpected, 'only an outage causes errors').toEqual([]);
+    if (!jobs.some(({ metOutage }) => metOutage) && !hasShortTimeout(this.#episode)) {
+      expect(
+        errors.filter((error) => !isFromLoad(error)),
+        'only an outage causes errors',
+      ).toEqual([]);
     }
   }
 
@@ -96,13 +112,13 @@ export class EpisodeRun {
     await this.#observed.consumer.stop({ timeoutMs: 0 });
   }
 
-  /** A transactional handler yields only to cancels. It waits for any other lock, and keeps its slot meanwhile. */
+  /** A transactional handler yields only to a cancel. It keeps its slot while it waits for any other lock. */
   get #mayBlockHandlers(): boolean {
     const { application, setup } = this.#stage;
     return (
       application.hasLocks &&
       setup.kind.startsWith('transactional') &&
-      this.#episode.work !== 'cancel'
+      ['lock', 'cancel and update'].includes(this.#episode.work)
     );
   }
 
@@ -141,6 +157,7 @@ export class EpisodeRun {
     if (updated === undefined) {
       await this.#untilExtended();
     }
+    await sleep(round.holdMs + (hasShortTimeout(this.#episode) ? shortSeconds * 1000 : 0));
 
     this.#resumeHandlers();
     if (round.outageAfter !== undefined) {
@@ -148,7 +165,7 @@ export class EpisodeRun {
     }
     expect(await updated, 'the application is not the victim of a deadlock').toBeUndefined();
     if (this.#mayBlockHandlers) {
-      await sleep(round.lingerMs);
+      await sleep(round.holdMs);
     } else {
       await this.#untilOthersFinish();
     }
@@ -197,8 +214,12 @@ export class EpisodeRun {
 
   async #untilExtended(): Promise<void> {
     const { application, queue, setup } = this.#stage;
-    // Above read committed, a lock may hide the message instead of heartbeats.
-    if (!application.hasLocks || !this.#episode.hasHeartbeats || setup.strictLevel !== 'nobody') {
+    // Above read committed, a lock may hide the message instead. On a busy machine, a short timeout can end first.
+    const isExtending =
+      this.#episode.hasHeartbeats &&
+      setup.strictLevel === 'nobody' &&
+      !hasShortTimeout(this.#episode);
+    if (!application.hasLocks || !isExtending) {
       return;
     }
     const others = this.#observed.paused.filter((job) => !application.hasLocked(job));
@@ -223,6 +244,9 @@ export class EpisodeRun {
   async #untilStopped(): Promise<void> {
     const { consumer } = this.#observed;
     await eventually('a stop ends', () => (consumer.state === 'stopped' ? [] : [consumer.state]));
+    if (hasShortTimeout(this.#episode)) {
+      return;
+    }
     const held = [...(await this.#stage.queue.inFlight())].filter(([name, handle]) =>
       this.#jobs.get(name)?.receiptHandles.includes(handle),
     );
@@ -231,7 +255,7 @@ export class EpisodeRun {
 
   /** Cuts the connections while a statement is on its way, and refuses new ones until the database has noticed. */
   async #playOutage(statements: number): Promise<void> {
-    const { proxy, queue, isReceiving } = this.#stage;
+    const { proxy, queue, mayBeReceiving } = this.#stage;
     const due = gate();
     let left = statements;
     proxy.onSent = () => {
@@ -247,7 +271,7 @@ export class EpisodeRun {
     for (const job of this.#jobs.values()) {
       job.metOutage = true;
     }
-    await vi.waitUntil(async () => !(await isReceiving()), { timeout: 40_000, interval: 25 });
+    await vi.waitUntil(async () => !(await mayBeReceiving()), { timeout: 40_000, interval: 25 });
     for (const [name, handle] of await queue.inFlight()) {
       const job = this.#jobs.get(name) as Job;
       if (!job.receiptHandles.includes(handle) && this.#lostHandles.get(job) !== handle) {
@@ -264,7 +288,7 @@ export class EpisodeRun {
     for (const [job, handle] of this.#lostHandles) {
       if (!application.hasLocked(job)) {
         this.#lostHandles.delete(job);
-        if (!job.isCanceled) {
+        if (!job.isCanceled && !hasShortTimeout(this.#episode)) {
           await queue.expire(handle);
         }
       }

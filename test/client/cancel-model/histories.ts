@@ -19,13 +19,15 @@ export interface Round {
   /** How long the consumer has to start more handlers after the first has paused. */
   lingerMs: number;
   targets: 'one running' | 'all running' | 'not running' | 'picked' | 'all';
+  /** How long the handlers stay paused after that. The consumer gives prefetched messages back after 250 ms. */
+  holdMs: number;
   /** After how many more statements the consumer's connections are cut. */
   outageAfter: number | undefined;
 }
 
 /** One consumer from its start to its stop, beside one transaction of the application. */
 export interface Episode {
-  work: 'cancel at once' | 'cancel' | 'cancel and update' | 'lock';
+  work: 'cancel at once' | 'cancel' | 'cancel past the timeout' | 'cancel and update' | 'lock';
   end: 'commit' | 'rollback';
   rounds: Round[];
   stopsEarly: boolean;
@@ -34,6 +36,11 @@ export interface Episode {
   hasHeartbeats: boolean;
   heedsSignal: boolean;
 }
+
+/** Otherwise no visibility timeout ends. A busy machine then costs no attempt, and a dropped outcome stays missing. */
+export const hasShortTimeout = ({ work }: Episode): boolean => work === 'cancel past the timeout';
+export const shortSeconds = 1;
+export const longSeconds = 600;
 
 export interface History extends Setup {
   poolSize: number;
@@ -73,15 +80,14 @@ function rounds(actions: Action[]): fc.Arbitrary<Round> {
     passing: fc.nat(3),
     lingerMs: fc.constantFrom(0, 40),
     targets: fc.constantFrom('one running', 'all running', 'not running', 'picked', 'all', 'all'),
-    outageAfter: fc
-      .option(fc.nat(8), { nil: undefined })
-      .chain((count) => oneIn(6).map((hasOutage) => (hasOutage ? count : undefined))),
+    holdMs: fc.constantFrom(0, 300),
+    outageAfter: oneIn(6).chain((hasOutage) => (hasOutage ? fc.nat(8) : fc.constant(undefined))),
   });
 }
 
 function episodes(work: Episode['work'], end?: Episode['end']): fc.Arbitrary<Episode> {
-  // The application must not go on after an update, or it could deadlock over its own rows.
-  const length = work === 'cancel and update' ? 1 : 2;
+  // After an update, the application could deadlock over its own rows. A wait for the timeout is too slow to repeat.
+  const length = work === 'cancel and update' || work === 'cancel past the timeout' ? 1 : 2;
   return fc.record({
     work: fc.constant(work),
     end: end ? fc.constant(end) : fc.constantFrom('commit', 'rollback'),
@@ -106,6 +112,7 @@ export function sampleHistories(perSetup: number): History[] {
       episodes('cancel', 'rollback'),
       episodes('cancel and update'),
       episodes('lock'),
+      episodes('cancel past the timeout'),
     ),
   });
   return fc

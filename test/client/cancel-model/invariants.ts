@@ -1,32 +1,36 @@
 import { expect } from 'vitest';
 import { sqlStateOf } from '../../../src/client/database-error.ts';
-import type { Episode, Setup } from './histories.ts';
+import { type Episode, hasShortTimeout, type Setup } from './histories.ts';
 import type { Job } from './job.ts';
 import type { ModeledQueue } from './modeled-queue.ts';
+
+type Invariants = Record<string, (job: Job, index: number) => boolean>;
 
 /** Checks what an episode has left, once its queue is empty and its consumer has stopped. */
 export async function expectInvariants(
   queue: ModeledQueue,
   jobs: Job[],
   { kind }: Setup,
-  { heedsSignal }: Episode,
+  episode: Episode,
 ): Promise<void> {
   const traces = await queue.traces(jobs);
   const isTransactional = kind.startsWith('transactional');
   const isDead = (job: Job): boolean => !job.isCanceled && job.action === 'dead-letter';
   const isDone = (job: Job): boolean => !job.isCanceled && !isDead(job);
   // A batch that has read its signal is called again after a cancel, even if it has resolved.
-  const mayRepeat = isTransactional || (kind === 'batchHandler' && heedsSignal);
+  const mayRepeat = isTransactional || (kind === 'batchHandler' && episode.heedsSignal);
   const lastSuccess = (job: Job): number => job.successes.at(-1) ?? 0;
 
-  const invariants: Record<string, (job: Job, index: number) => boolean> = {
+  const always: Invariants = {
     'no message is lost': (job) => !isDone(job) || job.successes.length > 0,
-    'a handler that has succeeded is not called again': (job) =>
-      mayRepeat || job.successes.length <= 1,
     'effects commit once, or never after a cancel': (job) =>
       traces.get(job.name)?.effects === Number(isTransactional && isDone(job)),
     'only a refused message is dead-lettered': (job) =>
       traces.get(job.name)?.deadLetters === Number(isDead(job)),
+  };
+  const whileNoTimeoutEnds: Invariants = {
+    'a handler that has succeeded is not called again': (job) =>
+      mayRepeat || job.successes.length <= 1,
     'a FIFO group is handled in order': (job, index) =>
       !isDone(job) ||
       jobs
@@ -49,6 +53,7 @@ export async function expectInvariants(
     'only a canceled message is stale': (job) =>
       job.metOutage || job.isCanceled || job.count('stale') === 0,
   };
+  const invariants = { ...always, ...(!hasShortTimeout(episode) && whileNoTimeoutEnds) };
   const violations = Object.entries(invariants).flatMap(([invariant, holds]) =>
     jobs
       .filter((job, index) => !holds(job, index))

@@ -1,5 +1,5 @@
 import type { Pool } from 'pg';
-import { Trunkline } from '../../../src/client/index.ts';
+import { ReceiptHandleExpiredError, Trunkline } from '../../../src/client/index.ts';
 import type { Job } from './job.ts';
 
 /** What the model sends to a queue and reads from the database, on connections that no outage affects. */
@@ -60,11 +60,18 @@ export class ModeledQueue {
 
   /** Stands in for the end of a visibility timeout. */
   async expire(receiptHandle: string): Promise<void> {
-    await this.#trunkline.changeMessageVisibility({
-      queueName: this.name,
-      receiptHandle,
-      visibilityTimeout: 0,
-    });
+    try {
+      await this.#trunkline.changeMessageVisibility({
+        queueName: this.name,
+        receiptHandle,
+        visibilityTimeout: 0,
+      });
+    } catch (error) {
+      // It may have been received again with an earlier message of its FIFO group.
+      if (!(error instanceof ReceiptHandleExpiredError)) {
+        throw error;
+      }
+    }
   }
 
   /** Returns how often each job's transaction has committed, and how many dead letters it has left. */

@@ -8,11 +8,14 @@ import {
   type Message,
   RetryLaterError,
 } from '../../../src/client/index.ts';
-import type { Episode, Setup } from './histories.ts';
+import {
+  type Episode,
+  hasShortTimeout,
+  longSeconds,
+  type Setup,
+  shortSeconds,
+} from './histories.ts';
 import type { Job } from './job.ts';
-
-/** No timeout ends during a test. A busy machine then costs no attempt, and an outcome that is dropped stays missing. */
-export const longSeconds = 600;
 
 interface Context {
   signal: AbortSignal;
@@ -43,7 +46,7 @@ export class ObservedConsumer {
     const options = {
       source,
       concurrency,
-      visibilityTimeout: longSeconds,
+      visibilityTimeout: hasShortTimeout(episode) ? shortSeconds : longSeconds,
       ...(hasHeartbeats && { heartbeatIntervalMs: 100 }),
       requestTimeoutMs: longSeconds * 1000,
       stopTimeoutMs: longSeconds * 1000,
