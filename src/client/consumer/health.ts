@@ -21,13 +21,14 @@ const poolAdvice =
 export class Health {
   /** Whether the latest receive, heartbeat or ping to end got a response. */
   #isReachable = false;
-  readonly #source: MinimalSource & { transactions?: object };
+  readonly #source: MinimalSource & { transactions?: TransactionPermits };
   readonly #calls: Calls;
   readonly #reporter: Reporter;
   readonly #stopping: AbortSignal;
   /** A check may come from inside a transaction, which MikroORM and Sequelize would then use for every ping. */
   readonly #startPinging = AsyncResource.bind(() => this.#ping());
   #isPoolExhausted = false;
+  #isWatchingPool = false;
   #pinging: Promise<void> | undefined;
 
   constructor(source: MinimalSource, calls: Calls, reporter: Reporter, stopping: AbortSignal) {
@@ -65,15 +66,19 @@ export class Health {
     }
   }
 
-  /** Reports each time that the pool becomes exhausted beside a slow handler, until the session stops. */
+  /** Reports each time that the pool becomes exhausted beside a slow handler, until no handler is left. */
   async watchPool(
-    transactions: TransactionPermits,
     handlers: ReadonlySet<{ isRunning: boolean }>,
     isTransactional: boolean,
   ): Promise<void> {
+    const { transactions } = this.#source;
+    if (transactions === undefined || this.#isWatchingPool) {
+      return;
+    }
+    this.#isWatchingPool = true;
     const durationMs = exhaustedAfterMs[isTransactional ? 'transactional' : 'other'];
     const stopping = this.#stopping;
-    while (!stopping.aborted) {
+    while (!stopping.aborted && handlers.size > 0) {
       const earlier = [...handlers];
       await pause(intervalMs, stopping);
       const isStuck = (): boolean => !stopping.aborted && earlier.some((each) => each.isRunning);
@@ -88,6 +93,8 @@ export class Health {
       }
       this.#isPoolExhausted = isExhausted;
     }
+    this.#isPoolExhausted = false;
+    this.#isWatchingPool = false;
   }
 
   /** Resolves when the last ping of a stopped session has ended. */

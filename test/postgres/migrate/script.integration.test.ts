@@ -189,6 +189,18 @@ describe('The script on an installed schema', () => {
     ).rejects.toThrow(/^Drop view public\.mine before this upgrade.* trunkline\._next/);
   });
 
+  it('upgrades in a transaction that has created a queue and sent to it', async () => {
+    const session = await begin(`select trunkline.create_queue('seeded')`);
+    await session.query(`select trunkline.send_message('seeded', 'body')`);
+    const release = await makeRelease({ version: '99.0.0' }, (files) =>
+      files.write('0099_next.sql', 'alter table trunkline.messages add column added_later integer;'),
+    );
+    await session.query(await buildScript(release));
+    await session.query('set constraints all immediate');
+    const { rows } = await session.query(`select body from trunkline.receive_message('seeded')`);
+    expect(rows).toEqual([{ body: 'body' }]);
+  });
+
   it('names the file that fails, and changes nothing even without a transaction', async () => {
     const before = await listWriters(database.pool);
     const release = await makeRelease({ version: '99.0.0' }, async (files) => {
