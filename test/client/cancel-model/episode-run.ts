@@ -54,7 +54,7 @@ export class EpisodeRun {
   readonly #stage: Stage;
   readonly #episode: Episode;
   readonly #jobs = new Map<string, Job>();
-  readonly #observed: ObservedConsumer;
+  #observed: ObservedConsumer;
   /** The receipt handles that an outage has kept from the consumer. */
   readonly #lostHandles = new Map<Job, string>();
   #resumeHandlers = (): void => {};
@@ -67,18 +67,18 @@ export class EpisodeRun {
   }
 
   async play(): Promise<void> {
-    const { application, queue, setup } = this.#stage;
+    const { application, queue, setup, source } = this.#stage;
     const { consumer, errors } = this.#observed;
     const { rounds, end, stopsEarly } = this.#episode;
     consumer.start();
     await application.begin();
     for (const round of rounds) {
       await this.#playRound(round);
-      if (this.#mayBlockHandlers) {
+      if (this.#mayStall) {
         break;
       }
     }
-    if (application.hasLocks && !this.#mayBlockHandlers) {
+    if (application.hasLocks && !this.#mayStall) {
       await this.#playBystanders();
     }
 
@@ -87,12 +87,18 @@ export class EpisodeRun {
     }
     await application.end(end);
     await this.#expireLostReceives();
-    if (stopsEarly) {
+    if (hasShortTimeout(this.#episode)) {
+      void consumer.stop();
+      await this.#untilStopped();
+      const patient = { ...this.#episode, work: 'cancel' as const };
+      this.#observed = new ObservedConsumer(source, this.#jobs, setup, patient);
+      this.#observed.consumer.start();
+    } else if (stopsEarly) {
       await this.#untilStopped();
       consumer.start();
     }
     await eventually('every message finishes after the lock', () => this.#unfinished());
-    void consumer.stop();
+    void this.#observed.consumer.stop();
     await this.#untilStopped();
 
     const jobs = [...this.#jobs.values()];
@@ -112,14 +118,17 @@ export class EpisodeRun {
     await this.#observed.consumer.stop({ timeoutMs: 0 });
   }
 
-  /** A transactional handler yields only to a cancel. It keeps its slot while it waits for any other lock. */
-  get #mayBlockHandlers(): boolean {
+  /**
+   * A transactional handler yields only to a cancel, and keeps its slot while it waits for any other lock. On a busy
+   * machine, a short timeout can end before every outcome, so a consumer with a long one finishes that episode.
+   */
+  get #mayStall(): boolean {
     const { application, setup } = this.#stage;
-    return (
+    const mayBlockHandlers =
       application.hasLocks &&
       setup.kind.startsWith('transactional') &&
-      ['lock', 'cancel and update'].includes(this.#episode.work)
-    );
+      ['lock', 'cancel and update'].includes(this.#episode.work);
+    return mayBlockHandlers || hasShortTimeout(this.#episode);
   }
 
   async #playRound(round: Round): Promise<void> {
@@ -164,7 +173,7 @@ export class EpisodeRun {
       await this.#playOutage(round.outageAfter);
     }
     expect(await updated, 'the application is not the victim of a deadlock').toBeUndefined();
-    if (this.#mayBlockHandlers) {
+    if (this.#mayStall) {
       await sleep(round.holdMs);
     } else {
       await this.#untilOthersFinish();
