@@ -490,3 +490,27 @@ it('stops receiving, and waits on two connections, while a lock blocks every del
   expect(handler).toHaveBeenCalledTimes(26);
   expect(errors).toEqual([]);
 });
+
+it('reports a canceled message as stale, although a heartbeat fails during its delete', async () => {
+  const { queueName, options, cancel } = await openWith(['a']);
+  const [deleting, beaten] = [gate(), gate()];
+  class Source extends DatabaseSource<typeof database.pool> {
+    override async changeVisibility(): Promise<boolean[]> {
+      await deleting.opened;
+      beaten.open();
+      throw new Error('The heartbeat failed.');
+    }
+    override async delete(messages: readonly Message[]) {
+      deleting.open();
+      await beaten.opened;
+      return await super.delete(messages);
+    }
+  }
+  const { history } = startConsumer({
+    ...options,
+    source: new Source(trunkline, queueName),
+    handler: (message) => cancel(message),
+  });
+  await expect.poll(() => history).toHaveLength(2);
+  expect(history).toEqual(['handled a', 'stale a']);
+});

@@ -13,8 +13,6 @@ export class Calls {
   readonly timeoutMs: number;
   /** How many calls are being retried because the source has not responded. */
   unanswered = 0;
-  /** How many calls have failed so far. Such a call may still have taken effect. */
-  failures = 0;
   readonly #onOutage: () => void;
   readonly #closing = new AbortController();
   readonly #pending = new Set<(reason: unknown) => void>();
@@ -60,9 +58,6 @@ export class Calls {
         this.#pending.add(cancel);
         Promise.resolve(call({ signal: controller.signal })).then(resolve, reject);
       });
-    } catch (error) {
-      this.failures += 1;
-      throw error;
     } finally {
       clearTimeout(timer);
       this.#pending.delete(cancel);

@@ -45,6 +45,7 @@ export class Settlements {
   readonly #scope: Scope;
   readonly #listener: SettlementsListener;
   readonly #postponed = new Set<Postponed>();
+  readonly #unanswered = new WeakSet<Message>();
   #isPolling = false;
   #lastResumed: Promise<unknown> = Promise.resolve();
 
@@ -62,10 +63,15 @@ export class Settlements {
     return this.#postponed.size > 0;
   }
 
+  /** Records that a call about these messages has failed, although it may have taken effect. */
+  noteUnanswered(messages: readonly Message[]): void {
+    for (const message of messages) {
+      this.#unanswered.add(message);
+    }
+  }
+
   /** Returns the result that the unlocked messages share, once it is concluded. Never rejects. */
   async settle(deliveries: readonly Delivery[], outcome: Outcome): Promise<Result> {
-    const { calls } = this.#scope;
-    const { failures } = calls;
     const sentAtMs = performance.now();
     const hiddenUntilMs = deliveries[0]?.hiddenUntilMs ?? sentAtMs;
     const messages = deliveries.map(({ message }) => message);
@@ -78,7 +84,8 @@ export class Settlements {
     }
     let result = results.find((each) => each !== 'locked') ?? ('locked' as Result);
     // No other receive can have had the message yet, so an earlier call took effect and only its response was lost.
-    if (result === 'stale' && calls.failures > failures && performance.now() < hiddenUntilMs) {
+    const isRetry = messages.filter((message) => this.#unanswered.delete(message)).length > 0;
+    if (result === 'stale' && isRetry && performance.now() < hiddenUntilMs) {
       result = 'done';
     }
     if (result !== 'locked') {
@@ -93,8 +100,14 @@ export class Settlements {
     // A retry could hit the next receive of a message. That is harmless if the handle is checked, or for a delete.
     const mayRetry = settings.canExchange || kind === 'release' || kind === 'delete';
     const maySkip = mayRetry && source.findLocked !== undefined;
-    const attempt = (options: CallOptions): ReturnType<typeof withResults> =>
-      withResults((onLocked) => call(maySkip ? { ...options, onLocked } : options, messages));
+    let attempts = 0;
+    const attempt = (options: CallOptions): ReturnType<typeof withResults> => {
+      attempts += 1;
+      this.noteUnanswered(attempts > 1 ? messages : []);
+      return withResults((onLocked) =>
+        call(maySkip ? { ...options, onLocked } : options, messages),
+      );
+    };
     const onError = (error: unknown): void => reporter.error(error, during(kind));
     try {
       return messages.map(await (mayRetry ? calls.retry(attempt, onError) : calls.run(attempt)));

@@ -102,7 +102,7 @@ export class EpisodeRun {
     await this.#untilStopped();
 
     const jobs = [...this.#jobs.values()];
-    await expectInvariants(queue, jobs, setup, this.#episode, errors.length > 0);
+    await expectInvariants(queue, jobs, setup, this.#episode);
     if (!jobs.some(({ metOutage }) => metOutage) && !hasShortTimeout(this.#episode)) {
       expect(
         errors.filter((error) => !isFromLoad(error)),

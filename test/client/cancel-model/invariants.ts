@@ -12,7 +12,6 @@ export async function expectInvariants(
   jobs: Job[],
   { kind }: Setup,
   episode: Episode,
-  hasFailedCalls: boolean,
 ): Promise<void> {
   const traces = await queue.traces(jobs);
   const isTransactional = kind.startsWith('transactional');
@@ -46,11 +45,9 @@ export async function expectInvariants(
       job.attempts <= 1 + job.failures.length + job.lostReceives,
     'no handler is the victim of a deadlock': (job) =>
       [...job.thrown].every((error) => sqlStateOf(error) !== '40P01'),
-    // The consumer cannot know whether a statement has committed if its response is lost. After any failed call, even
-    // a heartbeat, it assumes that a missing message was removed by its own statement, and not by a cancel.
+    // The consumer cannot know whether a statement has committed if its response is lost.
     'the events report the outcome once': (job) =>
       job.metOutage ||
-      (job.isCanceled && hasFailedCalls) ||
       (job.count('deleted') === Number(isDone(job)) &&
         job.count('deadLettered') === Number(isDead(job))),
     'only a canceled message is stale': (job) =>

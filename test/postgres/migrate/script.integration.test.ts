@@ -193,7 +193,10 @@ describe('The script on an installed schema', () => {
     const session = await begin(`select trunkline.create_queue('seeded')`);
     await session.query(`select trunkline.send_message('seeded', 'body')`);
     const release = await makeRelease({ version: '99.0.0' }, (files) =>
-      files.write('0099_next.sql', 'alter table trunkline.messages add column added_later integer;'),
+      files.write(
+        '0099_next.sql',
+        'alter table trunkline.messages add column added_later integer;',
+      ),
     );
     await session.query(await buildScript(release));
     await session.query('set constraints all immediate');
