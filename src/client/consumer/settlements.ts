@@ -1,0 +1,172 @@
+import type { Message } from '../message.ts';
+import { TimeoutError } from '../waits.ts';
+import { Deletions } from './deletions.ts';
+import type { Delivery } from './delivery.ts';
+import type { FailedCall } from './events.ts';
+import { type Answer, type Result, withResults } from './results.ts';
+import type { Scope } from './scope.ts';
+import type { CallOptions, MessageCallOptions } from './source.ts';
+
+const pollIntervalMs = 250;
+
+interface SettlementsListener {
+  /** There are deletions to take or flush, or some have ended. */
+  onDeletionsChanged(): void;
+  onDeleted(): void;
+  /** Receives the work that has resumed, so that a stop can wait for it. */
+  onResumed(work: Promise<unknown>): void;
+}
+
+interface Request {
+  kind: 'delete' | 'fail' | 'release' | 'dead-letter';
+  call(options: MessageCallOptions, messages: readonly Message[]): Promise<Answer>;
+}
+
+/** A delete has no call of its own, because it shares one with others. */
+type Outcome = (Request | { kind: 'delete' }) & {
+  /** Reports the result, or falls back to other calls. It never gets `locked`, and must not reject. */
+  conclude(result: Result, deliveries: Delivery[], sentAtMs: number): Promise<void> | void;
+};
+
+interface Postponed {
+  deliveries: readonly Delivery[];
+  outcome: Outcome;
+  sinceMs: number;
+}
+
+/**
+ * Takes every outcome to its result, under one rule: a consumer never waits for a message's row.
+ *
+ * The source skips a message that another transaction has locked, as an uncommitted cancel does. Its outcome is
+ * postponed, and holds no ticket and no connection. One statement polls for all such messages.
+ */
+export class Settlements {
+  readonly deletions: Deletions;
+  readonly #scope: Scope;
+  readonly #listener: SettlementsListener;
+  readonly #postponed = new Set<Postponed>();
+  #isPolling = false;
+  #lastResumed: Promise<unknown> = Promise.resolve();
+
+  constructor(scope: Scope, listener: SettlementsListener) {
+    this.#scope = scope;
+    this.#listener = listener;
+    const call: Request['call'] = (options, messages) => scope.source.delete(messages, options);
+    this.deletions = new Deletions(
+      (messages) => this.#send(messages, { kind: 'delete', call }).finally(listener.onDeleted),
+      listener.onDeletionsChanged,
+    );
+  }
+
+  get hasPostponed(): boolean {
+    return this.#postponed.size > 0;
+  }
+
+  /** Returns the result that the unlocked messages share, once it is concluded. Never rejects. */
+  async settle(deliveries: readonly Delivery[], outcome: Outcome): Promise<Result> {
+    const { calls } = this.#scope;
+    const { failures } = calls;
+    const sentAtMs = performance.now();
+    const hiddenUntilMs = deliveries[0]?.hiddenUntilMs ?? sentAtMs;
+    const messages = deliveries.map(({ message }) => message);
+    const results = await ('call' in outcome
+      ? this.#send(messages, outcome)
+      : Promise.all(messages.map((message) => this.deletions.delete(message))));
+    const locked = deliveries.filter((_, index) => results[index] === 'locked');
+    if (locked.length > 0) {
+      this.#postpone(locked, outcome);
+    }
+    let result = results.find((each) => each !== 'locked') ?? ('locked' as Result);
+    // No other receive can have had the message yet, so an earlier call took effect and only its response was lost.
+    if (result === 'stale' && calls.failures > failures && performance.now() < hiddenUntilMs) {
+      result = 'done';
+    }
+    if (result !== 'locked') {
+      const unlocked = deliveries.filter((_, index) => results[index] !== 'locked');
+      await outcome.conclude(result, unlocked, sentAtMs);
+    }
+    return result;
+  }
+
+  async #send(messages: readonly Message[], { kind, call }: Request): Promise<Result[]> {
+    const { source, settings, calls, reporter } = this.#scope;
+    // A retry could hit the next receive of a message. That is harmless if the handle is checked, or for a delete.
+    const mayRetry = settings.canExchange || kind === 'release' || kind === 'delete';
+    const maySkip = mayRetry && source.findLocked !== undefined;
+    const attempt = (options: CallOptions): ReturnType<typeof withResults> =>
+      withResults((onLocked) => call(maySkip ? { ...options, onLocked } : options, messages));
+    const onError = (error: unknown): void => reporter.error(error, during(kind));
+    try {
+      return messages.map(await (mayRetry ? calls.retry(attempt, onError) : calls.run(attempt)));
+    } catch (error) {
+      if (kind === 'delete') {
+        for (const message of messages) {
+          reporter.undeleted(message, error);
+        }
+      } else {
+        reporter.error(error, during(kind), kind !== 'dead-letter');
+      }
+      return messages.map(() => 'failed');
+    }
+  }
+
+  #postpone(deliveries: readonly Delivery[], outcome: Outcome): void {
+    for (const delivery of deliveries) {
+      delivery.isLocked = true;
+    }
+    this.#postponed.add({ deliveries, outcome, sinceMs: performance.now() });
+    if (!this.#isPolling) {
+      void this.#poll();
+    }
+  }
+
+  async #poll(): Promise<void> {
+    const { calls, reporter } = this.#scope;
+    let hasReported = false;
+    this.#isPolling = true;
+    while (this.hasPostponed) {
+      await calls.pause(pollIntervalMs);
+      await this.#resumeUnlocked();
+      const [oldest] = this.#postponed;
+      if (oldest && !hasReported && performance.now() - oldest.sinceMs > calls.timeoutMs) {
+        hasReported = true;
+        const explanation = `An open transaction has locked message ${oldest.deliveries[0]?.message.messageId}. The consumer will retry when it ends.`;
+        const error = new TimeoutError(calls.timeoutMs, explanation);
+        reporter.error(error, during(oldest.outcome.kind), false);
+      }
+    }
+    this.#isPolling = false;
+  }
+
+  async #resumeUnlocked(): Promise<void> {
+    const { source, calls } = this.#scope;
+    const entries = [...this.#postponed];
+    const messages = entries.flatMap(({ deliveries }) => deliveries.map(({ message }) => message));
+    // After a failure they all resume, because their own calls know how to handle an outage or a stop.
+    const locked = new Set(
+      await calls.run(async (call) => await source.findLocked?.(messages, call)).catch(() => []),
+    );
+    for (const entry of entries) {
+      const unlocked = entry.deliveries.filter(({ message }) => !locked.has(message));
+      entry.deliveries = entry.deliveries.filter(({ message }) => locked.has(message));
+      if (entry.deliveries.length === 0) {
+        this.#postponed.delete(entry);
+      }
+      if (unlocked.length === 0) {
+        continue;
+      }
+      // Deletes share a statement. The other calls take turns, or a bulk cancel would fill the application's pool.
+      if (entry.outcome.kind === 'delete') {
+        this.#listener.onResumed(this.settle(unlocked, entry.outcome));
+      } else {
+        this.#lastResumed = this.#lastResumed.then(() => this.settle(unlocked, entry.outcome));
+        this.#listener.onResumed(this.#lastResumed);
+      }
+    }
+  }
+}
+
+/** In `error` events, ending a failed attempt counts as a release. */
+function during(kind: Request['kind']): FailedCall {
+  return kind === 'fail' ? 'release' : kind;
+}
