@@ -5,9 +5,10 @@ import { advanceCommitHorizon, expireMessages, reapQueueTombstones } from './bac
 import { type TestDatabase, useDatabase } from './database.ts';
 import { setPolicy, storedIn } from './dead-letters.ts';
 import { DeadLettersElsewhere, longestRetention } from './dead-letters-elsewhere.ts';
+import type { GroupPauses } from './group-pauses.ts';
 import { type IsolationLevel, setDefaultLevel, stricterLevels } from './isolation.ts';
 import { runTask, startTask } from './move-tasks.ts';
-import { setPaused } from './repair-calls.ts';
+import { pauseGroup, resumeGroup, setPaused } from './repair-calls.ts';
 import { runLength } from './run-length.ts';
 import type { Connection } from './sessions.ts';
 import { countMessages, deleteQueue, purgeQueue } from './standard-calls.ts';
@@ -15,6 +16,7 @@ import { countMessages, deleteQueue, purgeQueue } from './standard-calls.ts';
 /** What the model tests of standard and FIFO queues share: sessions, common commands and the runs themselves. */
 
 export const hourMs = 3_600_000;
+const pausableGroups = ['g', 'h'];
 export const anyHandles = fc.array(fc.nat({ max: 1_000 }), { minLength: 1, maxLength: 3 });
 
 export interface Real {
@@ -38,6 +40,9 @@ interface Arrival {
 interface QueueModel {
   nowMs: number;
   isPaused: boolean;
+  readonly groupPauses: GroupPauses;
+  /** Maintenance has passed the paused groups, which may change the order among groups. */
+  skipGroups(): void;
   defersDeadLetters: boolean;
   readonly isMoving: boolean;
   startMoveTask(): boolean;
@@ -209,7 +214,7 @@ export class ModelHarness<Model extends QueueModel, Settings extends DeadLetterS
 
   /** Returns the commands that are the same for both queue types. */
   commonCommands(): Record<
-    'pauses' | 'waits' | 'advances' | 'expiries' | 'clearings' | 'purges',
+    'pauses' | 'groupPauses' | 'skips' | 'waits' | 'advances' | 'expiries' | 'clearings' | 'purges',
     fc.Arbitrary<Command<Model>>
   > {
     const { command } = this;
@@ -221,6 +226,42 @@ export class ModelHarness<Model extends QueueModel, Settings extends DeadLetterS
           async run(model, real) {
             await setPaused(background, real.queueId, isPaused);
             model.isPaused = isPaused;
+          },
+        }),
+      ),
+      groupPauses: fc
+        .tuple(
+          fc.constantFrom(...pausableGroups),
+          fc.constantFrom(null, 1, 60, 3_600, 'resume', 'resume'),
+        )
+        .map(([group, seconds]) =>
+          command({
+            text: seconds === 'resume' ? `resume ${group}` : `pause ${group} for ${seconds}`,
+            async run({ groupPauses, nowMs }, { queueId }, now) {
+              if (typeof seconds === 'string') {
+                expect(await resumeGroup(background, queueId, group, now)).toBe(
+                  groupPauses.resume(group, nowMs),
+                );
+              } else {
+                expect(await pauseGroup(background, queueId, group, seconds, now)).toEqual(
+                  groupPauses.pause(group, seconds, nowMs),
+                );
+              }
+            },
+          }),
+        ),
+      skips: fc.constant(
+        command({
+          text: 'skip paused groups and reap ended pauses',
+          async run(model, real, now) {
+            await advanceCommitHorizon(background, now);
+            await background.query(
+              'select trunkline._skip_groups($1, 100, $2), trunkline._reap_group_pauses(100, $2)',
+              [real.queueId, now],
+            );
+            if (pausableGroups.some((group) => model.groupPauses.has(group, model.nowMs))) {
+              model.skipGroups();
+            }
           },
         }),
       ),
@@ -357,6 +398,10 @@ export class ModelHarness<Model extends QueueModel, Settings extends DeadLetterS
       await fc.asyncModelRun(() => ({ model, real }), commands);
       await setPaused(background, real.queueId, false);
       await this.#type.commitAll(model);
+      for (const group of pausableGroups) {
+        await resumeGroup(background, real.queueId, group, new Date(model.nowMs));
+        model.groupPauses.resume(group, model.nowMs);
+      }
       if (real.elsewhere === undefined) {
         await this.#startTask(model, real);
       }

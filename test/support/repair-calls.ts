@@ -77,3 +77,31 @@ export async function expedite(
 export function pick<Item>(items: readonly Item[], mask: number): Item[] {
   return items.filter((_, index) => (mask >> (index % 8)) & 1);
 }
+
+/** Null seconds mean until it is resumed. Returns when the group's last pause ends. */
+export async function pauseGroup(
+  connection: Connection,
+  queueId: string,
+  group: string,
+  seconds: number | null,
+  now?: Date,
+): Promise<Date | null> {
+  const { rows } = await connection.query(
+    `select trunkline._pause_group($1, $2, $3, 'test', $4) as ends_at`,
+    [queueId, group, seconds, now],
+  );
+  return rows[0].ends_at;
+}
+
+export async function resumeGroup(
+  connection: Connection,
+  queueId: string,
+  group: string,
+  now?: Date,
+): Promise<boolean> {
+  const { rows } = await connection.query(
+    'select trunkline._resume_group($1, $2, $3) as was_paused',
+    [queueId, group, now],
+  );
+  return rows[0].was_paused;
+}

@@ -103,12 +103,18 @@ export async function send(
   connection: Connection,
   queueId: string,
   bodies: readonly string[],
-  options: { delaysSeconds?: readonly (number | undefined)[]; now?: Instant } = {},
+  options: {
+    delaysSeconds?: readonly (number | undefined)[];
+    groupIds?: readonly (string | null)[];
+    now?: Instant;
+  } = {},
 ): Promise<string[]> {
   const messageIds = bodies.map(() => randomUUID());
   await connection.query(
-    `select ${sendCall}`,
-    sendParameters(queueId, bodies, { ...options, messageIds }),
+    `select trunkline._send_standard_messages(
+      trunkline._require_queue($1), $2, $3, $4, $5, null, null, $8, $6, $7
+    )`,
+    [...sendParameters(queueId, bodies, { ...options, messageIds }), options.groupIds],
   );
   return messageIds;
 }

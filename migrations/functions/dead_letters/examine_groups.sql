@@ -41,7 +41,7 @@ begin atomic
 end;
 
 -- Returns which of the next p_examined groups have an exhausted head, behind the groups that a receive has claimed,
--- or from the first group if p_claimed is empty. Becomes part of the statement that calls it.
+-- or from the first group if p_claimed is empty. It leaves out paused groups. Becomes part of the statement that calls it.
 create or replace function trunkline._exhausted_groups(
   p_queue trunkline.queues,
   p_claimed trunkline.locked_group[],
@@ -72,6 +72,9 @@ begin atomic
       end
       and ready.visible_at <= p_claimed_at
       and ready.ctid <> all (array(select claimed.tid from unnest(p_claimed) as claimed))
+      and ((p_queue).has_group_pauses is null or ready.group_id not in (
+        select group_id from trunkline.group_pauses where queue_id = (p_queue).id and ends_at > p_claimed_at
+      ))
     order by ready.visible_at
     limit p_examined
   ) as examined

@@ -1,7 +1,7 @@
 -- Selects the messages for a FIFO receive and locks their groups. p_wanted is the number of messages that each
 -- requester wants, of those visible at p_claimed_at. The result arrays have one element per message, in order.
 -- p_progress has the queue's low-water marks. Groups whose head was given back come first, if p_given_back_from has the
--- mark of such messages.
+-- mark of such messages. Paused groups are left out.
 --
 -- Each round locks groups, picks their messages, dead-letters exhausted ones and defers groups that had none.
 create or replace function trunkline._claim_fifo_messages(
@@ -28,6 +28,7 @@ declare
   v_used text[] := '{}';
   v_passed_over text[];
   v_from timestamptz;
+  v_paused constant text[] := trunkline._paused_groups(p_queue, p_claimed_at);
   -- The results of this round's steps.
   v_requesters integer[];
   v_groups trunkline.locked_group[];
@@ -64,11 +65,11 @@ begin
     end;
     if p_given_back_from is null then
       v_groups := trunkline._claim_message_groups(
-        p_queue, cardinality(v_requesters), v_used || v_passed_over, p_progress, v_from, p_claimed_at
+        p_queue, cardinality(v_requesters), v_used || v_passed_over || v_paused, p_progress, v_from, p_claimed_at
       );
     else
       v_groups := trunkline._claim_given_back_groups(
-        p_queue, cardinality(v_requesters), v_used || v_passed_over, p_given_back_from, p_claimed_at
+        p_queue, cardinality(v_requesters), v_used || v_passed_over || v_paused, p_given_back_from, p_claimed_at
       );
       -- The first round may lock a single group, so it gets a second one.
       if v_from is not null or v_groups = '{}' then

@@ -50,6 +50,12 @@ begin
   if (p_queue).max_in_flight is not null and v_attempt.visible_at <= v_now then
     return '{}';
   end if;
+  -- Messages that are still in flight were received before the pause. Once they have timed out, it holds for them too.
+  if (p_queue).has_group_pauses and v_attempt.visible_at <= v_now
+    and array(select locked.group_id::text from unnest(v_groups) as locked) && trunkline._paused_groups(p_queue, v_now)
+  then
+    return '{}';
+  end if;
   select
     coalesce(
       array_agg(found.tid) filter (

@@ -111,18 +111,34 @@ begin
     end if;
   end if;
 
-  v_groups := array(
-    select row(ready.group_id, ready.head_id, ready.ctid)::trunkline.locked_group
-    from trunkline.message_groups as ready
-    where ready.queue_id = (p_queue).id
-      and ready.emptied_at is null
-      and ready.visible_at >= v_visible_from
-      and ready.visible_at <= p_now
-      and ready.group_id <> all (p_except)
-    order by ready.visible_at
-    limit p_limit
-    for update skip locked
-  );
+  if (p_queue).has_group_pauses is null then
+    v_groups := array(
+      select row(ready.group_id, ready.head_id, ready.ctid)::trunkline.locked_group
+      from trunkline.message_groups as ready
+      where ready.queue_id = (p_queue).id
+        and ready.emptied_at is null
+        and ready.visible_at >= v_visible_from
+        and ready.visible_at <= p_now
+        and ready.group_id <> all (p_except)
+      order by ready.visible_at
+      limit p_limit
+      for update skip locked
+    );
+  else
+    -- A hash table keeps many paused groups from taking quadratic time, but would slow down all other receives.
+    v_groups := array(
+      select row(ready.group_id, ready.head_id, ready.ctid)::trunkline.locked_group
+      from trunkline.message_groups as ready
+      where ready.queue_id = (p_queue).id
+        and ready.emptied_at is null
+        and ready.visible_at >= v_visible_from
+        and ready.visible_at <= p_now
+        and ready.group_id not in (select unnest(p_except))
+      order by ready.visible_at
+      limit p_limit
+      for update skip locked
+    );
+  end if;
   if v_groups <> '{}' then
     return v_groups;
   end if;

@@ -13,6 +13,9 @@ declare
   v_ready_from constant timestamptz := (
     select (progress).visible_from from trunkline._latest_progress(p_queue_id)
   );
+  v_paused_groups constant text[] := (
+    select trunkline._paused_groups(queue, p_now) from trunkline.queues as queue where id = p_queue_id
+  );
 begin
   return (
     select candidate.group_id
@@ -31,6 +34,7 @@ begin
         where queue_id = p_queue_id
           and emptied_at is null
           and visible_at between coalesce(v_ready_from, '-infinity') and p_now
+          and group_id not in (select unnest(v_paused_groups))
         order by visible_at
         limit 10
       )
@@ -43,7 +47,7 @@ begin
       where queue_id = p_queue_id and id = candidate.head_id
       limit 1
     ) as head
-    where head.has_failed or head.receives >= 3
+    where (head.has_failed or head.receives >= 3) and candidate.group_id not in (select unnest(v_paused_groups))
     order by head.receives desc, candidate.head_id
     limit 1
   );

@@ -50,6 +50,8 @@ const calls = {
   peek: [`select * from trunkline.message_peek('NAME')`],
   receive: [
     receiving('NAME'),
+    `select trunkline.pause_group('NAME', 'group')`,
+    `select trunkline.resume_group('NAME', 'group')`,
     `select trunkline.delete_message_batch('NAME', '{}')`,
     `select trunkline.delete_message_batch_or_ignore('NAME', '{}')`,
     `select trunkline.change_message_visibility_batch('NAME', '{}', '{}')`,

@@ -383,7 +383,8 @@ const countings = fc.constant(
   }),
 );
 
-const { waits, advances, expiries, clearings, purges, pauses } = harness.commonCommands();
+const { waits, advances, expiries, clearings, purges, pauses, groupPauses, skips } =
+  harness.commonCommands();
 const commands = [
   sends,
   sends,
@@ -411,6 +412,9 @@ const commands = [
   clearings,
   purges,
   pauses,
+  groupPauses,
+  groupPauses,
+  skips,
   discards,
   failures,
   releases,

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { GroupPauses } from '../../support/group-pauses.ts';
 import { MoveTaskModel } from '../move-tasks/model.ts';
 
 /**
@@ -114,6 +115,7 @@ const purgeIntervalMs = 60_000;
 export class FifoQueueModel {
   nowMs: number;
   isPaused = false;
+  readonly groupPauses = new GroupPauses();
   /** Above read committed, a receive leaves exhausted messages, and the rest of their groups, to maintenance. */
   defersDeadLetters = false;
   settings: ModelSettings;
@@ -345,6 +347,15 @@ export class FifoQueueModel {
     this.#move(hasMetAll, [], moved);
   }
 
+  /** A paused group may have gone to the back of the line. */
+  skipGroups(): void {
+    for (const group of this.#waitingSinceMs.keys()) {
+      if (this.groupPauses.has(group, this.nowMs)) {
+        this.#waitingSinceMs.delete(group);
+      }
+    }
+  }
+
   /** Whether a receive with this attempt id has to be refused. */
   isRefused(attemptId: string | undefined): boolean {
     const attempt = this.#liveAttempt(attemptId);
@@ -353,7 +364,16 @@ export class FifoQueueModel {
 
   #liveAttempt(attemptId: string | undefined): Attempt | undefined {
     const attempt = this.#attempts.get(attemptId ?? '');
-    return attempt !== undefined && attempt.expiresAtMs > this.nowMs ? attempt : undefined;
+    if (attempt === undefined || attempt.expiresAtMs <= this.nowMs) {
+      return undefined;
+    }
+    const isHeldBack =
+      attempt.visibleAtMs <= this.nowMs &&
+      attempt.messages.some(
+        (message) =>
+          this.#messages.includes(message) && this.groupPauses.has(message.group, this.nowMs),
+      );
+    return isHeldBack ? undefined : attempt;
   }
 
   #isRepeatable({ messages, receiptHandles, visibleAtMs }: Attempt): boolean {
@@ -719,6 +739,9 @@ export class FifoQueueModel {
   #offers(): Offer[] {
     const groups = new Set(this.#messages.map(({ group }) => group));
     return [...groups].flatMap((group) => {
+      if (this.groupPauses.has(group, this.nowMs)) {
+        return [];
+      }
       const rows = this.#rowsOf(group);
       const alive = rows.filter((message) => !this.#isExpired(message));
       const end = alive.findIndex(({ visibleAtMs }) => visibleAtMs > this.nowMs);

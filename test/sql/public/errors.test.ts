@@ -289,6 +289,18 @@ const wrongCalls: Record<string, WrongCall[]> = {
   ],
   pause_queue: wrongQueues(),
   resume_queue: wrongQueues(),
+  pause_group: [
+    ...wrongQueues({ message_group_id: 'a' }),
+    ['TQ013', { ...standard, message_group_id: null }],
+    ['TQ012', { ...standard, message_group_id: 'a b' }],
+    ['TQ012', { ...standard, message_group_id: 'a', seconds: -1 }],
+    ['TQ012', { ...standard, message_group_id: 'a', seconds: 31_536_001 }],
+  ],
+  resume_group: [
+    ...wrongQueues({ message_group_id: 'a' }),
+    ['TQ013', { ...standard, message_group_id: null }],
+    ['TQ012', { ...standard, message_group_id: '' }],
+  ],
   cancel_messages: [
     ...wrongQueues({ message_ids: [] }),
     ['TQ013', { ...standard, message_ids: null }],

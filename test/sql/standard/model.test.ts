@@ -36,7 +36,7 @@ import {
   setAttributes,
 } from '../../support/standard-calls.ts';
 import { requireDefined } from '../../support/values.ts';
-import { type Settings, StandardQueueModel } from './model.ts';
+import { groupOf, type Settings, StandardQueueModel } from './model.ts';
 
 /**
  * Random commands of several clients, in and out of transactions, with the background services at any moment
@@ -141,14 +141,15 @@ const sends = fc
   .tuple(
     anyClient,
     fc.array(fc.constantFrom(undefined, 0, 1, 60, 900), { minLength: 1, maxLength: 3 }),
+    fc.array(fc.constantFrom('', 'g:', 'g:', 'h:'), { minLength: 3, maxLength: 3 }),
   )
-  .map(([client, delays]) =>
+  .map(([client, delays, groups]) =>
     command({
       client,
-      text: `${client} sends with delays ${delays.map((delay) => delay ?? 'of the queue')}`,
+      text: `${client} sends with delays ${delays.map((delay) => delay ?? 'of the queue')} and groups ${groups}`,
       async run(model, real, now) {
-        const bodies = delays.map(() => randomUUID());
-        const options = { delaysSeconds: delays, now };
+        const bodies = delays.map((_delay, index) => groups[index] + randomUUID());
+        const options = { delaysSeconds: delays, groupIds: bodies.map(groupOf), now };
         const ids = await send(sessions[client], real.queueId, bodies, options);
         const sent = bodies.map((body, index) => ({ messageId: requireDefined(ids[index]), body }));
         model.send(client, sent, delays);
@@ -363,7 +364,8 @@ const countings = anyClient.map((client) =>
   }),
 );
 
-const { waits, advances, expiries, clearings, purges, pauses } = harness.commonCommands();
+const { waits, advances, expiries, clearings, purges, pauses, groupPauses, skips } =
+  harness.commonCommands();
 const commands = [
   sends,
   sends,
@@ -387,6 +389,9 @@ const commands = [
   clearings,
   purges,
   pauses,
+  groupPauses,
+  groupPauses,
+  skips,
   discards,
   failures,
   releases,

@@ -1,3 +1,4 @@
+import { GroupPauses } from '../../support/group-pauses.ts';
 import { MoveTaskModel } from '../move-tasks/model.ts';
 
 /**
@@ -18,6 +19,11 @@ export interface Settings {
 export interface Stored {
   messageId: string;
   body: string;
+}
+
+/** A body names its message's group before a colon, so that the group follows it through redrives. */
+export function groupOf(body: string): string | null {
+  return /^(\w+):/.exec(body)?.[1] ?? null;
 }
 
 /** What a receive returns of a message. */
@@ -63,6 +69,7 @@ const purgeIntervalMs = 60_000;
 export class StandardQueueModel {
   nowMs: number;
   isPaused = false;
+  readonly groupPauses = new GroupPauses();
   /** Above read committed, a receive leaves exhausted messages to maintenance. */
   defersDeadLetters = false;
   settings: Settings;
@@ -73,6 +80,7 @@ export class StandardQueueModel {
   readonly #inTransaction = new Set<string>();
   #moveTask: MoveTaskModel | undefined;
   #lastNumber = 0;
+  #hasSkippedGroups = false;
   #purgedAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(nowMs: number, settings: Settings) {
@@ -170,11 +178,20 @@ export class StandardQueueModel {
       this.#handles.set(receipt.receiptHandle, message.id);
       this.#write(client, message, received);
     }
-    const left = [...receivable.values()].map(({ state }) => state.visibleAtMs);
-    if (Math.max(...visibleSince) > Math.min(...left)) {
-      throw new Error('A message was received before one that had been visible longer.');
+    for (const { message, state } of receivable.values()) {
+      const isOvertaken = answer.some(
+        ({ body }, index) =>
+          (visibleSince[index] ?? 0) > state.visibleAtMs &&
+          (this.#isOrdered || groupOf(body) === groupOf(message.body)),
+      );
+      if (isOvertaken) {
+        throw new Error('A message was received before one that had been visible longer.');
+      }
     }
-    const metUntilMs = answer.length < limit ? Number.POSITIVE_INFINITY : Math.max(...visibleSince);
+    const metUntilMs =
+      answer.length < limit
+        ? Number.POSITIVE_INFINITY
+        : Math.max(...(this.#isOrdered ? visibleSince : []));
     if (!this.defersDeadLetters) {
       this.#move(client, exhausted, moved, metUntilMs);
     } else if (moved.length > 0) {
@@ -186,7 +203,17 @@ export class StandardQueueModel {
   finishReceive(moved: readonly string[]): void {
     const { receivable, exhausted } = this.#visible('the background');
     const left = [...receivable.values()].map(({ state }) => state.visibleAtMs);
-    this.#move('the background', exhausted, moved, Math.min(...left));
+    const metUntilMs = this.#isOrdered || left.length === 0 ? Math.min(...left) : 0;
+    this.#move('the background', exhausted, moved, metUntilMs);
+  }
+
+  skipGroups(): void {
+    this.#hasSkippedGroups = true;
+  }
+
+  /** Skipped groups have lanes of their own, which keep the order only within each group. */
+  get #isOrdered(): boolean {
+    return !this.#hasSkippedGroups;
   }
 
   /** The receive has met those that were visible before metUntilMs, and may have met others. */
@@ -457,6 +484,7 @@ export class StandardQueueModel {
       if (
         state !== undefined &&
         !isOthers &&
+        !this.groupPauses.has(groupOf(message.body), this.nowMs) &&
         state.visibleAtMs <= this.nowMs &&
         !this.#isExpired(state)
       ) {
