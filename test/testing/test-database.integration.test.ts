@@ -124,6 +124,19 @@ it("does not terminate the application's connections while they are closing", as
   await Promise.all([scratch.stop(), expect(closing).resolves.toBeDefined()]);
 });
 
+it('ends the pause of a group when time passes, and at a reset', async () => {
+  const group = { queueName: 'orders', messageGroupId: 'a' };
+  await database.trunkline.pauseGroup({ ...group, seconds: 600 });
+  await send('held', { messageGroupId: 'a' });
+  expect(await drained()).toEqual([]);
+  await database.advanceTime(600);
+  expect(await drained()).toEqual(['held deleted']);
+  await database.trunkline.pauseGroup(group);
+  await database.advanceTime(600);
+  await database.reset();
+  expect(await database.trunkline.resumeGroup(group)).toBe(false);
+});
+
 describe('reset', () => {
   it('returns queues, topics and settings to their declared state', async () => {
     const { trunkline } = database;

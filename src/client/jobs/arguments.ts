@@ -39,6 +39,17 @@ export function readSendArguments(
   return { options, transaction };
 }
 
+/** Seconds that were ignored would pause the group until somebody resumes it. */
+export function readPauseOptions(options: unknown): object {
+  if (!isOptions(options)) {
+    throw new TypeError(
+      'The options come second: pauseGroup(group, { seconds }), or pauseGroup(group, {}, tx) with a transaction.',
+    );
+  }
+  requireKnownOptions("A job's pauseGroup", options, 'seconds');
+  return options;
+}
+
 /** It does not compare prototypes, because test runners create objects in other realms. */
 function isOptions(given: unknown): given is SendOptions {
   return (

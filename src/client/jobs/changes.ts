@@ -5,7 +5,7 @@ import { keyStatements, toKeyParameters } from '../keys/statements.ts';
 import { show } from '../number-range.ts';
 import type { DiscardResult, ExpediteResult, RedriveResult } from '../requests.ts';
 import { statements } from '../statements.ts';
-import { requireKey } from './arguments.ts';
+import { readPauseOptions, requireKey } from './arguments.ts';
 import type { JobContext } from './context.ts';
 
 type Outcome = (DiscardResult | RedriveResult | ExpediteResult)['outcome'];
@@ -50,6 +50,24 @@ export async function discard(
   return await change(`${messageId} of ${queue.name} was not discarded`, () =>
     callForValue(statements.discardJob, values, adapt(transaction)),
   );
+}
+
+export async function pauseGroup(
+  { trunkline, queue, adapt }: JobContext,
+  messageGroupId: string,
+  options: unknown,
+  transaction: unknown,
+): Promise<void> {
+  const request = { queueName: queue, messageGroupId, ...readPauseOptions(options) };
+  await trunkline.pauseGroup(request, adapt(transaction));
+}
+
+export async function resumeGroup(
+  { trunkline, queue, adapt }: JobContext,
+  messageGroupId: string,
+  transaction: unknown,
+): Promise<boolean> {
+  return await trunkline.resumeGroup({ queueName: queue, messageGroupId }, adapt(transaction));
 }
 
 function requireId(messageId: unknown): string {
