@@ -21,6 +21,8 @@ export interface EventQuery {
   action?: string | undefined;
   withinSeconds?: number | undefined;
   limit: number;
+  /** Leaves out the IDs of message groups. */
+  hidesGroups?: boolean;
 }
 
 type Changes = Record<string, { from?: unknown; to?: unknown }>;
@@ -28,7 +30,7 @@ type Changes = Record<string, { from?: unknown; to?: unknown }>;
 /** Returns the latest events of one database, the newest first. */
 export async function readEvents(
   database: TypedDatabase,
-  { accountId, queueName, action, withinSeconds, limit }: EventQuery,
+  { accountId, queueName, action, withinSeconds, limit, hidesGroups }: EventQuery,
 ): Promise<QueueEvent[]> {
   const rows = await database
     .selectFrom('trunkline.queue_events')
@@ -43,7 +45,7 @@ export async function readEvents(
       'source',
       'login_role as loginRole',
       'application_name as applicationName',
-      'details',
+      sql`details - ${hidesGroups ? 'message_group_id' : ''}::text`.as('details'),
     ])
     .where('account_id', '=', accountId)
     .$if(queueName !== undefined, (all) => all.where('queue_name', '=', queueName ?? ''))
@@ -66,11 +68,13 @@ export function mergeEvents(lists: readonly QueueEvent[][]): QueueEvent[] {
 function summarize({
   changes = {},
   schedule_name,
+  message_group_id,
   message_count,
   ...rest
 }: QueueEvent['details']): string {
   return [
     ...(schedule_name === undefined ? [] : [`schedule ${schedule_name}`]),
+    ...(message_group_id === undefined ? [] : [`group ${message_group_id}`]),
     ...(typeof message_count !== 'number'
       ? []
       : [`${message_count.toLocaleString('en')} message${message_count === 1 ? '' : 's'}`]),

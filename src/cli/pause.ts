@@ -1,7 +1,23 @@
 import type { Argv } from 'yargs';
+import { parseDuration } from '../admin/duration.ts';
 import { withDatabases } from './command-database.ts';
-import { queueName } from './options.ts';
+import { CommandError } from './command-error.ts';
+import { invalidValue, queueName } from './options.ts';
 import { report } from './output.ts';
+
+const maxSeconds = 365 * 86_400;
+
+const groupOption = {
+  type: 'string',
+  requiresArg: true,
+  describe: 'Only this message group',
+  coerce(value: unknown): string {
+    if (typeof value !== 'string') {
+      throw invalidValue('--group takes a single message group.', value);
+    }
+    return value;
+  },
+} as const;
 
 export function describePause(queue: string, pausedAt: Date, pausedBy: string | null): string {
   return `${queue} was paused by ${pausedBy} at ${pausedAt.toISOString()}. Retention keeps running, so its messages still expire.`;
@@ -11,11 +27,35 @@ export function pauseCommands(parser: Argv<{ json: boolean }>) {
   return parser
     .command(
       'pause <queue>',
-      'Stop delivering messages from a queue',
-      (options) => options.positional('queue', queueName),
-      ({ queue, json }) =>
+      'Stop delivering messages from a queue or one of its groups',
+      (options) =>
+        options.positional('queue', queueName).options({
+          group: groupOption,
+          for: {
+            type: 'string',
+            requiresArg: true,
+            describe: 'How long to pause the group, such as 90s or 1h',
+            coerce: toSeconds,
+          },
+        }),
+      ({ queue, group, for: seconds = null, json }) =>
         withDatabases({ queue }, async ({ findQueue, actor }) => {
+          if (group === undefined && seconds !== null) {
+            throw new CommandError(
+              '--for needs --group. A whole queue stays paused until it is resumed.',
+            );
+          }
           const { id, home } = await findQueue(queue);
+          if (group !== undefined) {
+            const pause = { groupId: group, seconds, pausedBy: actor.name };
+            const pausedUntil = await home.store.pauseGroup(id, pause, actor);
+            report(
+              json,
+              { queueName: queue, messageGroupId: group, pausedUntil },
+              `The group ${group} of ${queue} is paused until ${pausedUntil?.toISOString() ?? 'it is resumed'}. Retention keeps running, so its messages still expire.`,
+            );
+            return;
+          }
           const isChanged = await home.store.pauseQueue(id, actor.name, actor);
           const { pausedAt, pausedBy } = await home.store.readPause(id);
           report(
@@ -27,11 +67,22 @@ export function pauseCommands(parser: Argv<{ json: boolean }>) {
     )
     .command(
       'resume <queue>',
-      'Deliver messages from a paused queue again',
-      (options) => options.positional('queue', queueName),
-      ({ queue, json }) =>
+      'Deliver messages from a paused queue or group again',
+      (options) => options.positional('queue', queueName).options({ group: groupOption }),
+      ({ queue, group, json }) =>
         withDatabases({ queue }, async ({ findQueue, actor }) => {
           const { id, home } = await findQueue(queue);
+          if (group !== undefined) {
+            const isChanged = await home.store.resumeGroup(id, group, actor);
+            report(
+              json,
+              { queueName: queue, messageGroupId: group, isChanged },
+              isChanged
+                ? `Resumed the group ${group} of ${queue}.`
+                : `The group ${group} of ${queue} is not paused.`,
+            );
+            return;
+          }
           const isChanged = await home.store.resumeQueue(id, actor);
           report(
             json,
@@ -40,4 +91,15 @@ export function pauseCommands(parser: Argv<{ json: boolean }>) {
           );
         }),
     );
+}
+
+function toSeconds(value: string): number {
+  const seconds = parseDuration(value);
+  if (seconds === undefined || seconds > maxSeconds) {
+    throw invalidValue(
+      '--for must be a whole number with a unit, such as 90s, 30m or 1h, and at most 365d.',
+      value,
+    );
+  }
+  return seconds;
 }

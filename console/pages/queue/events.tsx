@@ -17,6 +17,8 @@ const actions: Record<string, string> = {
   purge_queue: 'Purged',
   pause_queue: 'Paused',
   resume_queue: 'Resumed',
+  pause_group: 'Paused a group',
+  resume_group: 'Resumed a group',
   set_queue_attributes: 'Changed attributes',
   set_queue_limits: 'Changed limits',
   set_archive_retention: 'Changed the archive',

@@ -1,3 +1,4 @@
+import type { ComponentChildren } from 'preact';
 import { useRef } from 'preact/hooks';
 import type { MessageGroup, MessageGroups } from '../../../src/admin/console/shapes.ts';
 import { queueAddress, useFilters } from '../../addresses.ts';
@@ -14,6 +15,7 @@ import { useLive } from '../../live.ts';
 import { useRowKeys, useShortcut } from '../../parts/shortcuts.tsx';
 import { Empty, Failure, Loading } from '../../parts/states.tsx';
 import { Switch } from '../../parts/switch.tsx';
+import { describePause, type Pause, useGroupPauses } from './group-pauses.tsx';
 import { LargestGroups } from './largest-groups.tsx';
 import type { TabProps } from './tab.ts';
 
@@ -36,7 +38,11 @@ function FifoGroups({ queue }: TabProps) {
   const { data, error } = useLive<MessageGroups>(path, pauseMs);
   const searchField = useRef<HTMLInputElement>(null);
   useShortcut('search', () => searchField.current?.focus());
-  const groups = data?.groups ?? [];
+  const { pauses, heading, cell, dialog } = useGroupPauses({ queue });
+  const groups = new Map(data?.groups.map((group) => [group.messageGroupId, group]));
+  // A paused group may be empty or far down the list, and still needs its button.
+  const pausedIds = [...pauses.keys()].filter((id) => !blocked && id.startsWith(search ?? ''));
+  const ids = data ? [...new Set([...groups.keys(), ...pausedIds])] : [];
   return (
     <>
       <div class="tools">
@@ -57,12 +63,12 @@ function FifoGroups({ queue }: TabProps) {
       </div>
       {error && <Failure error={error} />}
       <Loading data={data} error={error} />
-      {data && groups.length === 0 && (
+      {data && ids.length === 0 && (
         <Empty title="No message group">
           <p>Groups are here as long as they have messages.</p>
         </Empty>
       )}
-      {groups.length > 0 && (
+      {ids.length > 0 && (
         <div class="scroll">
           <table class="groups">
             <thead>
@@ -75,37 +81,50 @@ function FifoGroups({ queue }: TabProps) {
                   Age of first
                 </th>
                 <th scope="col">State</th>
+                {heading}
               </tr>
             </thead>
             <tbody>
-              {groups.map((group) => (
-                <GroupRow key={group.messageGroupId} group={group} queueName={queue.name} />
+              {ids.map((id) => (
+                <GroupRow
+                  key={id}
+                  id={id}
+                  group={groups.get(id)}
+                  pause={pauses.get(id)}
+                  queueName={queue.name}
+                >
+                  {cell(id)}
+                </GroupRow>
               ))}
             </tbody>
           </table>
         </div>
       )}
-      {groups.length === limit && (
+      {groups.size === limit && (
         <p class="muted">
           These are the first {limit} groups, blocked ones first. Search to find others.
         </p>
       )}
+      {dialog}
     </>
   );
 }
 
 interface GroupRowProps {
-  group: MessageGroup;
+  id: string;
+  group: MessageGroup | undefined;
+  pause: Pause | undefined;
   queueName: string;
+  children: ComponentChildren;
 }
 
-function GroupRow({ group, queueName }: GroupRowProps) {
-  const { messageGroupId, depth, oldestSentAt } = group;
+function GroupRow({ id, group, pause, queueName, children }: GroupRowProps) {
+  const { depth = null, oldestSentAt = null } = group ?? {};
   return (
     <tr>
       <th scope="row">
-        <a href={queueAddress(queueName, 'messages', { group: messageGroupId })} data-row>
-          {messageGroupId}
+        <a href={queueAddress(queueName, 'messages', { group: id })} data-row>
+          {id}
         </a>
       </th>
       <td class="number">{depth === 1000 ? '1,000 or more' : formatCount(depth)}</td>
@@ -113,8 +132,9 @@ function GroupRow({ group, queueName }: GroupRowProps) {
         {oldestSentAt === null ? none : formatDuration(secondsSince(oldestSentAt))}
       </td>
       <td>
-        <Blockage group={group} queueName={queueName} />
+        {pause ? describePause(pause) : group && <Blockage group={group} queueName={queueName} />}
       </td>
+      {children}
     </tr>
   );
 }

@@ -5,6 +5,7 @@ import { formatCount, formatDuration } from '../../format.ts';
 import { useLive } from '../../live.ts';
 import { useRowKeys } from '../../parts/shortcuts.tsx';
 import { Empty, Failure, Loading } from '../../parts/states.tsx';
+import { describePause, type Pause, useGroupPauses } from './group-pauses.tsx';
 import type { TabProps } from './tab.ts';
 
 type Group = GroupBacklog['groups'][number];
@@ -27,8 +28,9 @@ export function LargestGroups({ queue }: TabProps) {
   );
   const noisyIds = new Set(noisy.data?.groups.map(({ messageGroupId }) => messageGroupId));
   const groups = new Map(data?.groups.map((group) => [group.messageGroupId, group]));
-  // A noisy group need not be among the largest.
-  const ids = data ? [...new Set([...groups.keys(), ...noisyIds])] : [];
+  const { pauses, heading, cell, dialog } = useGroupPauses({ queue });
+  // A noisy or paused group need not be among the largest.
+  const ids = data ? [...new Set([...groups.keys(), ...noisyIds, ...pauses.keys()])] : [];
   return (
     <>
       {error && <Failure error={error} />}
@@ -49,6 +51,7 @@ export function LargestGroups({ queue }: TabProps) {
                     {column}
                   </th>
                 ))}
+                {heading}
               </tr>
             </thead>
             <tbody>
@@ -59,9 +62,10 @@ export function LargestGroups({ queue }: TabProps) {
                       {id}
                     </a>
                     {noisyIds.has(id) && <span class="tag">noisy</span>}
-                    <Limit group={groups.get(id)} />
+                    <Limit group={groups.get(id)} pause={pauses.get(id)} />
                   </th>
                   <Counts group={groups.get(id)} />
+                  {cell(id)}
                 </tr>
               ))}
             </tbody>
@@ -75,11 +79,15 @@ export function LargestGroups({ queue }: TabProps) {
         </p>
       )}
       {groups.size === limit && <p class="muted footnote">These are the {limit} largest groups.</p>}
+      {dialog}
     </>
   );
 }
 
-function Limit({ group }: { group: Group | undefined }) {
+function Limit({ group, pause }: { group: Group | undefined; pause: Pause | undefined }) {
+  if (pause) {
+    return <span class="tag">{describePause(pause)}</span>;
+  }
   return group?.limitedBy ? (
     <span class="tag">
       {group.limitedBy === 'max_in_flight_per_group' ? 'at its limit' : "held by the queue's limit"}

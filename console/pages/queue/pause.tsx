@@ -5,7 +5,7 @@ import { FormDialog } from '../../parts/dialog.tsx';
 import { say } from '../../parts/notices.tsx';
 import type { TabProps } from './tab.ts';
 
-function retentionWarning({ attributes }: TabProps['queue']): string {
+export function retentionWarning({ attributes }: TabProps['queue']): string {
   const retention = formatDuration(Number(attributes['MessageRetentionPeriod']));
   return `Retention keeps running: messages still expire ${retention} after they were sent.`;
 }

@@ -2,7 +2,7 @@ import Type, { type Static } from 'typebox';
 import { queueDoesNotExist } from '../../sqs/errors.ts';
 import { isPossible } from '../../sqs/queue-address.ts';
 import { mergeEvents, queueEvent, readEvents } from '../events.ts';
-import type { ConsoleApp, ConsoleRouteOptions } from './console-app.ts';
+import { type ConsoleApp, type ConsoleRouteOptions, isAllowed } from './console-app.ts';
 import { queuePath } from './queue-routes.ts';
 
 const eventQuery = Type.Object({
@@ -34,10 +34,12 @@ export function addEventRoutes(app: ConsoleApp, { database, accessOf }: ConsoleR
       }
       const { databases } = (await database()).engine;
       // A deleted queue has neither a policy nor tags.
-      access.require('GetQueueAttributes', (await databases.findQueue(address)) ?? address);
+      const queue = (await databases.findQueue(address)) ?? address;
+      access.require('GetQueueAttributes', queue);
+      const hidesGroups = !isAllowed(access, 'ReceiveMessage', queue);
       const { action, offset, limit } = request.query;
       const end = offset + limit;
-      const query = { accountId, queueName: address.name, action, limit: end + 1 };
+      const query = { accountId, queueName: address.name, action, limit: end + 1, hidesGroups };
       const found = mergeEvents(
         await databases.queryAll(({ statements }) => readEvents(statements.typed, query)),
       );

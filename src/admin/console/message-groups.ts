@@ -1,6 +1,7 @@
+import type { NotNull } from 'kysely';
 import type { StatementRunner } from '../../postgres/statements/statement.ts';
 import type { Queue } from '../../postgres/stores/queue-store.ts';
-import type { GroupBacklog, MessageGroup } from './shapes.ts';
+import type { GroupBacklog, MessageGroup, PausedGroups } from './shapes.ts';
 
 /** What a standard queue does not know of its groups. */
 const unknown = {
@@ -79,6 +80,27 @@ export async function listLargestGroups(
     from account, trunkline.group_backlog(account.queue_name, $3)`,
     [accountId, name, limit],
   );
+}
+
+/** Returns up to 1,000 paused groups, the longest paused first. */
+export async function listPausedGroups(
+  statements: StatementRunner,
+  { accountId, name }: Queue,
+): Promise<PausedGroups['groups']> {
+  const groups = await statements.typed
+    .selectFrom('trunkline.paused_groups')
+    .select([
+      'message_group_id as messageGroupId',
+      'paused_by as pausedBy',
+      'paused_until as pausedUntil',
+    ])
+    .where('account_id', '=', accountId)
+    .where('queue_name', '=', name)
+    .orderBy('paused_at')
+    .limit(1_000)
+    .$narrowType<{ messageGroupId: NotNull; pausedBy: NotNull }>()
+    .execute();
+  return groups.map((group) => ({ ...group, pausedUntil: toText(group.pausedUntil) }));
 }
 
 function toText(time: Date | null): string | null {

@@ -213,6 +213,17 @@ export const groupBacklog = Type.Object({
   ),
 });
 
+export const pausedGroups = Type.Object({
+  groups: Type.Array(
+    Type.Object({
+      messageGroupId: Type.String(),
+      pausedBy: Type.String(),
+      /** Null means until it is resumed. */
+      pausedUntil: nullable(time),
+    }),
+  ),
+});
+
 export const archiveStatus = Type.Object({
   /** Zero if the archive is off. */
   retentionSeconds: count,
@@ -454,6 +465,7 @@ export type QueueDetails = Static<typeof queueDetails>;
 export type History = Static<typeof history>;
 export type MessageGroup = Static<typeof messageGroup>;
 export type MessageGroups = Static<typeof messageGroups>;
+export type PausedGroups = Static<typeof pausedGroups>;
 export type GroupBacklog = Static<typeof groupBacklog>;
 export type ArchiveStatus = Static<typeof archiveStatus>;
 export type Message = Static<typeof message>;

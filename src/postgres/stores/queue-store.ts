@@ -102,6 +102,23 @@ export class QueueStore {
     return (await this.#changes.run(queueId, '_resume_queue($1)', [queueId], actor)) === true;
   }
 
+  /** Returns when the group's last pause ends. Null, here and for `seconds`, means when it is resumed. */
+  async pauseGroup(
+    queueId: QueueId,
+    { groupId, seconds, pausedBy }: { groupId: string; seconds: number | null; pausedBy: string },
+    actor?: Actor,
+  ): Promise<Date | null> {
+    const values = [queueId, groupId, seconds, pausedBy];
+    const endsAt = await this.#changes.run(queueId, '_pause_group($1, $2, $3, $4)', values, actor);
+    return endsAt instanceof Date ? endsAt : null;
+  }
+
+  /** Returns false if the group was not paused. */
+  async resumeGroup(queueId: QueueId, groupId: string, actor?: Actor): Promise<boolean> {
+    const values = [queueId, groupId];
+    return (await this.#changes.run(queueId, '_resume_group($1, $2)', values, actor)) === true;
+  }
+
   async setArchiveRetention(queueId: QueueId, seconds: number, actor?: Actor): Promise<void> {
     await this.#changes.run(queueId, '_set_archive_retention($1, $2)', [queueId, seconds], actor);
   }

@@ -1,0 +1,106 @@
+import type { VNode } from 'preact';
+import { useState } from 'preact/hooks';
+import type { PausedGroups } from '../../../src/admin/console/shapes.ts';
+import { change } from '../../api.ts';
+import { formatTime } from '../../format.ts';
+import { useLive } from '../../live.ts';
+import { FormDialog } from '../../parts/dialog.tsx';
+import { Choice } from '../../parts/field.tsx';
+import { say } from '../../parts/notices.tsx';
+import { useCan } from '../../session.ts';
+import { retentionWarning } from './pause.tsx';
+import type { TabProps } from './tab.ts';
+
+export type Pause = PausedGroups['groups'][number];
+
+interface Chosen {
+  action: 'Pause' | 'Resume';
+  messageGroupId: string;
+}
+
+interface GroupPauses {
+  pauses: ReadonlyMap<string, Pause>;
+  /** These two are null for a user who may not pause. */
+  heading: VNode | null;
+  cell(messageGroupId: string): VNode | null;
+  /** It belongs outside the table, because a group's row can disappear while it is open. */
+  dialog: VNode | null;
+}
+
+const pauseMs = 3000;
+const durations = { 300: '5 minutes', 3600: '1 hour', 86400: '1 day', '': 'Until it is resumed' };
+
+/** Returns the paused groups of a queue, and the parts of a table with which to pause and resume them. */
+export function useGroupPauses({ queue }: TabProps): GroupPauses {
+  const { data } = useLive<PausedGroups>(
+    `queues/${encodeURIComponent(queue.name)}/paused-groups`,
+    pauseMs,
+  );
+  const mayPause = useCan(queue)('ReceiveMessage', 'ChangeMessageVisibility');
+  const [chosen, setChosen] = useState<Chosen>();
+  const pauses = new Map(data?.groups.map((pause) => [pause.messageGroupId, pause]));
+  return {
+    pauses,
+    heading: mayPause ? (
+      <th scope="col" class="number">
+        Deliveries
+      </th>
+    ) : null,
+    cell(messageGroupId) {
+      const action = pauses.has(messageGroupId) ? 'Resume' : 'Pause';
+      return mayPause ? (
+        <td class="number">
+          <button
+            type="button"
+            aria-label={`${action}: ${messageGroupId}`}
+            onClick={() => setChosen({ action, messageGroupId })}
+          >
+            {action}
+          </button>
+        </td>
+      ) : null;
+    },
+    dialog: chosen ? (
+      <GroupDialog queue={queue} {...chosen} onClose={() => setChosen(undefined)} />
+    ) : null,
+  };
+}
+
+export function describePause({ pausedBy, pausedUntil }: Pause): string {
+  return `paused by ${pausedBy}${pausedUntil === null ? '' : ` until ${formatTime(pausedUntil)}`}`;
+}
+
+function GroupDialog({
+  queue,
+  action,
+  messageGroupId,
+  onClose,
+}: TabProps & Chosen & { onClose(): void }) {
+  return (
+    <FormDialog
+      title={`${action} ${messageGroupId}`}
+      action={`${action} group`}
+      onClose={onClose}
+      onSubmit={async (form) => {
+        await change(`queues/${encodeURIComponent(queue.name)}/${action.toLowerCase()}-group`, {
+          messageGroupId,
+          seconds: Number(form.get('seconds')) || undefined,
+        });
+        say(`${action}d ${messageGroupId}.`);
+        onClose();
+      }}
+    >
+      {action === 'Resume' ? (
+        <p>Consumers will receive the messages of this group again immediately.</p>
+      ) : (
+        <>
+          <p>
+            Consumers will receive no messages of this group, but can finish those they have. Sends
+            still work. {retentionWarning(queue)}
+          </p>
+          <Choice label="Duration" name="seconds" options={durations} initial="" />
+        </>
+      )}
+    </FormDialog>
+  );
+}
