@@ -10,6 +10,7 @@ import type { Semaphore } from '../../semaphore.ts';
 import type { TransactionOptions } from '../../source.ts';
 import { maxWaitMs } from '../../waiting.ts';
 import { isLockTimeout } from '../lock-waits.ts';
+import { ConnectionReuse } from './connection-reuse.ts';
 import {
   type CheckoutOptions,
   type Connections,
@@ -27,6 +28,7 @@ export class PgConnections implements Connections {
   readonly isSingle = false;
   readonly permits: Semaphore;
   readonly #pool: Pool;
+  readonly #reuse: ConnectionReuse;
   readonly #names = new StatementNames();
   #overflow: Pool | undefined;
   #extraWaitMs = 0;
@@ -36,6 +38,7 @@ export class PgConnections implements Connections {
 
   constructor(pool: Pool) {
     this.#pool = pool;
+    this.#reuse = new ConnectionReuse(pool);
     limitLogins(pool);
     onCheckout(pool, () => {
       this.#checkouts += 1;
@@ -49,25 +52,24 @@ export class PgConnections implements Connections {
   }
 
   executor(signal: AbortSignal, { queuesUntil, onStart }: CheckoutOptions): Executor {
-    return {
-      query: (text, values) =>
-        this.#names.run(text, async (named) => {
-          signal.throwIfAborted();
-          const client = await (queuesUntil
-            ? this.#connectUntil(queuesUntil)
-            : this.#connectPromptly());
-          onStart?.();
-          return await this.#use(client, signal, (checkout) =>
-            abortable(checkout.client.query({ text, values, ...named }), signal).catch(
-              (error: unknown) => {
-                // Like `pool.query`, this closes the connection after a failure, unless that was expected.
-                checkout.mustClose = !isLockTimeout(error) && !sqlStateOf(error)?.startsWith('TQ');
-                throw error;
-              },
-            ),
-          );
-        }),
-    };
+    const query: Executor['query'] = (text, values) =>
+      this.#names.run(text, async (named) => {
+        signal.throwIfAborted();
+        const client = await (queuesUntil
+          ? this.#connectUntil(queuesUntil)
+          : this.#connectPromptly());
+        onStart?.();
+        return await this.#use(client, signal, (checkout) =>
+          abortable(checkout.client.query({ text, values, ...named }), signal).catch(
+            (error: unknown) => {
+              // Like `pool.query`, this closes the connection after a failure, unless that was expected.
+              checkout.mustClose = !isLockTimeout(error) && !sqlStateOf(error)?.startsWith('TQ');
+              throw error;
+            },
+          ),
+        );
+      });
+    return { query: (text, values) => this.#reuse.run(async () => await query(text, values)) };
   }
 
   async transaction(
