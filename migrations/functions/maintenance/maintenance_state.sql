@@ -40,15 +40,22 @@ as $$
 declare
   v_age constant interval := coalesce(p_now, clock_timestamp()) - p_state.last_run_at;
   v_grace constant interval := case when p_state.is_run_by_server then '4 seconds' else '0' end;
+  v_work jsonb;
 begin
   -- The age is negative after the clock was set back.
   if v_age is null or v_age not between interval '0' and interval '1 minute' + v_grace then
     return true;
   end if;
-  return v_age >= interval '2 seconds' + v_grace and exists (
-    select
-    from trunkline._look_for_work(p_now) as work, trunkline._maintenance_tasks() as task, unnest(task.runs_if) as kind
-    where to_jsonb(work) -> kind = 'true'
+  if v_age < interval '2 seconds' + v_grace then
+    return false;
+  end if;
+  v_work := to_jsonb(trunkline._look_for_work(p_now));
+  -- Every idle consumer asks this, and listing the tasks would double its cost.
+  if not v_work @? '$.* ? (@ == true)' then
+    return false;
+  end if;
+  return exists (
+    select from trunkline._maintenance_tasks() as task, unnest(task.runs_if) as kind where v_work -> kind = 'true'
   );
 end
 $$;

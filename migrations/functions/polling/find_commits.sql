@@ -77,6 +77,10 @@ declare
   v_queue_ids bigint[];
   v_filled_ids bigint[];
 begin
+  -- Most calls of an idle watcher end here, without reading a table.
+  if lower(unseen) = pg_sequence_last_value('trunkline.count_deltas_id_seq') + 1 then
+    return;
+  end if;
   -- Finding the last id in the index would pass every uncommitted delta.
   select
     horizon.horizon_delta_id, greatest(horizon.horizon_delta_id, pg_sequence_last_value('trunkline.count_deltas_id_seq'))
