@@ -4,12 +4,12 @@ import { isFull, type Pool } from '../../../pools.ts';
 const connectionCostMs = 100;
 /** Waiting is forgiven at this rate, so that statements which seldom overlap never open a connection. */
 const forgivenPerMs = 0.1;
-/** A new connection gets this long to help, or a short stall of the database would fill the pool. */
-const growthIntervalMs = 50;
+/** Each connection helps less than the one before, so the time until the next doubles. */
+const growthIntervalMs = { first: 25, longest: 2_000 };
 
 /**
- * Lets a statement wait for the connection of another, instead of opening one. The pool grows by one connection
- * whenever the statements together have waited as long as that costs.
+ * Lets a statement wait for the connection of another, instead of opening one. The pool grows when the statements
+ * together have waited as long as a connection costs, and promptly if the running ones hang.
  */
 export class ConnectionReuse {
   readonly #pool: Pool;
@@ -17,6 +17,7 @@ export class ConnectionReuse {
   #running = 0;
   #waitedMs = 0;
   #countedAtMs = 0;
+  #startedAtMs = 0;
   #grownAtMs = Number.NEGATIVE_INFINITY;
   #timer: NodeJS.Timeout | undefined;
 
@@ -30,21 +31,28 @@ export class ConnectionReuse {
     if (this.#running > 0 && pool.idleCount <= pool.waitingCount && !isFull(pool)) {
       await new Promise<void>((resolve) => this.#update(() => this.#waiting.push(resolve)));
     } else {
-      this.#running += 1;
+      this.#noteStart();
     }
     try {
       return await work();
     } finally {
       this.#running -= 1;
       if (this.#waiting.length > 0) {
-        this.#update(() => this.#startNext());
+        this.#update(() => this.#resume(1));
       }
     }
   }
 
-  #startNext(): void {
+  #noteStart(): void {
     this.#running += 1;
-    this.#waiting.shift()?.();
+    this.#startedAtMs = performance.now();
+  }
+
+  #resume(count: number): void {
+    for (const resolve of this.#waiting.splice(0, count)) {
+      this.#noteStart();
+      resolve();
+    }
   }
 
   /** Adds up the waiting so far, makes a change, and sets the timer for the next connection. */
@@ -56,15 +64,21 @@ export class ConnectionReuse {
     change();
     clearTimeout(this.#timer);
     if (this.#waiting.length > 0) {
-      const leftMs = Math.max(connectionCostMs - this.#waitedMs, 0) / this.#waiting.length;
-      const delayMs = Math.max(leftMs, this.#grownAtMs + growthIntervalMs - nowMs);
-      this.#timer = setTimeout(() => this.#update(() => this.#grow()), delayMs);
+      const { first, longest } = growthIntervalMs;
+      const worthAtMs = Math.max(
+        nowMs + (connectionCostMs - this.#waitedMs) / this.#waiting.length,
+        this.#grownAtMs + Math.min(first * 2 ** this.#running, longest),
+      );
+      const growsAtMs = Math.min(worthAtMs, this.#startedAtMs + connectionCostMs);
+      const grow = (): void => this.#update(() => this.#grow());
+      this.#timer = setTimeout(grow, Math.max(growsAtMs - nowMs, 0));
     }
   }
 
   #grow(): void {
     this.#waitedMs = 0;
     this.#grownAtMs = performance.now();
-    this.#startNext();
+    // A full pool opens nothing, and its statements may need the overflow connection.
+    this.#resume(isFull(this.#pool) ? this.#waiting.length : 1);
   }
 }
