@@ -36,3 +36,8 @@ it('has the documented in-flight limits, and retries locks for the documented ti
     messageGroup: { limitMs: 10_000 },
   });
 });
+
+it('counts up to 150,000 hidden messages exactly', async () => {
+  const { rows } = await pool.query('select trunkline._max_counted_hidden()::integer as count');
+  expect(rows).toEqual([{ count: 150_000 }]);
+});

@@ -101,6 +101,8 @@ it('logs who pauses, searches or repairs a queue in the console, but no search t
   const { rows } = await pool.query('select id::text from trunkline.messages order by messages.id');
   await act('pause', {});
   await act('resume', {});
+  await act('pause-group', { messageGroupId: 'confidential' });
+  await act('resume-group', { messageGroupId: 'confidential' });
   await act('messages?text=confidential');
   await act('messages.ndjson?text=confidential');
   await act('messages/delete', { ids: [rows[0].id] });
@@ -115,10 +117,12 @@ it('logs who pauses, searches or repairs a queue in the console, but no search t
     accessKeyId: rootKey.accessKeyId,
     accountId: '000000000000',
   };
-  expect(linesWith(/A queue was|messages were/)).toMatchObject(
+  expect(linesWith(/A queue was|group was|messages were/)).toMatchObject(
     [
       { msg: 'A queue was paused.' },
       { msg: 'A queue was resumed.' },
+      { msg: 'A message group was paused.' },
+      { msg: 'A message group was resumed.' },
       { msg: 'A queue was searched.', filters: ['text'] },
       { msg: 'A queue was searched.', filters: ['text'] },
       { msg: 'Selected messages were deleted.' },

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import aws4 from 'aws4';
 import { expect, it, onTestFinished } from 'vitest';
-import type { Config } from '../../../src/config/config.ts';
+import { type Config, readConfig } from '../../../src/config/config.ts';
 import { createCertificate, writeCertificate } from '../../support/certificates.ts';
 import { useDatabase } from '../../support/database.ts';
 import { inMainDatabase } from '../../support/other-databases.ts';
@@ -176,7 +176,9 @@ it('answers ten requests that come at once on a connection, and refuses further 
 });
 
 it('closes new connections beyond the limit, and accepts them again when others have ended', async () => {
-  const { url } = await open({ connectionLimit: 2 });
+  const { url } = await open(
+    readConfig({ PORT: '0', LOG_LEVEL: 'silent', TRUNKLINE_CONNECTION_LIMIT: '2' }),
+  );
   const held = [connectTo(url), connectTo(url)];
   await Promise.all(held.map((socket) => once(socket, 'connect')));
   await expectClosedOn(connectTo(url), healthRequest);

@@ -205,3 +205,24 @@ describe('An idle check that looks ahead', () => {
     },
   );
 });
+
+it("ends a long poll's receive early only if no message can be claimed", async () => {
+  const queue = await createQueue();
+  async function receive(connection: Pick<typeof pool, 'query'>) {
+    const { rows } = await connection.query(
+      `select body, report::json
+      from trunkline._receive_messages_for_consumer($1, null, 1, 1, 30, 'single', false)`,
+      [queue.name],
+    );
+    return rows;
+  }
+  await queue.send();
+  await queue.send();
+  for (const session of [await openSession(database), await openSession(database)]) {
+    await session.query('begin');
+    expect(await receive(session)).toHaveLength(2);
+  }
+  expect(await receive(pool)).toMatchObject([
+    { body: null, report: { deleted: [], hasMore: false, limitsRate: false, waitUntil: null } },
+  ]);
+});
