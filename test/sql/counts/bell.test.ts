@@ -126,6 +126,37 @@ describe('The bell', () => {
     expect(await rings()).toEqual([queue.id]);
   });
 
+  it.each([
+    ['set constraints all immediate', 'select'],
+    ['select', 'set constraints all immediate'],
+  ])(
+    'keeps the lock timeout of a transaction that goes on: %s; send; %s',
+    async (before, after) => {
+      const queue = await createQueue();
+      await listen();
+      const session = await openSession(database);
+      await session.query(`begin; set local lock_timeout = '3s'; ${before}`);
+      await queue.send(session);
+      await session.query(after);
+      expect((await session.query('show lock_timeout')).rows).toEqual([{ lock_timeout: '3s' }]);
+    },
+  );
+
+  it('rings for a repeated receive that shortens the timeout', async () => {
+    const queue = await createQueue('.fifo');
+    await queue.send();
+    const receive = (seconds: number) =>
+      pool.query(`select trunkline.receive_message($1, 1, $2::integer, 'attempt')`, [
+        queue.name,
+        seconds,
+      ]);
+    await receive(60);
+    const rings = await listen();
+    await receive(60);
+    await receive(1);
+    expect(await rings()).toEqual([queue.id]);
+  });
+
   it("leaves the application's own notifications alone", async () => {
     const queue = await createQueue();
     const rings = await listen();

@@ -22,7 +22,7 @@ export function isOpenCancel(error: unknown): boolean {
 /**
  * A blocked backend does not notice that its client has left, and would later claim messages for nobody. Canceling it
  * is not safe: the request could reach a commit that waits for replication, which PostgreSQL would then complete
- * without the standby. A lock timeout cannot interrupt a commit.
+ * without the standby. A lock timeout cannot interrupt that wait.
  */
 export function withLockTimeout(executor: Executor, timeoutMs: number = lockTimeoutMs): Executor {
   return withSetting(executor, 'lock_timeout', String(timeoutMs));
