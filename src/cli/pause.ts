@@ -1,4 +1,5 @@
 import type { Argv } from 'yargs';
+import { listPausedGroups } from '../admin/console/message-groups.ts';
 import { parseDuration } from '../admin/duration.ts';
 import { withDatabases } from './command-database.ts';
 import { CommandError } from './command-error.ts';
@@ -71,7 +72,8 @@ export function pauseCommands(parser: Argv<{ json: boolean }>) {
       (options) => options.positional('queue', queueName).options({ group: groupOption }),
       ({ queue, group, json }) =>
         withDatabases({ queue }, async ({ findQueue, actor }) => {
-          const { id, home } = await findQueue(queue);
+          const found = await findQueue(queue);
+          const { id, home } = found;
           if (group !== undefined) {
             const isChanged = await home.store.resumeGroup(id, group, actor);
             report(
@@ -84,13 +86,20 @@ export function pauseCommands(parser: Argv<{ json: boolean }>) {
             return;
           }
           const isChanged = await home.store.resumeQueue(id, actor);
-          report(
-            json,
-            { queueName: queue, isChanged },
-            isChanged ? `Resumed ${queue}.` : `${queue} is not paused.`,
+          const groups = (await listPausedGroups(home.statements, found)).map(
+            ({ messageGroupId }) => messageGroupId,
           );
+          const result = isChanged ? `Resumed ${queue}.` : `${queue} is not paused.`;
+          report(json, { queueName: queue, isChanged }, result + describePausedGroups(groups));
         }),
     );
+}
+
+function describePausedGroups(groups: readonly string[]): string {
+  const listed = groups.slice(0, 10).join(', ') + (groups.length > 10 ? ' and others' : '');
+  return groups.length > 0
+    ? ` These groups stay paused until you pass --group or their time ends: ${listed}.`
+    : '';
 }
 
 function toSeconds(value: string): number {

@@ -41,8 +41,21 @@ describe('The library', () => {
     await expect(job.pauseGroup('a', 60 as never)).rejects.toThrow('{ seconds }');
     await expect(job.pauseGroup('a', { minutes: 1 } as never)).rejects.toThrow('no option minutes');
     await expect(job.pauseGroup('a', { seconds: Number.NaN })).rejects.toThrow(RangeError);
+    const misspelled = { queueName: job, messageGroupId: 'a', delaySeconds: 5 };
+    await expect(trunkline.pauseGroup(misspelled)).rejects.toThrow('no option delaySeconds');
     await expect(job.pauseGroup('a b')).rejects.toMatchObject({ code: 'InvalidParameterValue' });
     expect(await pausesOf(job)).toEqual({});
+  });
+
+  it('pauses a group no longer than it can postpone the message', async () => {
+    const job = await deploy({
+      handler() {
+        throw new RetryLaterError({ delaySeconds: 7 * 86_400, wholeGroup: true });
+      },
+    });
+    await job.send('refused', { messageGroupId: 'a' });
+    work([job]);
+    await expect.poll(async () => (await pausesOf(job)).a).toBeCloseTo(12 * 60, -1);
   });
 
   it.each(['', '.fifo'])(
@@ -104,6 +117,7 @@ describe('The command line', () => {
     expect(await runJson(['resume', job.name, '--group', '007'])).toMatchObject({
       isChanged: true,
     });
+    expect((await run(['resume', job.name])).output).toMatch(/is not paused.*--group.*: b\./);
     expect(await pausesOf(job)).toEqual({ b: 2 });
     expect((await run(['events', job.name])).output).toMatch(/pause_group.*group b, seconds: 120/);
   });

@@ -59,6 +59,7 @@ as $$
 declare
   v_queue constant trunkline.queues := trunkline._lock_queue_of_group(p_queue_id, p_group_id);
   v_now timestamptz;
+  v_paused_at timestamptz;
 begin
   if p_seconds not between 0 and 31536000 then
     raise exception 'Value % for parameter seconds is invalid. Reason: Must be between 0 and 31536000.', p_seconds
@@ -69,10 +70,13 @@ begin
   end if;
   update trunkline.queues set has_group_pauses = true where id = p_queue_id and has_group_pauses is null;
   v_now := coalesce(p_now, clock_timestamp());
+  -- A tenant whose handlers pause it again and again must not go unnoticed, so such pauses count as one.
+  select least(min(paused_at), v_now) into v_paused_at from trunkline.group_pauses
+  where queue_id = p_queue_id and ends_at > v_now - interval '30 seconds' and group_id = p_group_id;
   insert into trunkline.group_pauses (queue_id, ends_at, group_id, id, paused_at, paused_by)
   values (
-    p_queue_id, coalesce(v_now + make_interval(secs => p_seconds), 'infinity'), p_group_id, gen_random_uuid(), v_now,
-    p_paused_by
+    p_queue_id, coalesce(v_now + make_interval(secs => p_seconds), 'infinity'), p_group_id, gen_random_uuid(),
+    v_paused_at, p_paused_by
   );
   -- Maintenance skips the backlog only in a queue that is in use.
   insert into trunkline.count_deltas (queue_id, added, removed) values (p_queue_id, 0, 0);

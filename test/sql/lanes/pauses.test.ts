@@ -39,6 +39,23 @@ describe.each(['standard', 'fifo'] as const)('A paused group of a %s queue', (ty
     expect(rows).toEqual([{ body: 'first', count: 1 }]);
   });
 
+  it.each([
+    [10, ['paused notice']],
+    [40, []],
+  ])(
+    'is noticed if it is paused again and again, with gaps of %i seconds',
+    async (gap, expected) => {
+      const queue = await create();
+      for (let seconds = 0; seconds <= 360; seconds += 50 + gap) {
+        await pool.query(`select trunkline._pause_group($1, 'a', 50, 'test', $2)`, [
+          await queue.id(),
+          inMinutes(seconds / 60),
+        ]);
+      }
+      expect(await problemsOf(queue, 6.5)).toEqual(expected);
+    },
+  );
+
   it('is listed with its longest pause, even after a purge', async () => {
     const queue = await create();
     const endsAt = await queue.pause('a', 3_600);
