@@ -66,7 +66,8 @@ it('answers with retryable errors while its connections break, and reconnects by
 
   const load = new Load(server.url, queueUrl);
   let broken = 0;
-  for (let round = 1; round <= 5; round += 1) {
+  // A connection that breaks between two statements causes no refusal.
+  for (let round = 1; round <= 5 || load.refusals.length === 0; round += 1) {
     await load.progress(100);
     const { rowCount } = await database.pool.query(
       `select pg_terminate_backend(pid)
