@@ -176,9 +176,8 @@ it('answers ten requests that come at once on a connection, and refuses further 
 });
 
 it('closes new connections beyond the limit, and accepts them again when others have ended', async () => {
-  const { url } = await open(
-    readConfig({ PORT: '0', LOG_LEVEL: 'silent', TRUNKLINE_CONNECTION_LIMIT: '2' }),
-  );
+  const { connectionLimit } = readConfig({ TRUNKLINE_CONNECTION_LIMIT: '2' });
+  const { url } = await open({ connectionLimit });
   const held = [connectTo(url), connectTo(url)];
   await Promise.all(held.map((socket) => once(socket, 'connect')));
   await expectClosedOn(connectTo(url), healthRequest);
