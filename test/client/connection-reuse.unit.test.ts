@@ -36,12 +36,12 @@ it('opens a connection for each of several statements that keep running', async 
   const { pool, run } = openPool();
   for (let caller = 0; caller < 4; caller += 1) {
     void (async () => {
-      for (let count = 0; count < 200; count += 1) {
+      for (let count = 0; count < 300; count += 1) {
         await run(10);
       }
     })();
   }
-  await vi.advanceTimersByTimeAsync(1_000);
+  await vi.advanceTimersByTimeAsync(2_500);
   expect(pool.totalCount).toBe(4);
 });
 

@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { beforeEach, describe, expect, it } from 'vitest';
+import { relationsNamed } from '../../../src/postgres/migrate/relation-locks.ts';
 import { useDatabase } from '../../support/database.ts';
 import { until } from '../../support/server-events.ts';
 import { openSession } from '../../support/sessions.ts';
@@ -256,4 +257,11 @@ it("ends a long poll's receive early only if no message can be claimed", async (
   expect(await receive(pool)).toMatchObject([
     { body: null, report: { deleted: [], hasMore: false, limitsRate: false, waitUntil: null } },
   ]);
+});
+
+it('has the migrator lock the table of its trigger first', async () => {
+  const { rows } = await pool.query(`select ${relationsNamed('$1')}::regclass[]::text[] as names`, [
+    ['_ring_bell'],
+  ]);
+  expect(rows[0].names).toEqual(['trunkline.count_deltas']);
 });

@@ -4,7 +4,7 @@ import { isFull, type Pool } from '../../../pools.ts';
 const connectionCostMs = 100;
 /** Waiting is forgiven at this rate, so that statements which seldom overlap never open a connection. */
 const forgivenPerMs = 0.1;
-/** Each connection helps less than the one before, so the time until the next doubles. */
+/** Each connection helps less than the one before, so the time until the next quadruples. */
 const growthIntervalMs = { first: 25, longest: 2_000 };
 
 /**
@@ -67,7 +67,7 @@ export class ConnectionReuse {
       const { first, longest } = growthIntervalMs;
       const worthAtMs = Math.max(
         nowMs + (connectionCostMs - this.#waitedMs) / this.#waiting.length,
-        this.#grownAtMs + Math.min(first * 2 ** this.#running, longest),
+        this.#grownAtMs + Math.min(first * 4 ** this.#running, longest),
       );
       const growsAtMs = Math.min(worthAtMs, this.#startedAtMs + connectionCostMs);
       const grow = (): void => this.#update(() => this.#grow());
