@@ -32,18 +32,24 @@ it('keeps one connection for statements that overlap now and then', async () => 
   expect([pool.totalCount, started()]).toEqual([1, 300]);
 });
 
-it('opens a connection for each of several statements that keep running', async () => {
-  const { pool, run } = openPool();
-  for (let caller = 0; caller < 4; caller += 1) {
-    void (async () => {
-      for (let count = 0; count < 300; count += 1) {
-        await run(10);
-      }
-    })();
-  }
-  await vi.advanceTimersByTimeAsync(2_500);
-  expect(pool.totalCount).toBe(4);
-});
+it.each([
+  { roundTripMs: 2, connections: 3 },
+  { roundTripMs: 20, connections: 10 },
+])(
+  'opens $connections connections in a busy second, $roundTripMs ms from the database',
+  async ({ roundTripMs, connections }) => {
+    const { pool, run } = openPool();
+    for (let caller = 0; caller < 30; caller += 1) {
+      void (async () => {
+        for (let count = 0; count < 200; count += 1) {
+          await run(roundTripMs);
+        }
+      })();
+    }
+    await vi.advanceTimersByTimeAsync(1_000);
+    expect(pool.totalCount).toBe(connections);
+  },
+);
 
 it('lets no statement wait long behind one that hangs', async () => {
   const { run, started } = openPool();

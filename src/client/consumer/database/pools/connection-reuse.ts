@@ -4,7 +4,7 @@ import { isFull, type Pool } from '../../../pools.ts';
 const connectionCostMs = 100;
 /** Waiting is forgiven at this rate, so that statements which seldom overlap never open a connection. */
 const forgivenPerMs = 0.1;
-/** Each connection helps less than the one before, so the time until the next quadruples. */
+/** Near the database, each connection helps less than the one before, so the time until the next quadruples. */
 const growthIntervalMs = { first: 25, longest: 2_000 };
 
 /**
@@ -19,6 +19,8 @@ export class ConnectionReuse {
   #countedAtMs = 0;
   #startedAtMs = 0;
   #grownAtMs = Number.NEGATIVE_INFINITY;
+  /** The shortest statement so far. The farther away the database is, the more each connection helps. */
+  #roundTripMs: number | undefined;
   #timer: NodeJS.Timeout | undefined;
 
   constructor(pool: Pool) {
@@ -34,7 +36,10 @@ export class ConnectionReuse {
       this.#noteStart();
     }
     try {
-      return await work();
+      const startedAtMs = performance.now();
+      const result = await work();
+      this.#roundTripMs = Math.min(this.#roundTripMs ?? Infinity, performance.now() - startedAtMs);
+      return result;
     } finally {
       this.#running -= 1;
       if (this.#waiting.length > 0) {
@@ -65,13 +70,19 @@ export class ConnectionReuse {
     clearTimeout(this.#timer);
     if (this.#waiting.length > 0) {
       const { first, longest } = growthIntervalMs;
+      const intervalMs = Math.min(first * 4 ** this.#running, longest);
       const worthAtMs = Math.max(
         nowMs + (connectionCostMs - this.#waitedMs) / this.#waiting.length,
-        this.#grownAtMs + Math.min(first * 4 ** this.#running, longest),
+        this.#grownAtMs + intervalMs / Math.max(this.#roundTripMs ?? 1, 1),
       );
       const growsAtMs = Math.min(worthAtMs, this.#startedAtMs + connectionCostMs);
       const grow = (): void => this.#update(() => this.#grow());
-      this.#timer = setTimeout(grow, Math.max(growsAtMs - nowMs, 0));
+      // A timer would never fire while statements keep ending.
+      if (growsAtMs <= nowMs) {
+        grow();
+      } else {
+        this.#timer = setTimeout(grow, growsAtMs - nowMs);
+      }
     }
   }
 
