@@ -147,6 +147,29 @@ it('counts wrong secrets in an Authorization header too, for a minute', async ()
   await expect.poll(async () => (await call('session', { body: rootKey })).status).toBe(200);
 });
 
+it("ignores a proxy's Basic credentials, and lets its user sign in", async () => {
+  const call = await open();
+  const proxy = basic({ accessKeyId: 'christina_andersson', secretAccessKey: 'for-the-proxy' });
+  for (let time = 1; time <= 11; time += 1) {
+    expect(await call('session', proxy)).toMatchObject({
+      status: 200,
+      body: { needsSignIn: true },
+    });
+  }
+  expect((await call('queues', proxy)).status).toBe(401);
+  const { headers } = await call('session', { ...proxy, body: await keys.issue() });
+  const cookie = headers.getSetCookie()[0]?.split(';')[0] ?? '';
+  expect((await call('queues', { headers: { ...proxy.headers, cookie } })).status).toBe(200);
+});
+
+it('takes a root key with lowercase letters as Basic credentials', async () => {
+  const lowercase = { ...rootKey, accessKeyId: 'the_operators_own_key' };
+  const call = await openConsole(database, {
+    access: { rootKey: lowercase, encryptionKeys: undefined, isOpenWithoutKeys: false },
+  });
+  expect((await call('session', basic(lowercase))).body).toMatchObject({ userName: 'root' });
+});
+
 it('refuses a request from another site, even with a correct key', async () => {
   const call = await open();
   for (const site of [
