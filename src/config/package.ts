@@ -15,7 +15,7 @@ function findPackage(directory: string | undefined): string {
     }
   }
   throw new Error(
-    'Trunkline cannot find its SQL files: its migrate module cannot be bundled. Mark it as external (esbuild: --external:trunkline/migrate or --external:trunkline-library/migrate; Next.js: serverExternalPackages) and deploy it in node_modules, or run `trunkline migrate` as a separate step.',
+    'Trunkline cannot find its SQL files: its migrate module cannot be bundled. Mark it as external (esbuild: --external:trunkline/migrate or --external:trunkline-library/migrate; Next.js: serverExternalPackages) and deploy it in node_modules, or run `trunkline migrate` as a separate step. The same goes for its console module.',
   );
 }
 
@@ -32,6 +32,9 @@ function isOurs(manifest: string): boolean {
 export const packageDirectory: string = findPackage(
   import.meta.dirname && join(import.meta.dirname, '../../migrations'),
 );
+
+/** Where `npm run build` puts the console's pages. The path is spelled out for the same tools. */
+export const pagesDirectory: string = join(import.meta.dirname, '../../dist/pages');
 
 /** The version in package.json. */
 export const version: string = String(

@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 
 /** The layers of src/, from the top. Each imports only from itself and those after it. */
 const layers =
-  'cli main.ts testing server setup plugin admin api engine access postgres config client sqs'.split(
+  'cli main.ts testing server setup plugin mount admin api engine access postgres config client sqs'.split(
     ' ',
   );
 

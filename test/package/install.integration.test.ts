@@ -2,11 +2,14 @@ import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import {
   copyFile,
+  cp,
   mkdir,
   mkdtemp,
+  readdir,
   readFile,
   rename,
   rm,
+  stat,
   symlink,
   writeFile,
 } from 'node:fs/promises';
@@ -14,6 +17,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, inject, it, onTestFinished } from 'vitest';
+import { temporaryDirectory } from '../server/embedded/temporary-directory.ts';
 import { runCommand, startServerProcess } from '../support/compiled-server.ts';
 import { useDatabase } from '../support/database.ts';
 import { createQueue, receive, send } from '../support/plain-requests.ts';
@@ -46,7 +50,8 @@ beforeAll(async () => {
   await writeFile(join(project, 'package.json'), '{}');
   await Promise.all([unpack('.', 'trunkline'), unpack('./library', 'trunkline-library')]);
   const { dependencies } = JSON.parse(await readFile(join(repository, 'package.json'), 'utf8'));
-  for (const name of [...Object.keys(dependencies), '@types/node', '@types/pg']) {
+  const others = ['@types/express', '@types/node', '@types/pg', 'hono'];
+  for (const name of [...Object.keys(dependencies), ...others]) {
     const link = join(project, 'node_modules', name);
     await mkdir(dirname(link), { recursive: true });
     await symlink(join(repository, 'node_modules', name), link);
@@ -119,6 +124,69 @@ it('runs a job with the library and pg alone', async () => {
   expect(stdout).toBe('+ mail\ncommitted deleted\n');
 });
 
+/** Returns a project with nothing but the library and pg. */
+async function installLibraryAlone(): Promise<string> {
+  const directory = await temporaryDirectory();
+  const library = 'node_modules/trunkline-library';
+  await cp(join(project, library), join(directory, library), { recursive: true });
+  await symlink(join(repository, 'node_modules/pg'), join(directory, 'node_modules/pg'));
+  return directory;
+}
+
+it.each(['trunkline', 'trunkline-library'])(
+  'mounts the console of %s in Express and Fastify',
+  async (name) => {
+    const cwd = name === 'trunkline' ? project : await installLibraryAlone();
+    await copyFile(join(import.meta.dirname, 'console.mjs'), join(cwd, 'console.mjs'));
+    const words = ['console.mjs', name, database.url, repository];
+    // The program must end by itself, before idle connections would have timed out.
+    expect(await run(process.execPath, words, { cwd, timeout: 55_000 })).toEqual({
+      stdout: 'express\nexpress with parsers\nfastify\n',
+      stderr: '',
+    });
+  },
+);
+
+it('keeps the library under 9 MB with pg', async () => {
+  const names = new Set(['pg']);
+  for (const name of names) {
+    const manifest = await readFile(join(repository, 'node_modules', name, 'package.json'), 'utf8');
+    const { dependencies, optionalDependencies } = JSON.parse(manifest);
+    for (const next of Object.keys({ ...dependencies, ...optionalDependencies })) {
+      names.add(next);
+    }
+  }
+  const directories = [...names].map((name) => join(repository, 'node_modules', name));
+  let bytes = 0;
+  for (const directory of [join(project, 'node_modules/trunkline-library'), ...directories]) {
+    for (const file of await readdir(directory, { recursive: true })) {
+      bytes += (await stat(join(directory, file))).size;
+    }
+  }
+  expect(bytes).toBeLessThan(9_000_000);
+});
+
+it('loads none of the console in a program that does not import it', async () => {
+  const directories = [
+    ...['mount', 'pages'].map((name) => `trunkline-library/dist/${name}`),
+    ...['mount', 'pages'].map((name) => `trunkline/dist/${name}`),
+    // The full package has the console's routes in a shared chunk, which imports Fastify.
+    'fastify',
+  ].map((path) => join(project, 'node_modules', path));
+  for (const directory of directories) {
+    await rename(directory, `${directory}-hidden`);
+    onTestFinished(() => rename(`${directory}-hidden`, directory));
+  }
+  const output = await runProgram(
+    'module',
+    `for (const name of ['trunkline', 'trunkline-library']) {
+      const [{ Worker }, { migrate }] = [await import(name), await import(name + '/migrate')];
+      console.log(typeof Worker, typeof migrate);
+    }`,
+  );
+  expect(output).toBe('function function\n'.repeat(2));
+});
+
 it('loads no migrator and no other package for the CommonJS library of either package', async () => {
   const output = await runProgram(
     'commonjs',
@@ -155,7 +223,7 @@ it('exports the same names from both packages, to import and to require', async 
     'module',
     `import { createRequire } from 'node:module';
     const require = createRequire(process.cwd() + '/');
-    const subpaths = ['', '/migrate', '/opentelemetry', '/testing'];
+    const subpaths = ['', '/console', '/migrate', '/opentelemetry', '/testing'];
     const names = (module) => Object.keys(module).filter((name) => !/^(default|__esModule|module.exports)$/.test(name));
     const list = async (name, load) => (await Promise.all(subpaths.map((path) => load(name + path)))).flatMap(names);
     for (const name of ['trunkline', 'trunkline-library']) {
@@ -166,6 +234,7 @@ it('exports the same names from both packages, to import and to require', async 
   );
   const sources = await Promise.all([
     import('../../src/client/index.ts'),
+    import('../../src/mount/console.ts'),
     import('../../src/setup/migrate.ts'),
     import('../../src/client/opentelemetry.ts'),
     import('../../src/testing/index.ts'),
@@ -176,6 +245,8 @@ it('exports the same names from both packages, to import and to require', async 
 it.each([
   ['trunkline/dist/programs', '@aws-sdk/client-sqs'],
   ['trunkline-library/dist/setup', 'kysely'],
+  ['trunkline-library/dist/mount', 'fastify'],
+  ['trunkline-library/dist/pages', 'preact'],
 ])('keeps the licenses of what %s bundles', async (folder, name) => {
   const licenses = await readFile(join(project, 'node_modules', folder, 'licenses.md'), 'utf8');
   expect(licenses.split(`## ${name} - `)[1]?.split('\n## ')[0]).toContain('Copyright');
@@ -227,6 +298,7 @@ import type { Pool } from 'pg';
 import * as full from 'trunkline';
 import type { TestDatabase } from 'trunkline/testing';
 import * as alone from 'trunkline-library';
+import type {} from 'trunkline-library/console';
 import type {} from 'trunkline-library/migrate';
 import type * as aloneTesting from 'trunkline-library/testing';
 
@@ -253,6 +325,27 @@ export class Extended_${name} extends ${name}.Trunkline<Pool> {
   )
   .join('')}`;
 
+const mounted = `
+import express from 'express';
+import fastify, { type FastifyRequest } from 'fastify';
+import { type Context, Hono } from 'hono';
+import * as full from 'trunkline/console';
+import { createConsole } from 'trunkline-library/console';
+
+const place = { databaseUrl: '', path: '/jobs' };
+const user = (name: string | null | undefined) => (name ? { name, mayChange: true } : undefined);
+express().use('/jobs', createConsole({ ...place, authorize: (request) => user(request.get('user')) }));
+express().use('/jobs', full.createConsole({ ...place, authorize: (request: express.Request) => user(request.ip) }));
+fastify().all('/jobs*', createConsole({ ...place, authorize: async (request: FastifyRequest) => user(request.ip) }));
+new Hono().all('/jobs/*', createConsole({ ...place, authorize: (context: Context) => user(context.get('user')) }));
+// This is what Next.js requires of a route handler.
+export const GET: (request: Request, context: { params: Promise<{ path?: string[] }> }) => Promise<Response> =
+  createConsole({ ...place, authorize: (request: Request) => user(request.headers.get('user')) });
+// @ts-expect-error: authorize is required.
+createConsole(place);
+// @ts-expect-error: it must name the user.
+createConsole({ ...place, authorize: () => true });`;
+
 const subpaths = `
 import plugin from 'trunkline/fastify';
 import { migrate } from 'trunkline/migrate';
@@ -264,6 +357,7 @@ it('gives CommonJS programs code, and types that agree between the packages', as
     await mkdir(directory);
     await writeFile(join(directory, 'main.ts'), main);
     await writeFile(join(directory, 'subpaths.ts'), module === 'node16' ? '' : subpaths);
+    await writeFile(join(directory, 'mounted.ts'), module === 'commonjs' ? mounted : '');
     await writeFile(join(directory, 'together.ts'), together);
     await writeFile(join(directory, 'together.mts'), module === 'nodenext' ? together : '');
     const compilerOptions = {

@@ -19,7 +19,7 @@ import type { Outcomes } from '../outcomes.ts';
 import { DeadLetterShares } from './dead-letter-shares.ts';
 import { type QueueStats, QueueStatsReader } from './queue-stats.ts';
 
-/** Connections that open when they are needed, and close after ten seconds without use. */
+/** Connections that open when they are needed, and close after a minute without use. */
 const poolSize = 2;
 
 /**
@@ -54,7 +54,9 @@ export class ConsoleDatabase {
         onIdleError() {},
       });
       this.#pools.push(pools);
-      return createQueueDatabase(settings, pools, { ...config, warn });
+      // Long polls are rare here, and not worth a third connection.
+      const polling = pools.requests;
+      return createQueueDatabase(settings, { ...pools, polling }, { ...config, warn });
     });
     const [main] = all;
     this.config = config;

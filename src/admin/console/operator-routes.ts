@@ -3,6 +3,7 @@ import { explainAccess } from '../../access/explain-access.ts';
 import { PolicyError } from '../../access/policy/document.ts';
 import { originOf } from '../../api/http/request-parts.ts';
 import { SqsError } from '../../sqs/errors.ts';
+import type { Finding } from '../doctor/finding.ts';
 import { examineOne, joinFindings } from '../doctor/several-databases.ts';
 import { type ConsoleApp, type ConsoleRouteOptions, withQueue } from './console-app.ts';
 import { type Health, health, type PolicyAnswer, policyAnswer, policyQuestion } from './shapes.ts';
@@ -28,13 +29,17 @@ export function addOperatorRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): 
       const examinations = await engine.databases.queryAll(({ name, pools }) =>
         examineOne(config.databases && name, { config, pool: pools.requests, viewer }),
       );
-      return { findings: joinFindings(examinations, viewer) };
+      // An application does not have the servers' encryption key, so it cannot tell whether access keys work.
+      const applies = ({ about }: Finding): boolean =>
+        access.applicationUser === undefined || about !== 'access keys';
+      return { findings: joinFindings(examinations, viewer).filter(applies) };
     },
   );
 
   app.post(
     '/policy/explain',
     {
+      config: { changesNothing: true },
       schema: {
         summary: 'Whether a request would be allowed, and by which statement',
         body: policyQuestion,

@@ -75,7 +75,7 @@ async function isNeon(pool: Pool): Promise<boolean> {
 const otherConnections = 3;
 
 /** Of the console, which only the first process has. */
-const consoleConnections = 3;
+const consoleConnections = 2;
 
 interface ConnectionLimit {
   name: string;

@@ -84,6 +84,7 @@ export function addTopicRoutes(app: ConsoleApp, { database, accessOf }: ConsoleR
   app.post(
     '/topics/test-filter',
     {
+      config: { changesNothing: true },
       schema: {
         summary: 'Whether a filter policy matches a message. Nothing is published',
         body: filterTest,

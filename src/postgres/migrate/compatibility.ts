@@ -109,7 +109,7 @@ export async function findDatabaseProblem(
       : 'The schema trunkline has tables but lacks their initial rows, as after a schema-only dump or a test cleaner. Run `trunkline migrate` or start a server to repair it.';
   }
   if (!known.every((name) => found.migrations.includes(name))) {
-    return 'The database schema is not up to date. Restart this server to migrate it, or run `trunkline migrate`.';
+    return 'The database schema is not up to date. To migrate it, restart the server, run `trunkline migrate` or call migrate().';
   }
   const { version, oldest_server_version: oldestServerVersion } = found;
   if (version === thisRelease.version && parseStamp(found.stamp)?.version !== version) {
