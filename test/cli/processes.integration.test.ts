@@ -1,9 +1,12 @@
+import { once } from 'node:events';
+import { get } from 'node:http';
 import { expect, it } from 'vitest';
 import { Trunkline } from '../../src/client/index.ts';
+import { commandsFor } from '../support/command.ts';
 import { useCompiledServer } from '../support/compiled-server.ts';
 import { useDatabase } from '../support/database.ts';
 import { useDatabaseProxy } from '../support/database-proxy.ts';
-import { startProgram } from '../support/programs.ts';
+import { type Program, startProgram } from '../support/programs.ts';
 
 /** The commands that run until a signal ends them. */
 
@@ -43,4 +46,41 @@ it('goes on watching while the database is away', async () => {
   await expect.poll(watching.output, until).toMatch(/cannot be reached/);
   proxy.refuse(false);
   await expect.poll(watching.output, until).toMatch(/cannot be reached.*watched/s);
+});
+
+async function startConsole(...words: string[]): Promise<Program & { url: string }> {
+  const program = startProgram(
+    process.execPath,
+    [compiled.command, 'console', '--port=0', ...words],
+    { databaseUrl: database.url, environment: { USER: 'ann' } },
+  );
+  await expect.poll(program.output, until).toContain('Ctrl-C');
+  return { ...program, url: /http:\/\/127\.0\.0\.1:\d+\//.exec(program.output())?.[0] ?? '' };
+}
+
+it('serves the console under loopback names only, until a signal', async () => {
+  await trunkline.createQueue({ queueName: 'shown' });
+  const [{ url, child, ended }, readOnly] = await Promise.all([
+    startConsole(),
+    startConsole('--read-only'),
+  ]);
+  expect(await (await fetch(url)).text()).toContain('src="/assets/');
+  const statusAs = async (host: string): Promise<number> => {
+    const [response] = await once(get(`${url}api/queues`, { headers: { host } }), 'response');
+    return response.resume().statusCode;
+  };
+  const hosts = ['localhost:8000', 'shop.example', 'localhost.shop.example'];
+  expect(await Promise.all(hosts.map(statusAs))).toEqual([200, 403, 403]);
+
+  const pause = (origin: string) => fetch(`${origin}api/queues/shown/pause`, { method: 'POST' });
+  expect((await pause(readOnly.url)).status).toBe(403);
+  expect((await pause(url)).status).toBe(200);
+  const { runJson, runText } = commandsFor(database);
+  expect(JSON.stringify(await runJson(['events', 'shown']))).toContain('"actor":"ann@');
+
+  const refusal = (port: string) => runText(['console', '--port', port], { exitCode: 1 });
+  expect(await refusal(new URL(url).port)).toMatch(/^Port \d+ is in use/);
+  expect(await refusal('70000')).toContain('between 0 and 65535');
+  child.kill('SIGINT');
+  expect(await ended).toBe(0);
 });
