@@ -55,7 +55,7 @@ export function useLiveAction<Output>(
 }
 
 /** @param key names what is loaded; another key begins anew */
-function useRepeated<Answer>(
+export function useRepeated<Answer>(
   key: string | undefined,
   load: (signal: AbortSignal) => Promise<Answer>,
   pauseMs: number | undefined,

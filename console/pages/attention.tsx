@@ -11,16 +11,18 @@ const pauseMs = 10_000;
 export function Attention({ list: { mostUrgent, totals } }: { list: QueueList }) {
   const { setFilters } = useFilters();
   const { data: failing } = useLive<ScheduleList>('schedules?kind=failing&limit=3', pauseMs);
-  if (mostUrgent.length === 0 && !failing?.schedules.length) {
+  // The failures have a table of their own, and a mark in the row of each queue.
+  const urgent = mostUrgent.filter(({ problems: [first] }) => first?.problem !== 'dead_letters');
+  if (urgent.length === 0 && !failing?.schedules.length) {
     return null;
   }
   return (
     <section class="attention" aria-labelledby="attention">
       <h2 id="attention">Needs attention</h2>
       <ul class="findings">
-        {mostUrgent.map((queue) => queueItem(queue, 'problem'))}
+        {urgent.map((queue) => queueItem(queue, 'problem'))}
         {failing?.schedules.map(scheduleItem)}
-        {mostUrgent.map((queue) => queueItem(queue, 'notice'))}
+        {urgent.map((queue) => queueItem(queue, 'notice'))}
       </ul>
       <div class="row">
         {totals.queuesWithProblems > mostUrgent.length && (

@@ -31,8 +31,8 @@ export function ArchiveTab({ queue }: TabProps) {
       {archive?.retentionSeconds === 0 && (
         <Empty title="The archive is off">
           <p>
-            An archive keeps deleted, discarded and expired messages, so that you can search and
-            replay them.
+            An archive keeps done, canceled and expired messages, so that you can search and replay
+            them.
           </p>
           {edit}
         </Empty>
@@ -44,7 +44,7 @@ export function ArchiveTab({ queue }: TabProps) {
               <b>{plural(archive.messageCount, 'archived message')}</b>, about{' '}
               {formatBytes(archive.sizeBytes)}, kept for {formatDuration(archive.retentionSeconds)}.
               {archive.sampleSize > 0 &&
-                ` Timings cover the last ${plural(archive.sampleSize, 'delete')}.`}
+                ` Timings cover the last ${plural(archive.sampleSize, 'finished message')}.`}
             </p>
             {edit}
           </div>

@@ -61,7 +61,7 @@ function NextSteps({ queue, problem }: { queue: QueueDetails; problem: ProblemNa
 
 function DeadLetterLinks({ queue }: { queue: QueueDetails }) {
   const permissions = deadLetterPermissions(queue);
-  const canRedrive = useCan(permissions)('ReceiveMessage', 'DeleteMessage');
+  const canRetry = useCan(permissions)('ReceiveMessage', 'DeleteMessage');
   return (
     <>
       {queue.deadLetterQueue !== null && mayPeek(permissions) && (
@@ -69,7 +69,7 @@ function DeadLetterLinks({ queue }: { queue: QueueDetails }) {
           Show them
         </a>
       )}
-      {canRedrive && <a href={queueAddress(queue.name, 'dead-letters')}>Redrive</a>}
+      {canRetry && <a href={queueAddress(queue.name, 'dead-letters')}>Retry</a>}
     </>
   );
 }

@@ -157,7 +157,9 @@ function Blockage({ group, queueName }: { group: MessageGroup; queueName: string
   return (
     <span class={(firstReceiveCount ?? 0) > 2 ? 'dead' : 'in-flight'}>
       Blocked{blockedSince && ` for ${formatDuration(secondsSince(blockedSince))}`}: {message} is{' '}
-      {firstReceiveCount === 0 ? 'delayed' : `in flight, received ${times(firstReceiveCount ?? 0)}`}
+      {firstReceiveCount === 0
+        ? 'scheduled'
+        : `in flight, received ${times(firstReceiveCount ?? 0)}`}
       {left >= 1 && `, for ${formatDuration(left)} more`}
     </span>
   );

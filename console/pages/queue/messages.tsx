@@ -34,9 +34,11 @@ export function MessagesTab({ queue, archive }: TabProps & { archive?: ArchiveSt
   const isNewestFirst = filters.newest ? filters.newest !== 'no' : archive !== undefined;
   // Only the index on visibility finds the messages of one state without reading the whole queue.
   const byAge = filter.state === undefined;
+  // Downloads and bulk actions would also take the retrying messages, which SQS counts as in flight.
+  const running = filter.state === 'in_flight';
   const messagesPath = `queues/${encodeURIComponent(queue.name)}/messages`;
   const search = useSteps<Messages>(
-    withQuery(messagesPath, { ...filter, newest: isNewestFirst, byAge, limit }),
+    withQuery(messagesPath, { ...filter, newest: isNewestFirst, byAge, running, limit }),
     (steps) => {
       const bodies = steps.flatMap((step) => step.messages.map(({ body }) => body.length));
       return bodies.length >= Number(limit) || bodies.reduce((a, b) => a + b, 0) >= maxBodiesLength;
@@ -70,6 +72,7 @@ export function MessagesTab({ queue, archive }: TabProps & { archive?: ArchiveSt
     <>
       <MessageFilters
         isArchive={archive !== undefined}
+        isDeadLetterQueue={queue.isDeadLetterQueue}
         isNewestFirst={isNewestFirst}
         isByAge={byAge || isSearch || archive !== undefined}
       >
@@ -86,14 +89,16 @@ export function MessagesTab({ queue, archive }: TabProps & { archive?: ArchiveSt
                 Receive
               </button>
             )}
-            <a
-              class="button"
-              download
-              href={withQuery(`${apiPath}${messagesPath}.ndjson`, { ...filter, errors: true })}
-            >
-              {isFiltered ? 'Download all matches' : 'Download all'}
-            </a>
-            {isFiltered && <MatchingActions queue={queue} filter={filter} />}
+            {!running && (
+              <a
+                class="button"
+                download
+                href={withQuery(`${apiPath}${messagesPath}.ndjson`, { ...filter, errors: true })}
+              >
+                {isFiltered ? 'Download all matches' : 'Download all'}
+              </a>
+            )}
+            {isFiltered && !running && <MatchingActions queue={queue} filter={filter} />}
           </>
         )}
       </MessageFilters>
@@ -126,7 +131,7 @@ export function MessagesTab({ queue, archive }: TabProps & { archive?: ArchiveSt
                       ...ownDeadLetters(queue),
                     })}
                   >
-                    Search dead letters
+                    Search failed messages
                   </a>
                   {' · '}
                 </>

@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks';
 import type { QueueDetails } from '../../../src/admin/console/shapes.ts';
-import { queueAddress, queueNameOf } from '../../addresses.ts';
+import { queueNameOf } from '../../addresses.ts';
 import { act } from '../../api.ts';
 import { formatCount, formatTime, plural } from '../../format.ts';
 import { useLiveAction } from '../../live.ts';
@@ -10,8 +10,7 @@ import { say } from '../../parts/notices.tsx';
 import { QueueField } from '../../parts/queue-field.tsx';
 import { Failure, Loading } from '../../parts/states.tsx';
 import { useTask } from '../../parts/task.ts';
-import { deadLetterPermissions, mayPeek, useCan } from '../../session.ts';
-import { RepairDialog } from './matching-actions.tsx';
+import { useCan } from '../../session.ts';
 
 const pauseMs = 1000;
 
@@ -74,7 +73,7 @@ export function Redrive({ queue }: RedriveProps) {
         <h2>Redrive from {name}</h2>
         <span class="grow" />
         {canStart && (
-          <button type="button" class="primary" onClick={() => setIsOpen(true)}>
+          <button type="button" onClick={() => setIsOpen(true)}>
             Redrive {plural(waiting, 'message')}
           </button>
         )}
@@ -83,9 +82,8 @@ export function Redrive({ queue }: RedriveProps) {
       {mayListTasks && <Loading data={data} error={error} />}
       {data && tasks.length === 0 && (
         <p class="muted">
-          {waiting === 0
-            ? 'No dead letters wait.'
-            : 'When the cause is mended, a redrive moves them back to be received again.'}
+          A redrive runs in the background, and can have a rate limit. Unlike Retry, it gives the
+          messages new IDs.
         </p>
       )}
       <ul class="tasks">
@@ -94,49 +92,6 @@ export function Redrive({ queue }: RedriveProps) {
         ))}
       </ul>
       {isOpen && <StartRedrive queue={queue} onClose={() => setIsOpen(false)} />}
-    </section>
-  );
-}
-
-/** Redrives one queue's messages from a shared dead-letter queue. A move task would take those of every source. */
-export function RedriveOwn({ queue, from }: { queue: QueueDetails; from: string }) {
-  const [isOpen, setIsOpen] = useState(false);
-  const permissions = deadLetterPermissions(queue);
-  const canTake = useCan(permissions)('ReceiveMessage', 'DeleteMessage');
-  const canSend = useCan(queue)('SendMessage');
-  const waiting = queue.deadLettersWaiting ?? 0;
-  const hasAny = waiting > 0;
-  const filter = { source: queue.name };
-  return (
-    <section class="redrive">
-      <div class="tools">
-        <h2>Redrive from {from}</h2>
-        <span class="grow" />
-        {hasAny && mayPeek(permissions) && (
-          <a class="button" href={queueAddress(from, 'messages', filter)}>
-            Show them
-          </a>
-        )}
-        {canTake && canSend && hasAny && (
-          <button type="button" class="primary" onClick={() => setIsOpen(true)}>
-            Redrive {plural(waiting, 'message')}
-          </button>
-        )}
-      </div>
-      <p class="muted">
-        {hasAny
-          ? 'Other queues use the same dead-letter queue. A redrive from this page leaves their messages alone.'
-          : `None of the messages in ${from} came from this queue.`}
-      </p>
-      {isOpen && (
-        <RepairDialog
-          queue={{ name: from, type: queue.type }}
-          action="redrive"
-          title={`Redrive the dead letters of ${queue.name}`}
-          filter={filter}
-          onClose={() => setIsOpen(false)}
-        />
-      )}
     </section>
   );
 }

@@ -1,5 +1,6 @@
 -- Returns the ids of messages in the order of visible_at, reversed with p_newest_first: those of one state (null: any)
--- that have not expired. message_peek has more about the order and the costs.
+-- that have not expired. message_peek has more about the order and the costs. The console also asks for the state
+-- running, which is in_flight without retrying.
 create or replace function trunkline._peek_ids(
   p_queue trunkline.queues,
   p_state text,
@@ -32,6 +33,7 @@ begin
           p_state is null
           or p_state = trunkline._message_state(message, p_now)
           or p_state = 'retrying' and trunkline._is_retrying(message, p_now)
+          or p_state = 'running' and message.receipt_nonce is not null
         )
       order by message.visible_at desc
       limit p_limit
@@ -48,6 +50,7 @@ begin
         p_state is null
         or p_state = trunkline._message_state(message, p_now)
         or p_state = 'retrying' and trunkline._is_retrying(message, p_now)
+        or p_state = 'running' and message.receipt_nonce is not null
       )
     order by message.visible_at
     limit p_limit

@@ -21,6 +21,11 @@ export class DeadLetterShares {
     ttl: sharedForMs,
     fetchMethod: (_key, _stale, { context }) => this.#read(context),
   });
+  readonly #names = new LRUCache<string, Set<string>>({
+    max: 100,
+    ttl: sharedForMs,
+    fetchMethod: (accountId) => this.#readNames(accountId),
+  });
 
   constructor(databases: Databases) {
     this.#databases = databases;
@@ -43,6 +48,23 @@ export class DeadLetterShares {
       }
     }
     return shares;
+  }
+
+  /** Returns the names that the redrive policies of an account's queues point to. */
+  async targetNames(accountId: string): Promise<ReadonlySet<string>> {
+    return (await this.#names.fetch(accountId)) ?? new Set();
+  }
+
+  async #readNames(accountId: string): Promise<Set<string>> {
+    const results = await this.#databases.queryAll(({ statements }) =>
+      statements.run<{ name: string }>(
+        `select distinct split_part(dead_letter_target_arn, ':', 6) as name
+        from trunkline.queues
+        where account_id = $1 and dead_letter_target_arn is not null and forwards_to is null`,
+        [accountId],
+      ),
+    );
+    return new Set(results.flat().map(({ name }) => name));
   }
 
   async #read(addresses: QueueAddress[]): Promise<Map<string, DeadLetterQueue>> {

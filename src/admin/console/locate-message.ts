@@ -19,13 +19,13 @@ export async function locateMessage(
     if (found?.accountId !== access.accountId) {
       continue;
     }
-    const { accountId, queueName, state, isRetrying, isArchived } = found;
-    const queue = await databases.findQueue({ accountId, name: queueName });
+    const { accountId, ...location } = found;
+    const queue = await databases.findQueue({ accountId, name: location.queueName });
     if (queue !== undefined && isAllowed(access, 'ReceiveMessage', queue)) {
       const otherDatabase = database === queue.home.name ? null : database;
       // During a transfer, both databases have the message.
       if (best === null || otherDatabase === null) {
-        best = { queueName, state, isRetrying, isArchived, otherDatabase };
+        best = { ...location, otherDatabase };
       }
     }
   }

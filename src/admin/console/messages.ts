@@ -8,6 +8,8 @@ import type { Message, Messages } from './shapes.ts';
 interface MessageQuery extends MessageFilter {
   newest: boolean;
   byAge: boolean;
+  /** Narrows the state `in_flight` to the messages that a consumer holds. */
+  running: boolean;
   limit: number;
   /** `start` or the cursor of the previous step. Without it, a search runs all of its steps. */
   cursor?: string;
@@ -20,17 +22,19 @@ const maxBytes = 16 * 1024 * 1024;
 export async function readMessages(
   statements: StatementRunner,
   queue: Queue,
-  { newest, byAge, limit, cursor, ...filter }: MessageQuery,
+  { newest, byAge, running, limit, cursor, ...filter }: MessageQuery,
   signal: AbortSignal,
 ): Promise<Messages> {
+  const isRunning = running && filter.state === 'in_flight';
   const describe = async (ids: string, values: unknown[], bytes: number): Promise<Message[]> => {
     const rows = await statements.run<{ messages: DescribedMessage[] }>(
       `select trunkline._describe_messages(queue, ${ids}, $2, statement_timestamp(), $3) as messages
       from trunkline._require_queue($1) as queue`,
-      [queue.id, bytes, filter.state, ...values],
+      [queue.id, bytes, isRunning ? 'running' : filter.state, ...values],
     );
     return rows
       .flatMap(({ messages }) => messages)
+      .filter(({ retryAt }) => !isRunning || retryAt === null)
       .map((message) => ({ ...message, messageAttributes: message.messageAttributes ?? {} }));
   };
 

@@ -68,16 +68,24 @@ export function addQueueRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): voi
         isAllowed(access, 'GetQueueAttributes', queue),
       );
       // Dead letters and failures are counted for every queue only if they decide which ones are on the page.
-      const allShares = [show, sort].includes('dead-letters')
+      const allShares = [show, sort].some((key) => key === 'dead-letters' || key === 'failed')
         ? await findShares(opened, access, seen)
         : undefined;
       const allOutcomes = [show, sort].includes('failures')
         ? await opened.readLastHourOutcomes(seen)
         : undefined;
       const url = baseUrl(request);
+      const targets = await opened.deadLetterShares.targetNames(access.accountId);
       const sources = new Map(
         seen.map((queue) => [
-          summarize(queue, allShares?.get(queue.name), access, url, allOutcomes?.get(queue)),
+          summarize(
+            queue,
+            allShares?.get(queue.name),
+            targets,
+            access,
+            url,
+            allOutcomes?.get(queue),
+          ),
           queue,
         ]),
       );
@@ -98,6 +106,7 @@ export function addQueueRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): voi
         summarize(
           queue,
           shares.get(queue.name),
+          targets,
           access,
           url,
           outcomes.get(queue),
@@ -147,6 +156,7 @@ export function addQueueRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): voi
               ...(await store.readLimits(queue.id)),
             },
             share,
+            await opened.deadLetterShares.targetNames(access.accountId),
             access,
             baseUrl(request),
             await readOutcomesOf(queue.home.statements, queue, 60),
@@ -277,6 +287,7 @@ function showProblems(queue: QueueStats, access: Access): QueueSummary['problems
 function summarize(
   queue: QueueStats,
   share: DeadLetterShare | undefined,
+  deadLetterTargets: ReadonlySet<string>,
   access: Access,
   baseUrl: string,
   outcomes: Outcomes = noOutcomes,
@@ -299,6 +310,7 @@ function summarize(
     lastHourOutcomes: outcomes,
     failureRate: failureRate(outcomes),
     deadLetterQueue: queue.deadLetterQueue?.name ?? null,
+    isDeadLetterQueue: deadLetterTargets.has(queue.name),
     deadLettersWaiting: share?.waiting ?? null,
     hasUncountedDeadLetters: false,
     noisyGroups: queue.noisyGroups,

@@ -1,6 +1,7 @@
 import Type from 'typebox';
 import { HangUpSignals } from '../../api/http/disconnects.ts';
 import { isSearch } from '../../client/search-steps.ts';
+import { allowedOnQueue } from './allowed-actions.ts';
 import { type ConsoleApp, type ConsoleRouteOptions, logChange, withQueue } from './console-app.ts';
 import { locateMessage } from './locate-message.ts';
 import { readMessages } from './messages.ts';
@@ -86,6 +87,11 @@ export function addSearchRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): vo
                 'List in the order of sending, as a search does, instead of the order of becoming visible.',
               default: false,
             }),
+            running: Type.Boolean({
+              description:
+                'Leave out the retrying messages of the state `in_flight`. A search still counts them toward its limit.',
+              default: false,
+            }),
             limit: Type.Integer({ default: 50, minimum: 1, maximum: 1_000 }),
             cursor,
           },
@@ -107,6 +113,7 @@ export function addSearchRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): vo
         const {
           newest: _newest,
           byAge: _byAge,
+          running: _running,
           limit: _limit,
           cursor: from = 'start',
           ...filter
@@ -155,14 +162,14 @@ export function addSearchRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): vo
     },
     async (request) => {
       const use = { name: request.params.name, actions: ['ReceiveMessage'] };
-      const [step] = await withQueue(calls, request, use, (queue) =>
-        queue.home.statements.run<DeadLetterReasons>(
+      return await withQueue(calls, request, use, async (queue) => {
+        const [step] = await queue.home.statements.run<DeadLetterReasons>(
           `select reasons, examined, next_cursor as cursor
           from trunkline._count_dead_letters(trunkline._require_queue($1), nullif($2, 'start'))`,
           [queue.id, request.query.cursor],
-        ),
-      );
-      return step;
+        );
+        return step && { ...step, allowedActions: allowedOnQueue(calls.accessOf(request), queue) };
+      });
     },
   );
 

@@ -56,7 +56,10 @@ export function describeDryRun(counts: RepairCounts): string {
   return `${messages(counts.matched)} ${verb}.${describeSkipped('To be skipped', counts)}`;
 }
 
-export function describeRepair(action: RepairAction | 'retry', counts: RepairCounts): string {
-  const participle = action === 'retry' ? 'retried' : participles[action];
+/** The console's retry is a redrive that keeps the IDs, and its cancel is a discard. */
+export type DescribedAction = RepairAction | 'retry' | 'cancel';
+
+export function describeRepair(action: DescribedAction, counts: RepairCounts): string {
+  const participle = { ...participles, retry: 'retried', cancel: 'canceled' }[action];
   return `${messages(counts.done)} ${participle}.${describeSkipped('Skipped', counts)}`;
 }

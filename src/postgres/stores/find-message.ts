@@ -9,6 +9,8 @@ interface MessageSearchResult {
     state: StoredMessage['state'];
     isRetrying: boolean;
     isArchived: boolean;
+    receiveCount: number;
+    deadLetterSource: string | null;
   } | null;
   /** False if the ID is from before 0.8.0 and the database has too many messages to read them all. */
   isComplete: boolean;
@@ -26,7 +28,9 @@ export async function findMessage(
         'queueName', (message).queue_name,
         'state', (message).state,
         'isRetrying', (message).retry_at is not null,
-        'isArchived', (message).archived_at is not null
+        'isArchived', (message).archived_at is not null,
+        'receiveCount', (message).receive_count,
+        'deadLetterSource', (message).dead_letter_source
       ) end as found,
       is_complete as "isComplete"
     from trunkline._parse_message_id($1) as message_id

@@ -30,7 +30,7 @@ async function timelineOf(page: Page): Promise<string[]> {
   const titles = await page
     .locator('.timeline li')
     .evaluateAll((steps) => steps.map((step) => step.firstChild?.textContent ?? ''));
-  return titles.map((title) => title.replace(/ \d.* ago$| from .*/, ''));
+  return titles.map((title) => title.replace(/ \d.* ago$| in .*/, ''));
 }
 
 it('serves the stack trace of a queued, failed or archived message, but not in lists', async () => {
@@ -83,7 +83,7 @@ describe.skipIf(!hasBrowser)('A failed job in a browser', () => {
       const url = await consoleUrl(database);
       const pageOf = (queue: string): string => `${url}queues/${queue}/messages?id=${messageId}`;
       const page = await browser.open(pageOf(dead));
-      const round = ['Received', 'Attempt 1 failed', 'Dead-lettered', 'Visible since'];
+      const round = ['Started', 'Attempt 1 failed', 'Failed for good'];
       expect(await timelineOf(page)).toEqual([...sent, ...round]);
       await press(page, 'Retry');
       await press(page, 'Retry 1 message');
@@ -91,7 +91,7 @@ describe.skipIf(!hasBrowser)('A failed job in a browser', () => {
 
       const retry = ['An earlier attempt failed', 'Retried with fresh attempts'];
       await page.goto(pageOf(queueName));
-      expect(await timelineOf(page)).toEqual([...retry, 'Visible since']);
+      expect(await timelineOf(page)).toEqual([...retry, 'Queued since']);
       expect(await page.getByRole('button', { name: 'Retry', exact: true }).count()).toBe(0);
       await giveUp();
       await page.goto(pageOf(dead));

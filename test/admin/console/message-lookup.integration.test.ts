@@ -32,19 +32,18 @@ it.runIf(hasBrowser)('finds a dead letter by its ID, and shows its attempts', as
   const page = await browser.open(await consoleUrl(database));
   await page.getByRole('button', { name: 'Find a queue or message' }).click();
   await page.getByRole('combobox').fill(` ${id.toUpperCase()} `);
-  await page.getByText('The message is visible in failed.').waitFor();
+  await page.getByText('The message failed in mail, and is in failed.').waitFor();
   await page.keyboard.press('Enter');
   const steps = page.getByRole('article', { name: 'Message' }).getByRole('listitem');
   await steps.first().waitFor();
   expect(await steps.allTextContents()).toEqual(
     [
       /^Sent/,
-      /^Received/,
+      /^Started/,
       /^Attempt 1 failed.*Timeout$/,
       /^Attempt 2 failed.*Bounced$/,
-      /^Dead-lettered from mail/,
-      /^Attempt 3 failed.*last error above/,
-      /^Visible again/,
+      /^Failed for good in mail/,
+      /^Attempt 3 failed.*error above/,
     ].map((pattern) => expect.stringMatching(pattern)),
   );
   await expectNoBarriers(page);

@@ -31,7 +31,7 @@ it.runIf(hasBrowser)('marks a queue that dead-letters every message', async () =
   ]);
   await page.getByRole('link', { name: 'broken' }).click();
   await page.getByText('3 of the last 3 deliveries failed').waitFor();
-  await page.getByRole('img', { name: /^Outcomes.*Dead-lettered: 0 now, at most 3\./ }).waitFor();
+  await page.getByRole('img', { name: /^Outcomes.*Failed for good: 0 now, at most 3\./ }).waitFor();
   await expectNoBarriers(page);
 });
 

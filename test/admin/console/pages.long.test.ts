@@ -74,14 +74,14 @@ describe.skipIf(!hasBrowser)('The console in a browser', () => {
     await page.getByText('1 message moved to failed.fifo.').waitFor();
     expect((await receiveOne(pool, 'orders.fifo')).body).toBe('{"order":2}');
 
-    await page.getByRole('link', { name: 'Dead letters', exact: true }).click();
+    await page.getByRole('link', { name: 'Failed', exact: true }).click();
     await page.getByRole('button', { name: 'Redrive 1 message' }).click();
     await dialog.getByRole('button', { name: 'Redrive 1 message' }).click();
     await page.getByText('1 of 1 to where they came from').waitFor();
     await expectNoBarriers(page);
   });
 
-  it('sends, and deletes after a question that names the queue', async () => {
+  it('sends, and cancels after a question that names the queue', async () => {
     await createQueue(pool, 'letters');
     const page = await browser.open(`${await consoleUrl(database)}queues/letters/messages`);
     await page.getByRole('button', { name: 'Send a message' }).click();
@@ -94,8 +94,9 @@ describe.skipIf(!hasBrowser)('The console in a browser', () => {
     await dialog.getByRole('button', { name: 'Send' }).click();
 
     await page.getByLabel('Select all').check();
-    await page.getByRole('button', { name: 'Delete' }).click();
-    await dialog.getByRole('button', { name: 'Delete from letters' }).click();
+    await page.getByRole('button', { name: 'Cancel' }).click();
+    await dialog.getByText('will be removed from letters').waitFor();
+    await dialog.getByRole('button', { name: 'Cancel 1 message' }).click();
     await page.getByText('The queue has no messages').waitFor();
 
     // Somebody else deletes the queue.

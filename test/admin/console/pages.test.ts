@@ -22,7 +22,7 @@ it('The pages of the console have at most 150 kB, compressed', () => {
 });
 
 describe.skipIf(!hasBrowser)('The console in a browser', () => {
-  it('pauses a queue, discards and redrives the matches of a search, and resumes', async () => {
+  it('pauses a queue, cancels and redrives the matches of a search, and resumes', async () => {
     await createQueue(pool, 'incident');
     await createQueue(pool, 'recovered');
     for (const body of ['order bad 1', 'order bad 2', 'order good', 'other']) {
@@ -34,9 +34,9 @@ describe.skipIf(!hasBrowser)('The console in a browser', () => {
     await press('Pause');
     await press('Pause queue');
     await page.getByText(/Paused by console since .*Retention keeps running/).waitFor();
-    await press('Discard all matches');
-    await press('Discard 2 messages');
-    await page.getByText('2 messages discarded.').waitFor();
+    await press('Cancel all matches');
+    await press('Cancel 2 messages');
+    await page.getByText('2 messages canceled.').waitFor();
     await page.goto(`${url}?text=order`);
     await press('Redrive all matches');
     await page.getByText('To be skipped: 1 without a source queue.').waitFor();

@@ -10,7 +10,7 @@ const { pool } = database;
 const browser = useBrowser();
 
 describe.skipIf(!hasBrowser)('The console in a browser', () => {
-  it('warns of retrying messages, groups them by reason, and retries or discards them', async () => {
+  it('warns of retrying messages, groups them by reason, and retries or cancels them', async () => {
     await createQueue(pool, 'mails');
     await pool.query(`
       select trunkline.send_message('mails', 'mail ' || number) from generate_series(1, 300) as number;
@@ -45,8 +45,8 @@ describe.skipIf(!hasBrowser)('The console in a browser', () => {
     await message.getByRole('button', { name: 'Retry now' }).click();
     await page.getByRole('button', { name: 'Retry 1 message' }).click();
     await page.getByText('1 message expedited.').waitFor();
-    await page.getByRole('button', { name: 'Discard all matches' }).click();
-    await page.getByRole('button', { name: 'Discard 14 messages' }).click();
-    await page.getByText('14 messages discarded.').waitFor();
+    await page.getByRole('button', { name: 'Cancel all matches' }).click();
+    await page.getByRole('button', { name: 'Cancel 14 messages' }).click();
+    await page.getByText('14 messages canceled.').waitFor();
   });
 });

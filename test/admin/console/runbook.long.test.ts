@@ -71,19 +71,19 @@ it.runIf(hasBrowser)(
     await see('Searched 199,000 messages, found 1.');
     await see('{"order": 100123, "note": "<b>gift</b>"}');
     await search(': 123,');
-    await page.getByRole('link', { name: 'Search dead letters' }).click();
+    await page.getByRole('link', { name: 'Search failed messages' }).click();
     await see('Searched 1,000 messages, found 1.');
 
     // 2. Why are they failing?
-    await openTab('Dead letters');
+    await openTab('Failed');
     await page.getByRole('row', { name: 'Gateway timed out orders 750' }).waitFor();
     await page.getByRole('row', { name: 'Unknown product # orders 250' }).waitFor();
 
     // 3. Retry these, drop those.
     await page.getByRole('link', { name: 'Gateway timed out' }).click();
-    await press('Redrive all matches');
-    await press('Redrive 750 messages');
-    await see('750 messages redriven.');
+    await press('Retry all matches');
+    await press('Retry 750 messages');
+    await see('750 messages retried.');
     await page.goBack();
     await page.getByRole('link', { name: 'Unknown product #' }).click();
     await press('Discard all matches');
@@ -116,7 +116,7 @@ it.runIf(hasBrowser)(
     await see('Processing p99');
     await see('Searched 199,750 messages, found 1.');
     await page.getByRole('link', { name: '{"order": 100123, "note": "<b>gift</b>"}' }).click();
-    await page.getByRole('listitem').filter({ hasText: 'Deleted' }).waitFor();
+    await page.getByRole('listitem').filter({ hasText: 'Done' }).waitFor();
     await expectNoBarriers(page);
     await press('Replay');
     await press('Replay 1 message');

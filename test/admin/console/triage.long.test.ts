@@ -32,7 +32,7 @@ async function clickForNotice(button: Locator, notice: string | RegExp): Promise
 
 // Each step has its own deadline. On a busy machine, their sum can exceed the usual limit for a test.
 describe.skipIf(!hasBrowser)('The console in a browser', { timeout: 600_000 }, () => {
-  it("shows and redrives only a queue's own dead letters, and warns of a short retention", async () => {
+  it("shows and retries only a queue's own dead letters, and warns of a short retention", async () => {
     await createQueue(pool, 'shared', { MessageRetentionPeriod: 3_600 });
     await createSource(pool, 'billing', 'shared');
     await createSource(pool, 'shipping', 'shared');
@@ -42,8 +42,8 @@ describe.skipIf(!hasBrowser)('The console in a browser', { timeout: 600_000 }, (
     const url = `${await consoleUrl(database)}queues/`;
 
     const page = await browser.open(`${url}quiet/dead-letters`);
-    await page.getByText('None of the messages in shared came from this queue.').waitFor();
-    expect(await page.getByRole('button', { name: 'Redrive' }).count()).toBe(0);
+    await page.getByText('No failures of quiet are waiting.').waitFor();
+    expect(await page.getByRole('button', { name: /Retry|Redrive/ }).count()).toBe(0);
     expect(await page.getByText('shorter retention').count()).toBe(0);
 
     await page.goto(`${url}billing`);
@@ -62,10 +62,10 @@ describe.skipIf(!hasBrowser)('The console in a browser', { timeout: 600_000 }, (
       )
       .toBe(0);
     await expectNoBarriers(page);
-    await page.getByRole('button', { name: 'Redrive 2 messages' }).click();
+    await page.getByRole('button', { name: 'Retry all' }).click();
     await clickForNotice(
-      page.getByRole('dialog').getByRole('button', { name: 'Redrive 2 messages' }),
-      '2 messages redriven.',
+      page.getByRole('dialog').getByRole('button', { name: 'Retry 2 messages' }),
+      '2 messages retried.',
     );
     expect(await bodiesIn('shared')).toEqual(['from shipping']);
   });
@@ -79,19 +79,19 @@ describe.skipIf(!hasBrowser)('The console in a browser', { timeout: 600_000 }, (
     await page.getByRole('button', { name: 'Redrive 2 messages' }).waitFor();
   });
 
-  it('offers to discard only the matches that are not in flight', async () => {
+  it('offers to cancel only the matches that are not in flight', async () => {
     await createQueue(pool, 'busy');
     await send(pool, 'busy', 'order held');
     await receive(pool, 'busy', { visibility_timeout: 600 });
     await send(pool, 'busy', 'order free');
     const page = await browser.open(`${await consoleUrl(database)}queues/busy/messages?text=order`);
-    await page.getByRole('button', { name: 'Discard all matches' }).click();
+    await page.getByRole('button', { name: 'Cancel all matches' }).click();
     await clickForNotice(
-      page.getByRole('button', { name: 'Discard 1 message' }),
-      '1 message discarded.',
+      page.getByRole('button', { name: 'Cancel 1 message' }),
+      '1 message canceled.',
     );
-    await page.getByRole('button', { name: 'Discard all matches' }).click();
-    expect(await page.getByRole('button', { name: 'Discard 0 messages' }).isDisabled()).toBe(true);
+    await page.getByRole('button', { name: 'Cancel all matches' }).click();
+    expect(await page.getByRole('button', { name: 'Cancel 0 messages' }).isDisabled()).toBe(true);
   });
 
   it("finds a topic's message by error and time, and shows it with the envelope a click away", async () => {
@@ -141,8 +141,8 @@ describe.skipIf(!hasBrowser)('The console in a browser', { timeout: 600_000 }, (
     const page = await browser.open(`${await consoleUrl(database)}queues/pooled/messages`);
     await page.getByText('for invoices').click();
     const timeline = await page.locator('.timeline').textContent();
-    expect(timeline).toMatch(/^Sent .*Received.*Dead-lettered from invoices/s);
-    expect(timeline).not.toContain('again');
+    expect(timeline).toMatch(/^Sent .*Started.*Failed for good in invoices/s);
+    expect(timeline).not.toContain('Queued');
     await page.getByLabel('Select all').check();
     await page.getByLabel('Selected messages').getByRole('button', { name: 'Move' }).click();
     await clickForNotice(

@@ -33,7 +33,9 @@ beforeAll(async () => {
 
 /** Pages, each with a text that appears once it has loaded. */
 const pages = {
-  '': 'failed',
+  '': 'Bounced',
+  'queues/failed': 'Bounced',
+  'queues/failed/messages?text=dead&open=first': 'It failed in',
   'queues/mail': 'Timeout',
   'queues/mail/messages?id=2': 'user-7',
   'queues/mail/groups': 'acme',
@@ -45,7 +47,7 @@ const pages = {
 };
 
 const changes =
-  /^(Add|Ask|Change|Create|Delete|Discard|Edit|Expedite|Move|Pause|Publish|Purge|Receive|Redrive|Replay|Retry|Save|Send|Subscribe|Unsubscribe)\b/;
+  /^(Add|Ask|Cancel|Change|Create|Delete|Discard|Edit|Expedite|Move|Pause|Publish|Purge|Receive|Redrive|Replay|Retry|Save|Send|Subscribe|Unsubscribe)\b/;
 
 async function findButtons(page: Page, url: string): Promise<string[]> {
   const found = new Set<string>();

@@ -49,7 +49,8 @@ async function takeScreenshots(url: string): Promise<void> {
 
     await page.goto(url);
     await page.getByRole('row', { name: 'webhooks' }).waitFor();
-    await save(page, 'console-queues', 830);
+    await page.getByRole('heading', { name: 'Most common failures' }).waitFor();
+    await save(page, 'console-queues', 1080);
 
     await page.goto(`${url}queues/emails?hours=1`);
     await page.getByRole('img', { name: 'Outcomes' }).waitFor();

@@ -10,7 +10,8 @@ export const declarations: TestDatabaseOptions['declarations'] = {
   queues: {
     emails: deadLettersTo('emails-failed'),
     'emails-failed': {},
-    invoices: {},
+    invoices: deadLettersTo('invoices-failed'),
+    'invoices-failed': {},
     'payments.fifo': deadLettersTo('payments-failed.fifo'),
     'payments-failed.fifo': {},
     'search-index': {},
@@ -39,7 +40,11 @@ export async function addSampleData(db: TestDatabase): Promise<void> {
       await addTraffic(db, queueName, ...inMinute(minute));
     }
     if (minute >= 30 && minute < 48) {
-      await addDeadLetters(db, 12);
+      await addDeadLetters(db, 'emails', 10, 'TypeError: template.render is not a function');
+    }
+    if (minute % 20 === 5) {
+      await addDeadLetters(db, 'emails', 2, 'Mailbox unavailable');
+      await addDeadLetters(db, 'invoices', 4, 'The tax service responded with 503');
     }
     if (minute === 55) {
       await addStuckGroup(db);
@@ -75,11 +80,16 @@ async function addTraffic(
   }
 }
 
-async function addDeadLetters({ pool }: TestDatabase, count: number): Promise<void> {
-  await pool.query(
-    `select trunkline.send_message('emails', 'welcome') from generate_series(1, ${count});
-    select trunkline.dead_letter_message('emails', receipt_handle, 'Mailbox unavailable')
-    from trunkline.receive_message('emails', ${count})`,
+async function addDeadLetters(
+  db: TestDatabase,
+  queueName: string,
+  count: number,
+  error: string,
+): Promise<void> {
+  await addTraffic(db, queueName, count, 0);
+  await db.pool.query(
+    'select trunkline.dead_letter_message($1, receipt_handle, $3) from trunkline.receive_message($1, $2)',
+    [queueName, count, error],
   );
 }
 

@@ -1,0 +1,131 @@
+import { useEffect, useState } from 'preact/hooks';
+import { queueAddress } from '../addresses.ts';
+import { ApiError } from '../api.ts';
+import { formatCount, formatTime, plural } from '../format.ts';
+import { phaseOf, sourceOf } from '../phases.ts';
+import {
+  maxExamined,
+  maxQueues,
+  noProgress,
+  rarestWord,
+  type SearchProgress,
+  searchEverywhere,
+} from '../search-everywhere.ts';
+import { Preview, State } from './message-summary.tsx';
+import { Failure } from './states.tsx';
+
+const maxNamed = 10;
+
+interface Search {
+  query: string;
+  /** Undefined until the search is started. */
+  progress: SearchProgress | undefined;
+  error: ApiError | undefined;
+  start(): void;
+}
+
+/** A search reads many messages, so it waits to be started, and ends when the text changes. */
+export function useTextSearch(text: string): Search {
+  const query = text.trim();
+  const [run, setRun] = useState<{ query: string }>();
+  const [result, setResult] = useState<{ progress: SearchProgress; error?: ApiError }>();
+  const current = run?.query === query && query !== '' ? run : undefined;
+  useEffect(() => {
+    if (current === undefined) {
+      return;
+    }
+    const stopping = new AbortController();
+    const search = async (): Promise<void> => {
+      let progress = noProgress;
+      try {
+        for await (progress of searchEverywhere(query, stopping.signal)) {
+          stopping.signal.throwIfAborted();
+          setResult({ progress });
+        }
+      } catch (error) {
+        if (error instanceof ApiError) {
+          setResult({ progress, error });
+        } else if (!stopping.signal.aborted) {
+          throw error;
+        }
+      }
+    };
+    void search();
+    return () => {
+      stopping.abort();
+      setResult(undefined);
+    };
+  }, [current]);
+  return {
+    query,
+    progress: current && (result?.progress ?? noProgress),
+    error: current && result?.error,
+    start: () => setRun({ query }),
+  };
+}
+
+/** Offers to search all queues and archives for a text, and shows what that finds. */
+export function TextSearch({ search, onOpen }: { search: Search; onOpen?(): void }) {
+  const { query, progress, error, start } = search;
+  if (progress === undefined) {
+    return query === '' ? null : (
+      <div class="lookup">
+        <button type="button" onClick={start}>
+          Search all messages for this text
+        </button>
+      </div>
+    );
+  }
+  const { matches, examined, unfinished, skipped, skippedCount, isDone } = progress;
+  const text = rarestWord(query);
+  const status = isDone ? 'Searched' : error ? 'Stopped after' : 'Searching:';
+  const sentLast = matches.toSorted((a, b) => b.message.sentAt.localeCompare(a.message.sentAt));
+  return (
+    <section class="matches" aria-label="Matching messages">
+      {error && <Failure error={error} />}
+      <p aria-live="polite" aria-busy={!isDone && !error}>
+        {status} {plural(examined, 'message')}, found {formatCount(matches.length)}.
+      </p>
+      {unfinished.length > 0 && (
+        <p class="row">
+          There may be more in:
+          {unfinished.map(({ name, tab }) => (
+            <a
+              key={`${name} ${tab}`}
+              href={queueAddress(name, tab, { text, newest: 'yes' })}
+              onClick={onOpen}
+            >
+              {tab === 'archive' ? `the archive of ${name}` : name}
+            </a>
+          ))}
+        </p>
+      )}
+      {skippedCount > 0 && (
+        <p>
+          Not searched: {skipped.slice(0, maxNamed).join(', ')}
+          {skippedCount > maxNamed && ` and ${plural(skippedCount - maxNamed, 'other queue')}`}.
+        </p>
+      )}
+      <ul>
+        {sentLast.map(({ name, tab, message }) => (
+          <li key={`${name} ${tab} ${message.id}`}>
+            <a href={queueAddress(name, tab, { id: message.id })} onClick={onOpen} data-row>
+              <State message={message} phase={phaseOf(message, name)} />
+              <b>{sourceOf(message) ?? name}</b>{' '}
+              <span class="muted">{formatTime(message.sentAt)}</span>
+              <code>
+                <Preview body={message.body} />
+              </code>
+            </a>
+          </li>
+        ))}
+      </ul>
+      <p class="hint">
+        This reads up to {formatCount(maxExamined)} of the newest messages in each queue and
+        archive, for up to {maxQueues} queues. Every word must occur
+        {/\p{L}/u.test(text) && `, and “${text}” in exactly this case`}. A finished message is kept
+        only if its queue has an archive.
+      </p>
+    </section>
+  );
+}

@@ -1,0 +1,203 @@
+import { once } from 'node:events';
+import type { Page } from 'playwright-core';
+import { describe, expect, it } from 'vitest';
+import { jobHarness } from '../../client/job-harness.ts';
+import { foldAllCountDeltas } from '../../support/background-work.ts';
+import { hasBrowser, useBrowser } from '../../support/browser.ts';
+import { useDatabase } from '../../support/database.ts';
+import { consoleUrl, createQueue, expectNoBarriers } from './pages.ts';
+import { fail } from './shared-dead-letters.ts';
+
+const database = useDatabase();
+const { pool } = database;
+const browser = useBrowser();
+const { trunkline, deploy, work, start, failNext } = jobHarness(database);
+
+const press = (page: Page, name: string): Promise<void> =>
+  page.getByRole('button', { name, exact: true }).click();
+
+describe.skipIf(!hasBrowser)('The console for someone with jobs', () => {
+  // First, because it counts all the failures in the database.
+  it('begins with the failures of a bad deploy, and retries them under their IDs', async () => {
+    const [mail, bill] = [await deploy({ attempts: 1 }), await deploy({ attempts: 1 })];
+    const id = await mail.send('a');
+    await failNext(mail, 'No template 17');
+    await fail(pool, mail.name, 2, 'No template 18');
+    await fail(pool, mail.name, 1, 'Bounced');
+    await fail(pool, bill.name, 2, 'No template 19');
+    await foldAllCountDeltas(pool);
+
+    const reader = await browser.open(await consoleUrl(database, { console: 'read-only' }));
+    await reader.getByRole('link', { name: 'Bounced' }).waitFor();
+    expect(await reader.getByRole('button', { name: 'Retry', exact: true }).count()).toBe(0);
+
+    const page = await browser.open(await consoleUrl(database));
+    const failures = page.getByRole('region', { name: 'Most common failures' }).locator('tbody tr');
+    await failures.first().waitFor();
+    expect(await failures.allInnerTexts()).toEqual(
+      [`No template #\t${mail.name}\t3`, `No template #\t${bill.name}\t2`, 'Bounced'].map((text) =>
+        expect.stringContaining(text),
+      ),
+    );
+    expect(await page.locator('.totals').textContent()).toMatch(/0 queued.*6 failed/);
+    const holder = page.getByRole('row', { name: /^failed-jobs/ });
+    const cells = await holder.getByRole('cell').allTextContents();
+    expect({ queued: cells[1], failed: cells[8] }).toEqual({ queued: '–', failed: '6' });
+    await expectNoBarriers(page);
+
+    await failures.first().getByRole('button', { name: 'Retry' }).click();
+    await press(page, 'Retry 3 messages');
+    await expect.poll(() => failures.count(), { timeout: 60_000 }).toBe(2);
+    expect((await mail.status(id)).phase).toBe('queued');
+
+    await holder.getByRole('link').first().click();
+    await page.getByRole('link', { name: 'Bounced' }).waitFor();
+    await press(page, 'Retry all');
+    await press(page, 'Retry 3 messages');
+    await page.getByText('No failures are waiting.').waitFor();
+  });
+
+  it('gives each job the phase of its status, and shows only current errors in red', async () => {
+    const job = await deploy({ attempts: 2 });
+    const ids = new Map<string, string>();
+    const send = async (value: string, options = {}): Promise<string> => {
+      ids.set(value, await job.send(value, options));
+      return ids.get(value) ?? '';
+    };
+    const sendAndFail = async (value: string, times: number, retryIn = 0): Promise<string> => {
+      const id = await send(value);
+      for (let attempt = 1; attempt <= times; attempt += 1) {
+        await failNext(job, 'Declined', retryIn);
+      }
+      return id;
+    };
+    await sendAndFail('done', 1);
+    await trunkline.deleteMessage({
+      queueName: job,
+      receiptHandle: (await start(job)).receiptHandle,
+    });
+    await sendAndFail('failed', 2);
+    await job.discard(await sendAndFail('discarded', 2));
+    await job.cancel(await send('canceled'));
+    await sendAndFail('backoff', 1, 600);
+    await send('running');
+    await start(job);
+    await sendAndFail('due again', 1);
+    await send('later', { delaySeconds: 7_230 });
+    await send('queued');
+
+    const url = `${await consoleUrl(database)}queues/`;
+    const page = await browser.open(url + job.name);
+    const rows: Record<string, string> = {};
+    for (const path of [`${job.name}/messages`, 'failed-jobs/messages', `${job.name}/archive`]) {
+      await page.goto(url + path);
+      await page.locator('.state').first().waitFor();
+      for (const row of await page.locator('tbody tr').all()) {
+        const value = JSON.parse((await row.getByRole('link').textContent()) ?? '');
+        const state = row.locator('.state');
+        rows[value] = [
+          (await job.status(ids.get(value) ?? '')).phase,
+          await state.textContent(),
+          (await state.getAttribute('title'))?.replace('In SQS terms: ', ''),
+          ...((await row.locator('.dead').count()) > 0 ? ['red'] : []),
+          ...((await row.locator('time').textContent())?.match(/^due in \d+ (h|min)/)?.slice(1) ??
+            []),
+        ].join(', ');
+      }
+    }
+    expect(rows).toEqual({
+      queued: 'queued, Queued, visible',
+      later: 'queued, Scheduled, delayed, h',
+      running: 'running, Running, in flight',
+      backoff: 'retrying, Retrying, in flight, red, min',
+      'due again': 'retrying, Retrying, visible, red',
+      done: 'done, Done, deleted',
+      failed: 'dead_lettered, Failed, visible in a dead-letter queue, red',
+      canceled: 'canceled, Canceled, deleted without being processed',
+      discarded: 'canceled, Canceled, deleted without being processed',
+    });
+    await page.getByRole('link', { name: '"done"' }).click();
+    await page.getByRole('heading', { name: 'Error of an earlier attempt' }).waitFor();
+    expect(await page.getByRole('article').locator('.dead, .troubled').count()).toBe(0);
+  });
+
+  it('tells a hung job from retrying ones, and cancels it', async () => {
+    let signal: AbortSignal | undefined;
+    const job = await deploy({
+      visibilityTimeout: 15,
+      handler: (_message, context) => {
+        ({ signal } = context);
+        return once(signal, 'abort');
+      },
+    });
+    await job.send('job that waits');
+    await failNext(job);
+    const id = await job.send('job that hangs');
+    work([job]);
+    await expect.poll(() => signal).toBeDefined();
+
+    const url = `${await consoleUrl(database)}queues/${job.name}/messages`;
+    const page = await browser.open(url);
+    const bodies = page.getByRole('link', { name: 'job that' });
+    for (const query of ['state=in_flight&text=job', 'state=in_flight']) {
+      await page.goto(`${url}?${query}`);
+      await bodies.first().waitFor();
+      expect(await bodies.allTextContents()).toEqual(['"job that hangs"']);
+    }
+    expect(await page.getByRole('button', { name: 'all matches' }).count()).toBe(0);
+    await bodies.click();
+    expect(await page.locator('.timeline li').last().textContent()).toMatch(
+      /^Attempt 1 is running $/,
+    );
+    await press(page, 'Cancel');
+    await press(page, 'Cancel 1 message');
+    await expect.poll(() => signal?.aborted, { timeout: 60_000 }).toBe(true);
+    expect((await job.status(id)).phase).toBe('canceled');
+  });
+
+  it('finds what happened to an order, and names what it did not finish', async () => {
+    const [charge, ship] = [await deploy(), await deploy({ attempts: 1 })];
+    await charge.send({ orderId: 123 });
+    await trunkline.deleteMessage({
+      queueName: charge,
+      receiptHandle: (await start(charge)).receiptHandle,
+    });
+    await charge.sendBatch([{ orderId: 1234 }, { userId: 123 }]);
+    await ship.send({ carrier: 'Royal Mail', service: 'Tracked 24', order: 123 });
+    await failNext(ship, new Error('No address'));
+    await createQueue(pool, 'long');
+    await pool.query(`
+      select trunkline.send_message('long', 'order 123');
+      select count(*) from trunkline.send_message_batch('long', array_fill('other'::text, '{20000}'))`);
+
+    const url = await consoleUrl(database);
+    const page = await browser.open(url);
+    const results = page.getByRole('region', { name: 'Matching messages' });
+    await page.getByRole('button', { name: 'Find a queue or message' }).click();
+    await page.getByRole('combobox').fill('Order #123');
+    await page.keyboard.press('Enter');
+    await results.getByText(/^Searched 20,0\d\d messages, found 2\./).waitFor();
+    expect(await results.getByRole('listitem').allTextContents()).toEqual([
+      expect.stringContaining(`Failed${ship.name}`),
+      expect.stringContaining(`Done${charge.name}`),
+    ]);
+    await expectNoBarriers(page);
+    await results.getByText('There may be more in').getByRole('link').click();
+    await page.getByRole('link', { name: 'order 123' }).waitFor();
+
+    // A phone has no finder in its header.
+    await page.setViewportSize({ width: 375, height: 800 });
+    await page.goto(`${url}?search=tracked+123`);
+    await press(page, 'Search all messages for this text');
+    await results.getByRole('link', { name: 'Royal Mail' }).click();
+    await page.getByRole('article').getByText(`It failed in ${ship.name}.`).waitFor();
+    await page.getByRole('article').getByText('jobs.integration.test.ts').waitFor();
+    await press(page, 'Close the message');
+    const body = page.getByRole('link', { name: 'Royal Mail' });
+    const overflow = await body.evaluate((link) => [
+      link.getBoundingClientRect().right > 375,
+      link.scrollHeight > link.clientHeight,
+    ]);
+    expect(overflow).toEqual([false, false]);
+  });
+});
