@@ -152,16 +152,14 @@ it.skipIf(!hasBrowser)(
     const page = await browser.open(url);
     const attention = page.getByRole('region', { name: 'Needs attention' });
     await page.getByRole('rowheader', { name: /abandoned.*unattended/ }).waitFor();
-    expect(await attention.locator('b').allTextContents()).toEqual([
-      'abandoned:',
-      'crashing.fifo:',
-      'broken:',
-    ]);
+    expect(await attention.locator('b').allTextContents()).toEqual(['abandoned:', 'crashing.fifo:']);
     expect(await page.getByRole('row', { name: 'crashing' }).textContent()).toMatch(
       /failingstuck.*\d\d min.*100%/,
     );
     await expectNoBarriers(page);
-    await attention.getByRole('link', { name: 'Show the reasons' }).click();
+    const failures = page.getByRole('region', { name: 'Most common failures' });
+    await failures.getByRole('cell', { name: 'broken' }).waitFor();
+    await failures.getByRole('link', { name: 'Show all in dead' }).click();
     await page.getByRole('heading', { name: 'Failure reasons in dead' }).waitFor();
 
     await page.goto(`${url}queues/abandoned`);

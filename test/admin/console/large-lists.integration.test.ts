@@ -145,7 +145,7 @@ it.runIf(hasBrowser)('filters and pages in the browser', async () => {
   await expectNoBarriers(page);
   await press('Next');
   await see('busy-1001');
-  await press('With dead letters');
+  await press('With failed messages');
   await see('team-orders');
   expect(page.url()).not.toContain('page=');
   await press('Retrying');
