@@ -50,7 +50,7 @@ async function takeScreenshots(url: string): Promise<void> {
     await page.goto(url);
     await page.getByRole('row', { name: 'webhooks' }).waitFor();
     await page.getByRole('heading', { name: 'Most common failures' }).waitFor();
-    await save(page, 'console-queues', 1080);
+    await save(page, 'console-queues', 1110);
 
     await page.goto(`${url}queues/emails?hours=1`);
     await page.getByRole('img', { name: 'Outcomes' }).waitFor();
