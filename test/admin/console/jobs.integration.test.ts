@@ -89,7 +89,11 @@ describe.skipIf(!hasBrowser)('The console for someone with jobs', () => {
     const url = `${await consoleUrl(database)}queues/`;
     const page = await browser.open(url + job.name);
     const rows: Record<string, string> = {};
-    for (const path of [`${job.name}/messages`, 'failed-jobs/messages', `${job.name}/archive`]) {
+    for (const path of [
+      `${job.name}/messages`,
+      `failed-jobs/messages?source=${job.name}`,
+      `${job.name}/archive`,
+    ]) {
       await page.goto(url + path);
       await page.locator('.state').first().waitFor();
       for (const row of await page.locator('tbody tr').all()) {
@@ -157,24 +161,24 @@ describe.skipIf(!hasBrowser)('The console for someone with jobs', () => {
 
   it('finds what happened to an order, and names what it did not finish', async () => {
     const [charge, ship] = [await deploy(), await deploy({ attempts: 1 })];
-    await charge.send({ orderId: 123 });
+    await charge.send({ orderId: 100123 });
     await trunkline.deleteMessage({
       queueName: charge,
       receiptHandle: (await start(charge)).receiptHandle,
     });
-    await charge.sendBatch([{ orderId: 1234 }, { userId: 123 }]);
-    await ship.send({ carrier: 'Royal Mail', service: 'Tracked 24', order: 123 });
+    await charge.sendBatch([{ orderId: 1001234 }, { userId: 100123 }]);
+    await ship.send({ carrier: 'Royal Mail', service: 'Tracked 24', order: 100123 });
     await failNext(ship, new Error('No address'));
     await createQueue(pool, 'long');
     await pool.query(`
-      select trunkline.send_message('long', 'order 123');
+      select trunkline.send_message('long', 'order 100123');
       select count(*) from trunkline.send_message_batch('long', array_fill('other'::text, '{20000}'))`);
 
     const url = await consoleUrl(database);
     const page = await browser.open(url);
     const results = page.getByRole('region', { name: 'Matching messages' });
     await page.getByRole('button', { name: 'Find a queue or message' }).click();
-    await page.getByRole('combobox').fill('Order #123');
+    await page.getByRole('combobox').fill('Order #100123');
     await page.keyboard.press('Enter');
     await results.getByText(/^Searched 20,0\d\d messages, found 2\./).waitFor();
     expect(await results.getByRole('listitem').allTextContents()).toEqual([
@@ -183,11 +187,11 @@ describe.skipIf(!hasBrowser)('The console for someone with jobs', () => {
     ]);
     await expectNoBarriers(page);
     await results.getByText('There may be more in').getByRole('link').click();
-    await page.getByRole('link', { name: 'order 123' }).waitFor();
+    await page.getByRole('link', { name: 'order 100123' }).waitFor();
 
     // A phone has no finder in its header.
     await page.setViewportSize({ width: 375, height: 800 });
-    await page.goto(`${url}?search=tracked+123`);
+    await page.goto(`${url}?search=tracked+100123`);
     await press(page, 'Search all messages for this text');
     await results.getByRole('link', { name: 'Royal Mail' }).click();
     await page.getByRole('article').getByText(`It failed in ${ship.name}.`).waitFor();
