@@ -28,7 +28,11 @@ export function useVirtualRows(count: number, rowHeight: number): Rows {
     update();
     addEventListener('scroll', update, { passive: true });
     addEventListener('resize', update);
+    // Sections above the table come and go without any scrolling.
+    const observer = new ResizeObserver(() => requestAnimationFrame(update));
+    observer.observe(document.body);
     return () => {
+      observer.disconnect();
       removeEventListener('scroll', update);
       removeEventListener('resize', update);
     };

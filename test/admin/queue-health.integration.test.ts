@@ -152,7 +152,10 @@ it.skipIf(!hasBrowser)(
     const page = await browser.open(url);
     const attention = page.getByRole('region', { name: 'Needs attention' });
     await page.getByRole('rowheader', { name: /abandoned.*unattended/ }).waitFor();
-    expect(await attention.locator('b').allTextContents()).toEqual(['abandoned:', 'crashing.fifo:']);
+    expect(await attention.locator('b').allTextContents()).toEqual([
+      'abandoned:',
+      'crashing.fifo:',
+    ]);
     expect(await page.getByRole('row', { name: 'crashing' }).textContent()).toMatch(
       /failingstuck.*\d\d min.*100%/,
     );
