@@ -87,7 +87,8 @@ async function tablesWithRows(
   connection: Pool | PoolClient,
 ): Promise<{ oid: number; name: string }[]> {
   const { rows: tables } = await connection.query<{ oid: number; name: string }>(allTables);
-  const tests = tables.map(({ name }) => `exists (select from only ${name})`);
+  // Citus fails on an empty select list.
+  const tests = tables.map(({ name }) => `exists (select 1 from only ${name})`);
   const { rows } = await connection.query(`select to_json(array[${tests}])::text as list`);
   const hasRows: boolean[] = JSON.parse(rows[0].list);
   return tables.filter((_, index) => hasRows[index]);

@@ -1,5 +1,6 @@
 import { checkSchedules } from '../schedules/schedule-health.ts';
 import { checkSubscriptions } from '../topics/doctor.ts';
+import { checkCitus } from './citus.ts';
 import { checkDeadLetterRetention } from './dead-letters.ts';
 import type { Check, CheckedDatabase, Finding } from './finding.ts';
 import { checkLogicalReplication } from './logical-replication.ts';
@@ -55,6 +56,7 @@ const schemaChecks: readonly Check[] = [
   checkDeadLetterRetention,
   checkSubscriptions,
   checkSchedules,
+  checkCitus,
 ];
 
 /** Finds out what is wrong with a database. */

@@ -18,6 +18,14 @@ export function describeEncoding(encoding: string | undefined): string {
   return `The database has the encoding ${encoding}, which cannot store every message. Use a UTF8 database.`;
 }
 
+/** Whether the schema has only functions that take calls to Citus's workers. Any role can evaluate this. */
+export const isRoutingCoordinator = `to_regnamespace('trunkline_workers') is not null
+    and exists (select from pg_proc where pronamespace = to_regnamespace('trunkline') and proname = 'send_message')
+    and not exists (select from pg_class where relnamespace = to_regnamespace('trunkline') and relname = 'queues')`;
+
+export const routingNotice =
+  'deploy/citus/set-up.sh has set up this Citus coordinator, so its queues are on the workers. Connect servers and commands to the workers, and run that script again to upgrade.';
+
 export interface Compatibility {
   /** Such as 18.1. */
   version: string;
@@ -36,12 +44,14 @@ export async function checkCompatibility(connection: ClientBase | Pool): Promise
     version: string;
     encoding: string;
     is_read_only: boolean;
+    is_routing: boolean;
   }>(
     `select
       current_setting('server_version_num')::integer as number,
       current_setting('server_version') as version,
       current_setting('server_encoding') as encoding,
-      current_setting('transaction_read_only')::boolean as is_read_only`,
+      current_setting('transaction_read_only')::boolean as is_read_only,
+      ${isRoutingCoordinator} as is_routing`,
   );
   const { number = 0, version = 'unknown', encoding, is_read_only: isReadOnly } = rows[0] ?? {};
   let obstacle: string | undefined;
@@ -50,6 +60,8 @@ export async function checkCompatibility(connection: ClientBase | Pool): Promise
     obstacle = describeOldPostgres(version);
   } else if (encoding !== 'UTF8' && encoding !== 'SQL_ASCII') {
     obstacle = describeEncoding(encoding);
+  } else if (rows[0]?.is_routing) {
+    obstacle = routingNotice;
   } else if (isReadOnly) {
     isTransient = true;
     obstacle =
@@ -81,7 +93,9 @@ export async function findDatabaseProblem(
     return format1Notice;
   }
   if (!tables[0]?.is_installed) {
-    return 'The database has no schema trunkline yet. To set it up, start a server, run `trunkline migrate` or call migrate().';
+    return (await pool.query(`select where ${isRoutingCoordinator}`)).rows.length > 0
+      ? routingNotice
+      : 'The database has no schema trunkline yet. To set it up, start a server, run `trunkline migrate` or call migrate().';
   }
   const database = typedDatabase(pool);
   const migrations = database.selectFrom('trunkline.schema_migrations').select('name');

@@ -2,6 +2,7 @@ import pTimeout from 'p-timeout';
 import { type Client, DatabaseError } from 'pg';
 import { PostgresClient } from '../connections/postgres-client.ts';
 import { isConnectionFailure } from '../statements/sqlstate.ts';
+import { citusSettings } from './citus-settings.ts';
 import { TransientMigrationError } from './migration-error.ts';
 
 /** After this long without a response, a probe checks that the statement is still running. */
@@ -20,6 +21,9 @@ const begin = `
   begin isolation level read committed;
   set local statement_timeout = 0;
   set local lock_timeout = 0;
+  ${Object.entries(citusSettings)
+    .map(([name, value]) => `set local ${name} = ${value};`)
+    .join(' ')}
   select set_config(name, '0', true) from pg_settings where name = 'transaction_timeout';
   set local idle_in_transaction_session_timeout = '${idleTimeoutSeconds}s'`;
 

@@ -1,4 +1,12 @@
-import { describeEncoding, describeOldPostgres, oldestPostgres } from './compatibility.ts';
+import { protectWritesBlock } from './citus.ts';
+import { citusSettings } from './citus-settings.ts';
+import {
+  describeEncoding,
+  describeOldPostgres,
+  isRoutingCoordinator,
+  oldestPostgres,
+  routingNotice,
+} from './compatibility.ts';
 import { dependentsMessage } from './dependents.ts';
 import { embed, quote, runFilesBlock } from './embedded-files.ts';
 import {
@@ -85,6 +93,8 @@ const checkDatabase = `if current_setting('server_version_num')::integer < ${old
     and not exists (select from pg_class where oid = to_regclass('trunkline.queues'))
   then
     raise serialization_failure using message = ${message('The schema trunkline was installed after this transaction began. Try again. Nothing has been changed.')};
+  elsif ${isRoutingCoordinator} then
+    ${refuse(routingNotice)}
   elsif to_regclass('trunkline.installed_functions') is not null then
     ${refuse(format1Notice)}
   elsif exists (
@@ -230,7 +240,7 @@ export async function buildScript(release: Release = thisRelease, from?: string)
     'role',
     'lock_timeout',
     privilegesSetting,
-    ...Object.keys({ ...installSettings, ...quietMigrationSettings }),
+    ...Object.keys({ ...installSettings, ...citusSettings, ...quietMigrationSettings }),
   ];
   return `-- ${purpose}. A second run changes nothing.
 --
@@ -274,7 +284,7 @@ declare
   v_text text;
   v_writers text[];
 begin
-  ${changeSettings(installSettings)}
+  ${changeSettings({ ...installSettings, ...citusSettings })}
   perform set_config('lock_timeout', '${turnWait}', true);
   perform pg_advisory_xact_lock(${migrationLock});
   if to_regclass('trunkline.queues') is not null then
@@ -308,6 +318,7 @@ begin
   if has_function_privilege('trunkline._catch_up_sequences()', 'execute') then
     v_is_due := trunkline._catch_up_sequences() or v_is_due;
   end if;
+  ${protectWritesBlock('v_is_due := true')}
   if not v_is_due then
     raise sqlstate '${nothingToDo}';
   end if;

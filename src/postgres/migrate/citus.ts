@@ -1,0 +1,113 @@
+import type { ClientBase, Pool } from 'pg';
+import { ddlPropagation } from './citus-settings.ts';
+import { quote } from './embedded-files.ts';
+import { lockRelationsBlock } from './relation-locks.ts';
+
+/**
+ * Makes Trunkline's writes commit atomically with those on other nodes of Citus, as show_write_to_citus.sql explains.
+ * The script shares this SQL. PL/pgSQL plans a statement only when it gets there, so Citus's catalogs may be missing.
+ */
+
+const hasCitus = `to_regclass('pg_catalog.pg_dist_node') is not null`;
+const isWorker = '(select groupid <> 0 from pg_dist_local_group)';
+const isRegistered = 'exists (select from pg_dist_node where groupid = 0)';
+const hasWorkers = 'exists (select from pg_dist_node where groupid <> 0)';
+
+/** Whether Citus manages the table that the trigger deletes from on this node. */
+const hasEmptyTable = `exists (
+      select
+      from pg_dist_partition
+      join pg_class on pg_class.oid = logicalrelid
+      where case when ${isWorker}
+        then relnamespace = to_regnamespace('trunkline_workers') and relname = 'on_workers'
+        else relnamespace = to_regnamespace('trunkline_citus') and relname = 'on_coordinator'
+      end
+    )`;
+
+/** The table queues comes first, for the same reason as in `relationsNamed`. */
+const tablesWithoutTrigger = `array(
+      select oid
+      from pg_class
+      where relnamespace = 'trunkline'::regnamespace and relkind in ('r', 'p') and not exists (
+        select from pg_trigger where tgrelid = pg_class.oid and tgname = 'show_write_to_citus' and tgenabled in ('O', 'A')
+      )
+      order by relname <> 'queues'
+    )`;
+
+const risk =
+  "A crash during a commit can keep a transaction's rows on another Citus node and lose its sends and deletes.";
+
+/** An expression for the risk and its remedy, which is null if writes are atomic. */
+const warning = `case
+      when ${hasEmptyTable} and ${tablesWithoutTrigger} = '{}' then null
+      when ${isWorker} then ${quote(`${risk} This node is a worker. Use the coordinator instead, or run deploy/citus/set-up.sh.`)}
+      when not ${isRegistered} then ${quote(`${risk} Call citus_set_coordinator_host, and then run \`trunkline migrate\`.`)}
+      else ${quote(`${risk} Run \`trunkline migrate\` as the schema's owner, with the privilege to create the schema trunkline_citus.`)}
+    end`;
+
+/** What is known about a database that has Citus. */
+export interface CitusState {
+  /** Null if writes are atomic. */
+  warning: string | null;
+  hasWorkers: boolean;
+}
+
+/** Returns undefined for a database without Citus. The schema must be installed. */
+export async function readCitusState(
+  connection: ClientBase | Pool,
+): Promise<CitusState | undefined> {
+  if ((await connection.query(`select where ${hasCitus}`)).rows.length === 0) {
+    return undefined;
+  }
+  const { rows } = await connection.query<CitusState>(
+    `select ${warning} as warning, ${hasWorkers} as "hasWorkers"`,
+  );
+  return rows[0];
+}
+
+/**
+ * Returns a PL/pgSQL block that adds the empty table and the triggers, as far as the role may. It needs `citusSettings`.
+ * It does nothing on an unregistered coordinator, which Citus would register as localhost and close to remote workers.
+ *
+ * @param onChange a statement to run if something was added
+ */
+export function protectWritesBlock(onChange = 'null'): string {
+  return `declare
+    v_owner regrole;
+    v_tables regclass[];
+    v_table regclass;
+  begin
+    if ${hasCitus} then
+      v_owner := (select relowner from pg_class where oid = 'trunkline.queues'::regclass);
+      if pg_has_role(v_owner, 'usage') and ${isRegistered} and not ${isWorker} and not ${hasEmptyTable} then
+        if to_regnamespace('trunkline_citus') is null and has_database_privilege(current_database(), 'create') then
+          execute concat('create schema trunkline_citus authorization ', v_owner);
+        end if;
+        if to_regnamespace('trunkline_citus') is not null then
+          -- If the table is published, even a delete of no rows needs a primary key.
+          create table if not exists trunkline_citus.on_coordinator (key integer primary key);
+          execute concat('alter table trunkline_citus.on_coordinator owner to ', v_owner);
+          perform set_config('${ddlPropagation}', 'on', true);
+          perform citus_add_local_table_to_metadata('trunkline_citus.on_coordinator');
+          perform set_config('${ddlPropagation}', 'off', true);
+          ${onChange};
+        end if;
+      end if;
+      if pg_has_role(v_owner, 'usage') and ${hasEmptyTable} then
+        v_tables := ${tablesWithoutTrigger};
+        ${lockRelationsBlock('v_tables')}
+        foreach v_table in array v_tables loop
+          execute concat(
+            'create or replace trigger show_write_to_citus before insert or update or delete on ', v_table,
+            ' when (pg_catalog.current_setting(''trunkline.citus_has_seen_write'', true) is distinct from ''on'')',
+            ' execute function trunkline._show_write_to_citus()'
+          );
+          ${onChange};
+        end loop;
+      end if;
+      if ${hasWorkers} and (${warning}) is not null then
+        raise warning using message = ${warning};
+      end if;
+    end if;
+  end;`;
+}
