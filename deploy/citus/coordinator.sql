@@ -6,12 +6,6 @@
 -- argument there, because Citus does not pass on the settings of a session.
 select $statements$
 set check_function_bodies = off;
-create schema if not exists trunkline_workers;
-grant usage on schema trunkline_workers to public;
-create table if not exists trunkline_workers.queue_names (queue_name text primary key);
-select create_distributed_table('trunkline_workers.queue_names', 'queue_name', colocate_with => 'none')
-where not exists (select from pg_dist_partition where logicalrelid = 'trunkline_workers.queue_names'::regclass);
-
 set citus.enable_ddl_propagation = off;
 create schema if not exists trunkline;
 grant usage on schema trunkline to public;
@@ -23,6 +17,7 @@ set citus.enable_ddl_propagation = on;
 create or replace function trunkline_workers.%1$I(%2$s, account_of_caller text) returns %3$s
 language sql
 as $body$
+  select trunkline_workers.require_worker();
   select set_config('trunkline.account_id', $%4$s, true);
   select * from trunkline.%1$I(%5$s);
 $body$;
@@ -32,14 +27,15 @@ select create_distributed_function(
 );
 
 set citus.enable_ddl_propagation = off;
-create or replace function trunkline_workers.%1$I(%2$s, account_of_caller text) returns %3$s
-language plpgsql
-as $body$ begin raise exception 'Citus has not taken the call of %1$I to a worker.'; end $body$;
 create or replace function trunkline.%1$I(%7$s) returns %3$s
 language plpgsql
 as $body$
 declare
   v_account_id text := coalesce(current_setting('trunkline.account_id', true), '');
+  v_result %9$s;
+begin
+  -- A null would crash Citus. The worker refuses an empty name.
+  queue_name := coalesce(queue_name, '');
   %8$s
 end
 $body$;
@@ -54,13 +50,19 @@ $statements$,
   pg_get_function_arguments(function.oid),
   format(
     case
-      when function.proretset then 'begin return query select * from %1$s;'
-      when function.prorettype = 'void'::regtype then 'begin perform * from %1$s;'
-      else 'v_result %2$s; begin select * into v_result from %1$s; return v_result;'
+      when function.proretset then '%2$s return query select * from %1$s;'
+      when function.prorettype = 'void'::regtype then '%2$s perform * from %1$s;'
+      else '%2$s select * into v_result from %1$s; %3$s return v_result;'
     end,
     format('trunkline_workers.%I(%s, v_account_id)', function.proname, numbered.arguments),
-    pg_get_function_result(function.oid)
-  )
+    case when function.provolatile = 'v' then 'perform trunkline_workers.show_write();' end,
+    -- The worker has checked the caller's privileges by then, and an error rolls the new queue back.
+    case when function.proname = 'create_queue' then
+      'if v_result then perform trunkline_workers.refuse_twin($1, v_account_id); end if;'
+    end
+  ),
+  -- A variable cannot be void, even if it is unused.
+  coalesce(nullif(function.prorettype, 'void'::regtype)::regtype, 'record')
 )
 from pg_proc as function
 cross join lateral (

@@ -9,6 +9,9 @@ query() {
   psql --no-psqlrc --quiet --tuples-only --no-align --set=ON_ERROR_STOP=1 "$@"
 }
 
+# The workers' migrations need these objects to make transactions atomic.
+query "$coordinator" --file=cluster.sql > /dev/null
+
 for worker; do
   # The schema is the worker's own. Citus must not take changes of it to other nodes, also when a server makes them.
   query "$worker" <<'SQL'
