@@ -1,56 +1,17 @@
-import { execFile } from 'node:child_process';
-import { mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
-import { join, resolve } from 'node:path';
-import { promisify } from 'node:util';
-import { transform } from 'esbuild';
-import { afterAll, beforeAll, expect, inject, it, onTestFinished } from 'vitest';
+import { expect, inject, it } from 'vitest';
 import { commandsFor } from '../support/command.ts';
 import { useDatabase } from '../support/database.ts';
 import { freePort } from '../support/pgbouncer-process.ts';
+import { useGuideFiles } from './guide-files.ts';
 
-/** Saves the files that the pages show, and runs them as a reader would. */
-
-const repository = resolve(import.meta.dirname, '../..');
 const database = useDatabase();
 const healthPort = await freePort();
-const files = new Map<string, string>();
-let directory: string;
+const pages = ['guides/background-jobs.md', 'getting-started.md', '../README.md'];
+const guide = useGuideFiles(pages, healthPort);
+const { files } = guide;
 
-const asJavaScript = (text: string): string => text.replaceAll('.mts', '.mjs');
-
-beforeAll(async () => {
-  // Below node_modules, the files find pg and zod.
-  await mkdir(join(repository, 'node_modules/.cache'), { recursive: true });
-  directory = await mkdtemp(join(repository, 'node_modules/.cache/trunkline-guide-'));
-  await mkdir(join(directory, 'node_modules'));
-  await symlink(repository, join(directory, 'node_modules/trunkline'));
-  await symlink(join(repository, 'library'), join(directory, 'node_modules/trunkline-library'));
-  for (const page of ['guides/background-jobs.md', 'getting-started.md', '../README.md']) {
-    const text = await readFile(join(repository, 'docs', page), 'utf8');
-    for (const [, name = '', code = ''] of text.matchAll(
-      /^```\w+\n(?:\/\/|--) (\S+)\n(.*?)^```$/gms,
-    )) {
-      files.set(name, code);
-      const onLoopback = code.replace('listen(8080)', `listen(${healthPort}, '127.0.0.1')`);
-      // Loading tsx would cost each process a second.
-      const saved = name.endsWith('.mts')
-        ? (await transform(onLoopback, { loader: 'ts' })).code
-        : code;
-      await writeFile(join(directory, asJavaScript(name)), asJavaScript(saved));
-    }
-  }
-});
-
-afterAll(() => rm(directory, { recursive: true, force: true }));
-
-function run(file: string) {
-  const running = promisify(execFile)(process.execPath, [asJavaScript(file)], {
-    cwd: directory,
-    env: { DATABASE_URL: database.url, TEST_POSTGRES_URL: inject('administrationUrl') },
-  });
-  onTestFinished(() => void running.child.kill('SIGKILL'));
-  return running;
-}
+const run = (file: string) =>
+  guide.run(file, { DATABASE_URL: database.url, TEST_POSTGRES_URL: inject('administrationUrl') });
 
 async function countMessages(view: string, queueName: string): Promise<number | null> {
   const query = `select from trunkline.${view} where queue_name = $1`;

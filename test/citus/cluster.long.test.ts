@@ -1,0 +1,380 @@
+import { execFile } from 'node:child_process';
+import { resolve } from 'node:path';
+import { promisify } from 'node:util';
+import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { migrate } from '../../src/postgres/migrate/migrate.ts';
+import { buildScript } from '../../src/postgres/migrate/script.ts';
+import { startTestDatabase } from '../../src/testing/index.ts';
+import { useGuideFiles } from '../docs/guide-files.ts';
+import { jsonClient } from '../support/clients.ts';
+import { commandsFor } from '../support/command.ts';
+import { freePort } from '../support/pgbouncer-process.ts';
+import { openServer } from '../support/server.ts';
+import { readFixture, restore } from '../upgrades/format-3/fixture.ts';
+import { type CitusNode, citusBin, openSession, query, useCluster } from './cluster.ts';
+import { prepareWrites, writes } from './writes.ts';
+
+const healthPort = await freePort();
+
+/** The unique constraint is checked at the commit, so another transaction can hold a commit up with the same row. */
+const createOrders = [
+  'create table orders (tenant text, id integer, unique (tenant, id) deferrable initially deferred)',
+  `select create_distributed_table('orders', 'tenant')`,
+  'grant all on orders to application',
+];
+
+const doctor = (url: string, exitCode = 0): Promise<string> =>
+  commandsFor({ url }).runText(['doctor'], { exitCode });
+
+async function count(url: string, from: string): Promise<number> {
+  return (await query(url, `select from ${from}`)).length;
+}
+
+/** Returns a value of the table's distribution column that belongs to the worker. */
+async function findKey(url: string, table: string, prefix: string, worker: CitusNode) {
+  const [row] = await query(
+    url,
+    `select key
+    from (select '${prefix}' || generate_series(1, 50)) as candidate (key)
+    join pg_dist_shard_placement on shardid = get_shard_id_for_distribution_column('${table}', key)
+    where nodeport = ${worker.port}`,
+  );
+  return String(row?.key);
+}
+
+interface Crash {
+  /** Where the application runs its transaction. */
+  node: CitusNode;
+  crashed: CitusNode;
+  statement: string;
+}
+
+let lastOrderId = 0;
+
+function insertOrder(tenant: string): string {
+  lastOrderId += 1;
+  return `insert into orders values ('${tenant}', ${lastOrderId})`;
+}
+
+/** Commits the statements, and returns how many other nodes Citus has asked to prepare. */
+async function countPrepares(url: string, ...statements: string[]): Promise<number> {
+  const session = await openSession(url);
+  let prepares = 0;
+  session.on('notice', ({ message = '' }) => {
+    prepares += Number(message.startsWith('issuing PREPARE TRANSACTION'));
+  });
+  for (const statement of ['set citus.log_remote_commands = on', 'begin', ...statements]) {
+    await session.query(statement);
+  }
+  await session.query('commit');
+  return prepares;
+}
+
+describe.runIf(citusBin)('On Citus', { timeout: 300_000 }, () => {
+  const cluster = useCluster();
+  const { coordinator, workers } = cluster;
+  const [first, second] = workers;
+
+  /**
+   * Crashes a node while the first worker is committing or preparing a transaction, and recovers.
+   *
+   * @param held a statement of the transaction that inserts a row under a deferred unique constraint on that worker
+   */
+  async function crashAtCommit(
+    database: string,
+    { node, crashed, statement }: Crash,
+    held: string,
+  ): Promise<void> {
+    const blocker = await openSession(first.url(database));
+    await blocker.query(`begin; ${held}`);
+    const session = await openSession(node.url(database, 'application'));
+    await session.query(`begin; ${statement}; ${held}`);
+    const committed = session.query('commit').catch(() => {});
+    const busy = `pg_stat_activity where usename = 'application' and xact_start is not null`;
+    await expect
+      .poll(() => count(first.url(database), `${busy} and wait_event = 'transactionid'`))
+      .toBe(1);
+
+    await crashed.crash();
+    await blocker.end();
+    await committed;
+    await crashed.start();
+    await expect.poll(() => count(first.url(database), busy)).toBe(0);
+    for (const worker of workers) {
+      await expect
+        .poll(async () => {
+          await query(node.url(database), 'select recover_prepared_transactions()');
+          return await count(worker.url(database), 'pg_prepared_xacts');
+        })
+        .toBe(0);
+    }
+  }
+
+  /** Crashes a transaction that also inserts an order on the first worker. Returns whether the order was kept. */
+  async function keepsOrder(database: string, crash: Crash): Promise<boolean> {
+    const tenant = await findKey(coordinator.url(database), 'orders', 'crash-', first);
+    await crashAtCommit(database, crash, insertOrder(tenant));
+    return (await count(first.url(database), `orders where id = ${lastOrderId}`)) === 1;
+  }
+
+  /** Returns the statement with which a handler deletes a new message. */
+  async function prepareDelete(url: string, queue: string): Promise<string> {
+    const [message] = await query(
+      url,
+      `select trunkline.send_message('${queue}', 'handled')`,
+      `select receipt_handle from trunkline.receive_message('${queue}')`,
+    );
+    return `select trunkline.delete_message('${queue}', '${message?.receipt_handle}')`;
+  }
+
+  function setUp(database: string, nodes: CitusNode[] = workers): Promise<unknown> {
+    const script = resolve(import.meta.dirname, '../../deploy/citus/set-up.sh');
+    const urls = [coordinator, ...nodes].map((node) => node.url(database));
+    return promisify(execFile)(script, urls, { env: { PATH: `${citusBin}:${process.env.PATH}` } });
+  }
+
+  describe('with the tables on the coordinator', () => {
+    const guide = useGuideFiles(['guides/background-jobs.md'], healthPort);
+    const owner = (): string => coordinator.url('app', 'owner');
+    const application = (): string => coordinator.url('app', 'application');
+    const messages = (body: string): Promise<number> =>
+      count(owner(), `trunkline.messages where body = '${body}'`);
+
+    beforeAll(async () => {
+      await cluster.createDatabase('app');
+      await cluster.addCitus('app');
+      await migrate(owner());
+      await query(
+        owner(),
+        ...createOrders,
+        prepareWrites,
+        `select trunkline.create_queue('crash')`,
+      );
+      await query(coordinator.url('app'), 'grant trunkline_messages to application');
+    });
+
+    it('runs the jobs guide with distributed tables', async () => {
+      const env = { DATABASE_URL: application() };
+      await query(
+        owner(),
+        String(guide.files.get('schema.sql')),
+        `select create_distributed_table(name, 'name') from unnest('{customers,contacts,rejected}'::regclass[]) as name`,
+        'grant all on customers, contacts, rejected to application',
+        `insert into contacts values ('Contact 7')`,
+      );
+      const migrated = await guide.run('migrate.mts', { DATABASE_URL: owner() });
+      expect(migrated).toEqual({ stdout: '', stderr: '' });
+      expect(await guide.run('request.mts', env)).toEqual({ stdout: 'canceled\n', stderr: '' });
+      const worker = guide.run('worker.mts', env);
+      const done = `trunkline.archived_messages where queue_name = 'import-done'`;
+      await expect.poll(() => count(owner(), done), { timeout: 120_000 }).toBe(1);
+      await expect.poll(() => count(owner(), 'rejected')).toBe(1);
+      expect(await count(owner(), 'contacts')).toBe(200);
+      worker.child.kill('SIGTERM');
+      expect((await worker).stdout).toMatch(/To Ada: Welcome\n.*Finished import-1\n/s);
+      expect((await guide.run('admin.mts', env)).stdout).toMatch(/^Contact 7 .*duplicate key/);
+    });
+
+    it('commits every write in two phases, but only if a worker was written to', async () => {
+      expect(await countPrepares(application(), insertOrder('a'))).toBe(0);
+      expect(await countPrepares(application(), String(writes[0]))).toBe(0);
+      expect(await countPrepares(application(), String(writes[0]), insertOrder('a'))).toBe(1);
+      for (const write of writes) {
+        expect(await countPrepares(application(), insertOrder('a'), write), write).toBe(1);
+      }
+    });
+
+    it('keeps no order without its message when the coordinator crashes', async () => {
+      const statement = `select trunkline.send_message('crash', 'sent')`;
+      const crash = { node: coordinator, crashed: coordinator, statement };
+      expect([await keepsOrder('app', crash), await messages('sent')]).toEqual([false, 0]);
+    });
+
+    it("keeps no handler's effect without its delete when the coordinator crashes", async () => {
+      const statement = await prepareDelete(application(), 'crash');
+      const crash = { node: coordinator, crashed: coordinator, statement };
+      expect([await keepsOrder('app', crash), await messages('handled')]).toEqual([false, 1]);
+    });
+
+    it('starts a server, whose long poll gets a message that was committed in two phases', async () => {
+      const server = await openServer(owner());
+      onTestFinished(() => server.close());
+      const sqs = jsonClient(server.url);
+      const { QueueUrl } = await sqs.createQueue({ QueueName: 'polled' });
+      const received = sqs.receiveMessage({ QueueUrl, WaitTimeSeconds: 20 });
+      const send = `select trunkline.send_message('polled', 'a')`;
+      expect(await countPrepares(application(), insertOrder('a'), send)).toBe(1);
+      expect((await received).Messages).toMatchObject([{ Body: 'a' }]);
+    });
+
+    it('resets a test database that has a distributed table', async () => {
+      const database = await startTestDatabase({
+        postgresUrl: coordinator.url('postgres'),
+        declarations: { queues: { work: {} } },
+        async setup({ url }) {
+          // On its own, the coordinator registers itself with the first distributed table.
+          await query(url, 'create extension citus', ...createOrders, insertOrder('kept'));
+          await migrate(url);
+        },
+      });
+      onTestFinished(() => database.stop());
+      await query(database.url, insertOrder('added'), String(writes[0]));
+      await database.reset();
+      expect(await query(database.url, 'select tenant from orders')).toEqual([{ tenant: 'kept' }]);
+      expect(await count(database.url, 'trunkline.messages')).toBe(0);
+    });
+
+    it('is refused by set-up.sh', async () => {
+      await expect(setUp('app')).rejects.toThrow('would hide their queues');
+      expect(await count(owner(), `pg_namespace where nspname = 'trunkline_workers'`)).toBe(0);
+    });
+
+    it.each([
+      ['migrator', (url: string) => migrate(url)],
+      ['script', async (url: string) => query(url, await buildScript())],
+    ])('is installed and upgraded by the %s', async (name, install) => {
+      const [fresh, old] = [`${name}_fresh`, `${name}_old`];
+      await cluster.createDatabase(fresh);
+      await cluster.createDatabase(old);
+      await restore(coordinator.url(old), readFixture(0).dump);
+      for (const [database, role] of [
+        [fresh, 'owner'],
+        [old, 'postgres'],
+      ] as const) {
+        const url = coordinator.url(database, role);
+        await cluster.addCitus(database);
+        await install(url);
+        await query(url, ...createOrders);
+        const write = `select trunkline.create_queue('added')`;
+        expect(await countPrepares(url, insertOrder('a'), write)).toBe(1);
+        expect(await count(first.url(database), `pg_namespace where nspname = 'trunkline'`)).toBe(
+          0,
+        );
+      }
+    });
+
+    it('reports and then protects a database that has gained Citus', async () => {
+      const url = coordinator.url('grown', 'owner');
+      await cluster.createDatabase('grown');
+      await migrate(url);
+      await cluster.addCitus('grown');
+      expect(await doctor(url, 1)).toMatch(/problem +Citus/);
+      // An administrator's migration must leave the new objects to the owner.
+      await migrate(coordinator.url('grown'));
+      await query(url, ...createOrders, `select trunkline.create_queue('work')`);
+      expect(await countPrepares(url, insertOrder('a'), String(writes[0]))).toBe(1);
+      expect((await commandsFor({ url }).run(['doctor'])).output).toMatch(/ok +Citus/);
+    });
+  });
+
+  describe('with the queues on the workers', () => {
+    const administrator = (): string => coordinator.url('routed');
+    const application = (node = coordinator): string => node.url('routed', 'application');
+    const queueOn = (worker: CitusNode, prefix: string): Promise<string> =>
+      findKey(administrator(), 'trunkline_workers.queue_names', prefix, worker);
+    const messages = (body: string): Promise<number> =>
+      count(second.url('routed'), `trunkline.messages where body = '${body}'`);
+    let queue = '';
+
+    beforeAll(async () => {
+      await cluster.createDatabase('routed');
+      await cluster.addCitus('routed');
+      await setUp('routed');
+      await query(administrator(), ...createOrders);
+      for (const worker of workers) {
+        await query(
+          worker.url('routed'),
+          `select trunkline.grant_queues('application', '*', '{send,receive,manage}')`,
+        );
+      }
+      queue = await queueOn(second, 'work-');
+      await query(application(), `select trunkline.create_queue('${queue}')`);
+    });
+
+    it('keeps no message without its row in a local table when the coordinator crashes', async () => {
+      const name = await queueOn(first, 'held-');
+      await query(
+        administrator(),
+        `select trunkline.create_queue('${name}')`,
+        'create table customers (name text); grant all on customers to application',
+      );
+      await query(
+        first.url('routed'),
+        'alter table trunkline.messages add unique (body) deferrable initially deferred',
+      );
+      const statement = `insert into customers values ('Ada')`;
+      const crash = { node: coordinator, crashed: coordinator, statement };
+      await crashAtCommit('routed', crash, `select trunkline.send_message('${name}', 'sent')`);
+      expect(await count(administrator(), 'customers')).toBe(0);
+      expect(await count(first.url('routed'), 'trunkline.messages')).toBe(0);
+    });
+
+    it("keeps no handler's effect without its delete when the queue's worker crashes", async () => {
+      const statement = await prepareDelete(application(second), queue);
+      const crash = { node: second, crashed: second, statement };
+      expect([await keepsOrder('routed', crash), await messages('handled')]).toEqual([false, 1]);
+    });
+
+    it('survives citus_activate_node, and a second run', async () => {
+      const order = insertOrder(await findKey(administrator(), 'orders', 'tenant-', first));
+      const send = `select trunkline.send_message('${queue}', 'a')`;
+      await query(administrator(), `select citus_activate_node('127.0.0.1', ${second.port})`);
+      expect(await countPrepares(application(), 'select from orders', order, send)).toBe(2);
+      await setUp('routed');
+      expect(await countPrepares(application(), send)).toBe(1);
+    });
+
+    it('answers in a read-only transaction', async () => {
+      const read = `select trunkline.get_queue_attributes('${queue}')`;
+      expect(await query(application(), 'begin read only', read)).toHaveLength(1);
+    });
+
+    it('refuses null as the name of a queue', async () => {
+      const send = query(administrator(), `select trunkline.send_message(null::text, 'a')`);
+      await expect(send).rejects.toMatchObject({ code: 'TQ001' });
+    });
+
+    it('creates no twin of a queue that lives on another worker', async () => {
+      const name = await queueOn(second, 'twin-');
+      const create = `select trunkline.create_queue('${name}')`;
+      await query(first.url('routed'), create);
+      await expect(query(application(), create)).rejects.toMatchObject({
+        code: 'TQ009',
+        message: expect.stringContaining(`127.0.0.1:${first.port}`),
+      });
+      expect(await count(second.url('routed'), `trunkline.queues where name = '${name}'`)).toBe(0);
+      // Another account may use the name, and a queue may be replaced in one transaction.
+      await query(
+        administrator(),
+        `set trunkline.account_id = '111111111111'`,
+        create,
+        `select trunkline.delete_queue('${name}'); ${create}`,
+      );
+    });
+
+    it('is refused by migrate and the script', async () => {
+      const reason = 'its queues are on the workers';
+      await expect(migrate(administrator())).rejects.toThrow(reason);
+      await expect(query(administrator(), await buildScript())).rejects.toThrow(reason);
+    });
+
+    it('protects a new worker before and after it gets a shard', async () => {
+      const url = second.url('extended');
+      await cluster.createDatabase('extended');
+      await cluster.addCitus('extended', [first]);
+      await setUp('extended', [first]);
+      await query(
+        coordinator.url('extended'),
+        ...createOrders,
+        `select citus_add_node('127.0.0.1', ${second.port})`,
+      );
+      await migrate(url);
+      await query(url, `select trunkline.create_queue('work')`);
+      const send = String(writes[0]);
+      expect(await countPrepares(url, insertOrder('a'), send)).toBe(2);
+      await setUp('extended');
+      expect(await countPrepares(url, insertOrder('a'), send)).toBe(1);
+      expect(await countPrepares(url, send)).toBe(0);
+    });
+  });
+});

@@ -1,0 +1,142 @@
+import { appendFile, chown, mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { Client, type QueryResultRow } from 'pg';
+import { afterAll, beforeAll, onTestFinished } from 'vitest';
+import { chooseAccount } from '../../src/server/embedded/data-directory.ts';
+import { runProgram, spawnOptions } from '../../src/server/embedded/run-program.ts';
+import { freePort } from '../support/pgbouncer-process.ts';
+
+/** The directory of a PostgreSQL's programs, if that has Citus. */
+export const citusBin: string = process.env.CITUS_BIN ?? '';
+
+async function run(program: string, ...words: string[]): Promise<void> {
+  const options = spawnOptions(await chooseAccount());
+  const { hasSucceeded, output } = await runProgram(join(citusBin, program), words, options);
+  if (!hasSucceeded) {
+    throw new Error(`${program} ${words.join(' ')} failed: ${output}`);
+  }
+}
+
+/** A PostgreSQL on loopback that has loaded Citus. */
+export class CitusNode {
+  port = 0;
+  #directory = '';
+
+  url(database: string, role = 'postgres'): string {
+    return `postgresql://${role}@127.0.0.1:${this.port}/${database}`;
+  }
+
+  async create(): Promise<void> {
+    this.#directory = await mkdtemp(join(tmpdir(), 'trunkline-test-'));
+    const account = await chooseAccount();
+    if (account !== undefined) {
+      await chown(this.#directory, account.uid, account.gid);
+    }
+    await run('initdb', '-D', this.#directory, '-Upostgres', '-Atrust', '-EUTF8', '--no-sync');
+    this.port = await freePort();
+    await appendFile(
+      join(this.#directory, 'postgresql.conf'),
+      `shared_preload_libraries = 'citus'
+      listen_addresses = '127.0.0.1'
+      port = ${this.port}
+      unix_socket_directories = ''
+      fsync = off
+      max_worker_processes = 32
+      citus.local_hostname = '127.0.0.1'
+      citus.shard_count = 4
+      citus.enable_statistics_collection = off\n`,
+    );
+    await this.start();
+  }
+
+  async start(): Promise<void> {
+    await run('pg_ctl', 'start', '-D', this.#directory, '-l', join(this.#directory, 'log'));
+  }
+
+  /** Ends every process at once, as a crash does. */
+  async crash(): Promise<void> {
+    await run('pg_ctl', 'stop', '-D', this.#directory, '--mode=immediate');
+  }
+
+  async remove(): Promise<void> {
+    if (this.#directory !== '') {
+      await this.crash().finally(() => rm(this.#directory, { recursive: true, force: true }));
+    }
+  }
+}
+
+async function connect(url: string): Promise<Client> {
+  // A crash makes the client emit an error.
+  const client = new Client(url).on('error', () => {});
+  await client.connect();
+  return client;
+}
+
+/** Opens a session that is closed after the test. */
+export async function openSession(url: string): Promise<Client> {
+  const client = await connect(url);
+  onTestFinished(() => client.end());
+  return client;
+}
+
+/** Runs statements in a new session, each in its own transaction, and returns the rows of the last. */
+export async function query(url: string, ...statements: string[]): Promise<QueryResultRow[]> {
+  const client = await connect(url);
+  try {
+    let rows: QueryResultRow[] = [];
+    for (const statement of statements) {
+      ({ rows } = await client.query(statement));
+    }
+    return rows;
+  } finally {
+    await client.end();
+  }
+}
+
+export interface Cluster {
+  coordinator: CitusNode;
+  workers: [CitusNode, CitusNode];
+  /** Creates a database on each node, which belongs to the role `owner`. */
+  createDatabase(name: string): Promise<void>;
+  /** Gives a database Citus, and registers the coordinator and the workers, by default both. */
+  addCitus(name: string, workers?: CitusNode[]): Promise<void>;
+}
+
+/** Starts a coordinator and two workers, with the ordinary roles `owner` and `application`. */
+export function useCluster(): Cluster {
+  const coordinator = new CitusNode();
+  const workers: Cluster['workers'] = [new CitusNode(), new CitusNode()];
+  const nodes = [coordinator, ...workers];
+
+  beforeAll(async () => {
+    for (const node of nodes) {
+      await node.create();
+      await query(
+        node.url('postgres'),
+        'create role owner login createrole; create role application login',
+      );
+    }
+  });
+  afterAll(() => Promise.all(nodes.map((node) => node.remove())));
+
+  return {
+    coordinator,
+    workers,
+    async createDatabase(name) {
+      for (const node of nodes) {
+        await query(node.url('postgres'), `create database ${name} owner owner`);
+      }
+    },
+    async addCitus(name, added = workers) {
+      for (const node of nodes) {
+        await query(node.url(name), 'create extension citus');
+      }
+      await query(
+        coordinator.url(name),
+        `select citus_set_coordinator_host('127.0.0.1', ${coordinator.port})`,
+        ...added.map(({ port }) => `select citus_add_node('127.0.0.1', ${port})`),
+      );
+    },
+  };
+}

@@ -1,0 +1,119 @@
+import { describe, expect, it } from 'vitest';
+import { checkCitus } from '../../src/admin/doctor/citus.ts';
+import { migrate } from '../../src/postgres/migrate/migrate.ts';
+import { buildScript } from '../../src/postgres/migrate/script.ts';
+import { commandsFor } from '../support/command.ts';
+import { type TestDatabase, useDatabase } from '../support/database.ts';
+import { openSession, openSessionAs } from '../support/sessions.ts';
+import { prepareWrites, writes } from './writes.ts';
+
+/** Guards on plain PostgreSQL what cluster.long.test.ts shows on Citus. */
+
+const gainCitus = `
+  set local allow_system_table_mods = on;
+  create table pg_catalog.pg_dist_node as select 1 as groupid;
+  create table pg_catalog.pg_dist_local_group as select 0 as groupid;
+  create table pg_catalog.pg_dist_partition (logicalrelid regclass);
+  create function pg_catalog.citus_add_local_table_to_metadata(regclass) returns void language sql
+    as 'insert into pg_dist_partition select $1 where current_setting(''citus.enable_ddl_propagation'')::boolean'`;
+
+const register = 'insert into pg_dist_node values (0)';
+
+const script = await buildScript();
+
+async function listTables({ pool }: TestDatabase, condition: string): Promise<string[]> {
+  const { rows } = await pool.query(
+    `select relname from pg_class
+    where relnamespace = 'trunkline'::regnamespace and relkind in ('r', 'p') and ${condition} (
+      select from pg_trigger
+      where tgrelid = pg_class.oid and tgfoid = 'trunkline._show_write_to_citus'::regproc and tgenabled = 'O'
+    )`,
+  );
+  return rows.map(({ relname }) => relname);
+}
+
+async function runMigrator({ url }: TestDatabase): Promise<string> {
+  const lines: string[] = [];
+  await migrate(url, (line) => lines.push(line));
+  return lines.join('\n');
+}
+
+async function runScript(database: TestDatabase): Promise<string> {
+  const lines: unknown[] = [];
+  const session = await openSession(database);
+  await session.on('notice', ({ message }) => lines.push(message)).query(script);
+  return lines.join('\n');
+}
+
+describe.skipIf(process.env.TEST_EXTENSION === 'citus').each([
+  ['The migrator', runMigrator],
+  ['The script', runScript],
+])('%s', (_, install) => {
+  const database = useDatabase();
+  const { pool } = database;
+
+  it('adds nothing without Citus', async () => {
+    expect(await install(database)).toBe('');
+    expect(await listTables(database, 'exists')).toEqual([]);
+    expect(await checkCitus(database)).toEqual([]);
+  });
+
+  it('warns, as doctor does, until the coordinator is registered', async () => {
+    await pool.query(gainCitus);
+    expect(await install(database)).toContain('Call citus_set_coordinator_host');
+    expect(await listTables(database, 'exists')).toEqual([]);
+    const report = await commandsFor(database).runText(['doctor'], { exitCode: 1 });
+    expect(report).toMatch(/problem +Citus.*citus_set_coordinator_host/s);
+  });
+
+  it('covers every table, also a new one and one whose trigger was disabled', async () => {
+    for (const change of [
+      register,
+      'create table trunkline.added (id integer)',
+      'alter table trunkline.messages disable trigger all',
+    ]) {
+      await pool.query(change);
+      expect(await checkCitus(database), change).toMatchObject([{ level: 'problem' }]);
+      expect(await install(database)).toBe('');
+      expect(await listTables(database, 'not exists')).toEqual([]);
+      expect(await checkCitus(database)).toMatchObject([{ level: 'ok' }]);
+    }
+  });
+
+  it('has an ordinary role show its writes once per transaction', async () => {
+    await pool.query(`${prepareWrites};
+      create function public.announce() returns trigger language plpgsql as $$ begin raise notice 'shown'; return null; end $$;
+      create trigger announce before delete on trunkline_citus.on_coordinator execute function public.announce()`);
+    const session = await openSessionAs(database, 'trunkline_messages');
+    let count = 0;
+    session.on('notice', ({ message }) => {
+      count += Number(message === 'shown');
+    });
+    for (const write of [...writes, `${writes[0]}; ${writes[0]}`]) {
+      count = 0;
+      await session.query(write);
+      expect(count, write).toBe(1);
+    }
+  });
+
+  it('refuses a coordinator whose queues are on the workers', async () => {
+    await pool.query(`drop schema trunkline cascade;
+      create schema trunkline;
+      create schema trunkline_workers;
+      create function trunkline.send_message() returns integer return 0`);
+    await expect(install(database)).rejects.toThrow(/set-up\.sh .* its queues are on the workers/);
+  });
+});
+
+describe('The schema', () => {
+  const { pool } = useDatabase();
+
+  it('has no function that creates a table, which would lack the trigger, or truncates one', async () => {
+    const { rows } = await pool.query(
+      String.raw`select proname from pg_proc
+      where pronamespace = 'trunkline'::regnamespace
+        and regexp_replace(prosrc, '--[^\n]*', '', 'g') ~* '\m(create\s+(\w+\s+)?table|truncate)\M'`,
+    );
+    expect(rows).toEqual([]);
+  });
+});
