@@ -8,7 +8,7 @@ begin
     raise exception 'This coordinator has Trunkline''s tables, and this script would hide their queues.'
       using hint = 'Run `trunkline migrate` to upgrade it.';
   elsif not exists (select from pg_dist_node where groupid = 0) then
-    raise exception 'Sends cannot be atomic until Citus knows the address of the coordinator.'
+    raise warning 'Sends are not atomic with the coordinator''s local tables until Citus knows its address.'
       using hint = 'Call citus_set_coordinator_host, and then run this script again.';
   end if;
 end
@@ -23,7 +23,9 @@ select create_distributed_table('trunkline_workers.queue_names', 'queue_name', c
 where not exists (select from pg_dist_partition where logicalrelid = 'trunkline_workers.queue_names'::regclass);
 
 create table if not exists trunkline_workers.on_coordinator (key integer primary key);
-select citus_add_local_table_to_metadata('trunkline_workers.on_coordinator');
+-- Citus would register an unknown coordinator as localhost.
+select citus_add_local_table_to_metadata('trunkline_workers.on_coordinator')
+where exists (select from pg_dist_node where groupid = 0);
 
 create table if not exists trunkline_workers.on_workers (key integer primary key);
 
@@ -63,7 +65,10 @@ begin
     -- This worker has no shard, so it writes to two other nodes. A delete from all shards would block other transactions.
     delete from trunkline_workers.on_workers where key = v_remote_key;
   end if;
-  delete from trunkline_workers.on_coordinator;
+  -- Workers get this table only from a registered coordinator.
+  if to_regclass('trunkline_workers.on_coordinator') is not null then
+    delete from trunkline_workers.on_coordinator;
+  end if;
 end
 $$;
 

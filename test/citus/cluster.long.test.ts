@@ -358,6 +358,17 @@ describe.runIf(citusBin)('On Citus', { timeout: 300_000 }, () => {
       await expect(query(administrator(), await buildScript())).rejects.toThrow(reason);
     });
 
+    it('only warns of a coordinator that is not registered', async () => {
+      const url = coordinator.url('unregistered');
+      await cluster.createDatabase('unregistered');
+      await cluster.addCitus('unregistered');
+      await query(url, `select citus_remove_node('127.0.0.1', ${coordinator.port})`);
+      const stderr = expect.stringContaining('citus_set_coordinator_host');
+      expect(await setUp('unregistered')).toMatchObject({ stderr });
+      await query(url, ...createOrders, `select trunkline.create_queue('work')`, String(writes[0]));
+      expect(await count(url, 'pg_dist_node where groupid = 0')).toBe(0);
+    });
+
     it('protects a new worker before and after it gets a shard', async () => {
       const url = second.url('extended');
       await cluster.createDatabase('extended');
