@@ -196,6 +196,44 @@ describe.runIf(citusBin)('On Citus', { timeout: 300_000 }, () => {
       expect([await keepsOrder('app', crash), await messages('handled')]).toEqual([false, 1]);
     });
 
+    it('delivers no message before its order is visible', async () => {
+      const worker = first.url('app');
+      const requireStandby = (name: string) =>
+        query(
+          worker,
+          `alter system set synchronous_standby_names = '${name}'`,
+          'select pg_reload_conf()',
+        );
+      const stalled = (command: string) =>
+        `pg_stat_activity where wait_event = 'SyncRep' and query ~ '^${command}'`;
+      const release = async (command: string) => {
+        await expect.poll(() => count(worker, stalled(command))).toBe(1);
+        await query(worker, `select pg_cancel_backend(pid) from ${stalled(command)}`);
+      };
+      await query(owner(), `select trunkline.create_queue('early')`);
+      const order = insertOrder(await findKey(owner(), 'orders', 'early-', first));
+      onTestFinished(async () => void (await requireStandby('')));
+      await requireStandby('absent');
+      await expect
+        .poll(() => query(worker, 'show synchronous_standby_names'))
+        .toEqual([{ synchronous_standby_names: 'absent' }]);
+      const sent = query(application(), `${order}; select trunkline.send_message('early', 'a')`);
+      await release('PREPARE');
+      await expect.poll(() => count(worker, stalled('COMMIT PREPARED'))).toBe(1);
+
+      const orders = query(
+        application(),
+        `select from trunkline.receive_message('early')`,
+        `select from orders where id = ${lastOrderId}`,
+      );
+      await expect
+        .poll(() => count(coordinator.url('app'), `pg_stat_activity where wait_event = 'advisory'`))
+        .toBe(1);
+      await release('COMMIT PREPARED');
+      await sent;
+      expect(await orders).toHaveLength(1);
+    });
+
     it('starts a server, whose long poll gets a message that was committed in two phases', async () => {
       const server = await openServer(owner());
       onTestFinished(() => server.close());

@@ -14,6 +14,7 @@ const gainCitus = `
   create table pg_catalog.pg_dist_node as select 1 as groupid;
   create table pg_catalog.pg_dist_local_group as select 0 as groupid;
   create table pg_catalog.pg_dist_partition (logicalrelid regclass);
+  create table pg_catalog.pg_dist_object (classid oid, objid oid);
   create function pg_catalog.citus_add_local_table_to_metadata(regclass) returns void language sql
     as 'insert into pg_dist_partition select $1 where current_setting(''citus.enable_ddl_propagation'')::boolean'`;
 
@@ -94,6 +95,42 @@ describe.skipIf(process.env.TEST_EXTENSION === 'citus').each([
       await session.query(write);
       expect(count, write).toBe(1);
     }
+  });
+
+  it('has a sender lock its transaction ID once, and at most 32 of them', async () => {
+    const session = await openSession(database);
+    const countLocks = async (statement: string) => {
+      await session.query(`begin; ${statement.repeat(40)}`);
+      const { rowCount } = await session.query(
+        `select from pg_locks where pid = pg_backend_pid() and classid = hashtext('trunkline senders')::oid`,
+      );
+      await session.query('rollback');
+      return rowCount;
+    };
+    expect(await countLocks(`${writes[0]};`)).toBe(1);
+    expect(await countLocks(`savepoint one; ${writes[0]}; release one;`)).toBe(32);
+  });
+
+  it("has a receive wait for the lock of its message's sender", async () => {
+    const sender = await openSession(database);
+    await sender.query(`select trunkline.create_queue('held')`);
+    await sender.query(`begin; savepoint one; select trunkline.send_message('held', 'a');
+      select pg_advisory_lock(classid::integer, objid::integer) from pg_locks
+      where pid = pg_backend_pid() and classid = hashtext('trunkline senders')::oid; commit`);
+    const receiver = await openSession(database);
+    const receive = `set lock_timeout = '10ms'; select from trunkline.receive_message('held')`;
+    await expect(receiver.query(receive)).rejects.toMatchObject({ code: '55P03' });
+    await sender.query('select pg_advisory_unlock_all()');
+    expect((await receiver.query(`select from trunkline.receive_message('held')`)).rowCount).toBe(
+      1,
+    );
+  });
+
+  it('reports functions that Citus has copied to the workers', async () => {
+    await pool.query(
+      `insert into pg_dist_object values ('pg_proc'::regclass, 'trunkline._account_id'::regproc)`,
+    );
+    expect(await checkCitus(database)).toMatchObject([{ level: 'ok' }, { level: 'problem' }]);
   });
 
   it('refuses a coordinator whose queues are on the workers', async () => {

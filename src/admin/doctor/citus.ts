@@ -1,4 +1,5 @@
 import { readCitusState } from '../../postgres/migrate/citus.ts';
+import { ddlPropagation } from '../../postgres/migrate/citus-settings.ts';
 import type { CheckedDatabase, Finding } from './finding.ts';
 
 /** Says nothing about a database without Citus. */
@@ -8,7 +9,10 @@ export async function checkCitus({ pool }: Pick<CheckedDatabase, 'pool'>): Promi
   if (state === undefined) {
     return [];
   }
-  return state.warning === null
-    ? [{ level: 'ok', about, text: 'Messages commit atomically with writes on other nodes.' }]
-    : [{ level: state.hasWorkers ? 'problem' : 'notice', about, text: state.warning }];
+  const atomicity: Finding =
+    state.warning === null
+      ? { level: 'ok', about, text: 'Messages commit atomically with writes on other nodes.' }
+      : { level: state.hasWorkers ? 'problem' : 'notice', about, text: state.warning };
+  const text = `Citus has copied Trunkline's functions to the workers, so adding a node will fail. Dump and drop the schema, and restore it with PGOPTIONS='-c ${ddlPropagation}=off'.`;
+  return state.hasCopiedFunctions ? [atomicity, { level: 'problem', about, text }] : [atomicity];
 }

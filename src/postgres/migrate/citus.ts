@@ -12,6 +12,12 @@ const hasCitus = `to_regclass('pg_catalog.pg_dist_node') is not null`;
 const isWorker = '(select groupid <> 0 from pg_dist_local_group)';
 const isRegistered = 'exists (select from pg_dist_node where groupid = 0)';
 const hasWorkers = 'exists (select from pg_dist_node where groupid <> 0)';
+const hasCopiedFunctions = `exists (
+      select
+      from pg_dist_object
+      join pg_proc on classid = 'pg_proc'::regclass and objid = pg_proc.oid
+      where pronamespace = 'trunkline'::regnamespace
+    )`;
 
 /** Whether Citus manages the table that the trigger deletes from on this node. */
 const hasEmptyTable = `exists (
@@ -50,6 +56,8 @@ export interface CitusState {
   /** Null if writes are atomic. */
   warning: string | null;
   hasWorkers: boolean;
+  /** Whether Citus has copied Trunkline's functions to the workers, as it does during a restore. */
+  hasCopiedFunctions: boolean;
 }
 
 /** Returns undefined for a database without Citus. The schema must be installed. */
@@ -60,7 +68,7 @@ export async function readCitusState(
     return undefined;
   }
   const { rows } = await connection.query<CitusState>(
-    `select ${warning} as warning, ${hasWorkers} as "hasWorkers"`,
+    `select ${warning} as warning, ${hasWorkers} as "hasWorkers", ${hasCopiedFunctions} as "hasCopiedFunctions"`,
   );
   return rows[0];
 }
@@ -104,6 +112,14 @@ export function protectWritesBlock(onChange = 'null'): string {
           );
           ${onChange};
         end loop;
+        if 'trunkline.count_deltas'::regclass = any (v_tables) then
+          create or replace trigger lock_until_citus_commit after insert on trunkline.count_deltas
+          for each row when (new.removed = 0) execute function trunkline._lock_until_citus_commit();
+        end if;
+        if 'trunkline.messages'::regclass = any (v_tables) then
+          create or replace trigger wait_for_citus_commit after update of receive_count on trunkline.messages
+          for each row when (new.receive_count > old.receive_count) execute function trunkline._wait_for_citus_commit();
+        end if;
       end if;
       if ${hasWorkers} and (${warning}) is not null then
         raise warning using message = ${warning};
