@@ -3,7 +3,7 @@ import { ApiError, call, withQuery } from './api.ts';
 import { sourceOf } from './phases.ts';
 
 export const maxQueues = 100;
-/** The first step of a search reads no more than this. */
+/** One step of a search reads no more than this, and none starts beyond it. */
 export const maxExamined = 20_000;
 const maxCandidates = 500;
 const maxMatchesPerPlace = 10;
@@ -48,24 +48,30 @@ export function rarestWord(query: string): string {
   return longestFirst.find((word) => /\d/.test(word)) ?? longestFirst[0] ?? '';
 }
 
+/** UUIDs and other generated IDs, which contain short numbers by chance. */
+const generatedId = /[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}|\b(?=\d*[a-z])[a-z\d]{16,}/g;
+
 /** Every word must occur. A number must be whole, so that 123 does not find 1230. */
 function hasWords(message: Message, queueName: string, query: string): boolean {
   const { body, lastError, messageGroupId, messageKey } = message;
   const parts = [sourceOf(message) ?? queueName, body, lastError, messageGroupId, messageKey];
   const text = parts.join(' ').toLowerCase();
   return wordsOf(query.toLowerCase()).every((word) =>
-    /^\d+$/.test(word) ? new RegExp(`(?<!\\d)${word}(?!\\d)`).test(text) : text.includes(word),
+    /^\d+$/.test(word)
+      ? new RegExp(`(?<!\\d)${word}(?!\\d)`).test(text.replace(generatedId, ' '))
+      : text.includes(word),
   );
 }
 
 /** Returns undefined if the queue has no archive. */
-async function searchPlace(
+async function readStep(
   { name, tab }: Place,
   text: string,
+  cursor: string,
   signal: AbortSignal,
 ): Promise<Messages | undefined> {
   const state = tab === 'archive' ? 'archived' : undefined;
-  const step = { text, state, newest: true, limit: maxCandidates, cursor: 'start' };
+  const step = { text, state, newest: true, limit: maxCandidates, cursor };
   try {
     return await call(
       'GET',
@@ -79,6 +85,30 @@ async function searchPlace(
       return undefined;
     }
     throw error;
+  }
+}
+
+/** Adds the matches in one place. A step ends early if many messages contain the text, as with a short number. */
+async function searchPlace(
+  place: Place,
+  query: string,
+  progress: SearchProgress,
+  signal: AbortSignal,
+): Promise<void> {
+  const found: Message[] = [];
+  const untilExamined = progress.examined + maxExamined;
+  let cursor: string | null = 'start';
+  while (cursor && progress.examined < untilExamined && found.length <= maxMatchesPerPlace) {
+    const step = await readStep(place, rarestWord(query), cursor, signal);
+    found.push(...(step?.messages.filter((one) => hasWords(one, place.name, query)) ?? []));
+    progress.examined += step?.examined ?? 0;
+    cursor = step?.cursor ?? null;
+  }
+  progress.matches.push(
+    ...found.slice(0, maxMatchesPerPlace).map((message) => ({ ...place, message })),
+  );
+  if (cursor || found.length > maxMatchesPerPlace) {
+    progress.unfinished.push(place);
   }
 }
 
@@ -96,17 +126,8 @@ export async function* searchEverywhere(
   const progress = structuredClone(noProgress);
   for (const name of names.slice(0, maxQueues)) {
     try {
-      for (const place of (['messages', 'archive'] as const).map((tab) => ({ name, tab }))) {
-        const step = await searchPlace(place, rarestWord(query), signal);
-        const found = step?.messages.filter((message) => hasWords(message, name, query)) ?? [];
-        progress.examined += step?.examined ?? 0;
-        progress.matches.push(
-          ...found.slice(0, maxMatchesPerPlace).map((message) => ({ ...place, message })),
-        );
-        if (step?.cursor || found.length > maxMatchesPerPlace) {
-          progress.unfinished.push(place);
-        }
-      }
+      await searchPlace({ name, tab: 'messages' }, query, progress, signal);
+      await searchPlace({ name, tab: 'archive' }, query, progress, signal);
     } catch (error) {
       if (
         !(error instanceof ApiError) ||

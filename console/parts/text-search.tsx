@@ -121,8 +121,8 @@ export function TextSearch({ search, onOpen }: { search: Search; onOpen?(): void
         ))}
       </ul>
       <p class="hint">
-        This reads up to {formatCount(maxExamined)} of the newest messages in each queue and
-        archive, for up to {maxQueues} queues. Every word must occur
+        This reads about the newest {formatCount(maxExamined)} messages in each queue and archive,
+        for up to {maxQueues} queues. Every word must occur
         {/\p{L}/u.test(text) && `, and “${text}” in exactly this case`}. A finished message is kept
         only if its queue has an archive.
       </p>

@@ -83,7 +83,16 @@ it("works with the manual's grants, and records the user's name", async () => {
     const response = await call(route, body);
     expect(response.status, `${route}: ${await response.text()}`).toBe(200);
   }
-  const tabs = ['', '/messages?text=a', '/events', '/history', '/archive', '/dead-letter-reasons'];
+  const byId = '/messages?id=00000000-0000-4000-8000-000000000000';
+  const tabs = [
+    '',
+    byId,
+    '/messages?text=a',
+    '/events',
+    '/history',
+    '/archive',
+    '/dead-letter-reasons',
+  ];
   for (const route of [
     'queues',
     'schedules',

@@ -31,3 +31,30 @@ begin
   where message.ctid = any (p_tids) and message.queue_id + 0 = (p_queue).id;
 end
 $$;
+
+-- Records discarded dead letters in the archives of their source queues, where message_status still finds them.
+create or replace function trunkline._archive_in_sources(p_queue trunkline.queues, p_tids tid[], p_now timestamptz)
+returns void
+language plpgsql
+set search_path = pg_catalog, pg_temp
+as $$
+declare
+  v_part record;
+  v_source trunkline.queues;
+begin
+  for v_part in
+    select
+      split_part(message.dead_letter_source_arn, ':', 6) as source, array_agg(message.ctid) as tids,
+      array_agg(message.message_id) as message_ids, array_agg(message.id) as ids
+    from trunkline.messages as message
+    where message.ctid = any (p_tids) and message.queue_id + 0 = p_queue.id
+    group by 1
+  loop
+    select * into v_source from trunkline.queues where account_id = p_queue.account_id and name = v_part.source;
+    continue when v_source.archive_id is null;
+    p_queue.archive_id := v_source.archive_id;
+    perform trunkline._archive_messages(p_queue, v_part.tids, 'discarded', p_now);
+    perform trunkline._record_locations(v_source, v_part.message_ids, v_part.ids);
+  end loop;
+end
+$$;

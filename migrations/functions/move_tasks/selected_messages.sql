@@ -116,7 +116,8 @@ create or replace function trunkline._delete_selected_batch(
   p_ids bigint[],
   p_takes_in_flight boolean default false,
   p_now timestamptz default null,
-  p_is_autocommit boolean default true
+  p_is_autocommit boolean default true,
+  p_archives_in_sources boolean default false
 )
 returns text[]
 language plpgsql
@@ -135,6 +136,8 @@ begin
     end if;
     if (p_queue).archive_id is not null then
       perform trunkline._archive_messages(p_queue, v_locked.tids, 'discarded', p_now);
+    elsif p_archives_in_sources then
+      perform trunkline._archive_in_sources(p_queue, v_locked.tids, p_now);
     end if;
     perform trunkline._remove_messages((p_queue).id, v_locked.tids, 'discarded');
     if (p_queue).is_fifo then
@@ -256,7 +259,7 @@ set search_path = pg_catalog, pg_temp
 as $$
 declare
   v_outcomes constant text[] :=
-    trunkline._delete_selected_batch(p_queue, p_ids, p_takes_in_flight, p_now, p_is_autocommit);
+    trunkline._delete_selected_batch(p_queue, p_ids, p_takes_in_flight, p_now, p_is_autocommit, true);
 begin
   perform trunkline._record_repair(p_queue, 'discard_messages', cardinality(array_positions(v_outcomes, 'done')));
   return v_outcomes;

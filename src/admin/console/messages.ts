@@ -3,6 +3,7 @@ import { isSearch } from '../../client/search-steps.ts';
 import type { StatementRunner } from '../../postgres/statements/statement.ts';
 import type { Queue } from '../../postgres/stores/queue-store.ts';
 import { searchMessageIds } from '../../postgres/stores/search-messages.ts';
+import { SqsError } from '../../sqs/errors.ts';
 import type { Message, Messages } from './shapes.ts';
 
 interface MessageQuery extends MessageFilter {
@@ -38,6 +39,10 @@ export async function readMessages(
       .map((message) => ({ ...message, messageAttributes: message.messageAttributes ?? {} }));
   };
 
+  // A search of all queues would otherwise leave an error in PostgreSQL's log for each that has no archive.
+  if (filter.state === 'archived' && cursor === 'start') {
+    await requireArchive(statements, queue);
+  }
   if (!byAge && !isSearch(filter)) {
     const ids = 'trunkline._peek_ids(queue, $3, $4, $5, statement_timestamp())';
     const messages = await describe(ids, [newest, limit], maxBytes);
@@ -61,4 +66,11 @@ export async function readMessages(
   }
   const messages = await describe('$4', [found.slice(0, limit)], maxBytes);
   return { messages, wasSearchedWhole: true, examined, cursor: null };
+}
+
+async function requireArchive(statements: StatementRunner, { id, name }: Queue): Promise<void> {
+  const lacking = 'select from trunkline.queues where id = $1 and archive_id is null';
+  if ((await statements.run(lacking, [id])).length > 0) {
+    throw new SqsError('InvalidParameterValue', `The queue ${name} has no archive.`);
+  }
 }

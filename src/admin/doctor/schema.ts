@@ -55,7 +55,7 @@ async function readSchemaRights(pool: Pool): Promise<Partial<SchemaRights>> {
         union all
         select from pg_class
         where relnamespace = schema.oid and case relkind
-          when 'S' then not has_sequence_privilege(oid, 'usage, update')
+          when 'S' then not (has_sequence_privilege(oid, 'usage, update') and has_sequence_privilege(oid, 'select'))
           when 'v' then not has_table_privilege(oid, 'select')
         end
       ) as "mayUseTheRest"

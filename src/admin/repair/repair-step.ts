@@ -225,7 +225,7 @@ async function repairBatch(
       : [
           action === 'expedite'
             ? '_expedite_selection(queue, $2)'
-            : '_discard_selection(queue, $2, true)',
+            : '_discard_selection(queue, $2, true, p_archives_in_sources => true)',
         ];
   const outcomes = await retryWhileBusy<Match, Outcome>(batch, {
     lock: contention.message,

@@ -125,6 +125,32 @@ describe.skipIf(!hasBrowser)('The console for someone with jobs', () => {
     expect(await page.getByRole('article').locator('.dead, .troubled').count()).toBe(0);
   });
 
+  it('retries and discards selected failures as the job itself would', async () => {
+    const job = await deploy({ attempts: 1 });
+    const ids = [];
+    for (const value of ['retried', 'discarded', 'matched']) {
+      ids.push(await job.send(value));
+      await failNext(job);
+    }
+    const url = `${await consoleUrl(database)}queues/failed-jobs/messages?source=${job.name}`;
+    const page = await browser.open(url);
+    for (const [value, verb] of [
+      ['retried', 'Retry'],
+      ['discarded', 'Discard'],
+    ] as const) {
+      const row = page.getByRole('row', { name: `"${value}"` });
+      await row.getByRole('checkbox').check();
+      await press(page, verb);
+      await press(page, `${verb} 1 message`);
+      await row.waitFor({ state: 'detached' });
+    }
+    await press(page, 'Discard all matches');
+    await press(page, 'Discard 1 message');
+    await page.getByRole('row', { name: '"matched"' }).waitFor({ state: 'detached' });
+    const statuses = await Promise.all(ids.map((id) => job.status(id)));
+    expect(statuses.map(({ phase }) => phase)).toEqual(['queued', 'canceled', 'canceled']);
+  });
+
   it('tells a hung job from retrying ones, and cancels it', async () => {
     let signal: AbortSignal | undefined;
     const job = await deploy({
@@ -169,6 +195,9 @@ describe.skipIf(!hasBrowser)('The console for someone with jobs', () => {
     await charge.sendBatch([{ orderId: 1001234 }, { userId: 100123 }]);
     await ship.send({ carrier: 'Royal Mail', service: 'Tracked 24', order: 100123 });
     await failNext(ship, new Error('No address'));
+    // The near misses fill the first step of the search.
+    await charge.send({ order: 100123 });
+    await charge.sendBatch(Array(501).fill({ order: 'a100123b-0000-4000-8000-000000000000' }));
     await createQueue(pool, 'long');
     await pool.query(`
       select trunkline.send_message('long', 'order 100123');
@@ -180,8 +209,9 @@ describe.skipIf(!hasBrowser)('The console for someone with jobs', () => {
     await page.getByRole('button', { name: 'Find a queue or message' }).click();
     await page.getByRole('combobox').fill('Order #100123');
     await page.keyboard.press('Enter');
-    await results.getByText(/^Searched 20,0\d\d messages, found 2\./).waitFor();
+    await results.getByText(/^Searched 20,5\d\d messages, found 3\./).waitFor();
     expect(await results.getByRole('listitem').allTextContents()).toEqual([
+      expect.stringContaining(`Queued${charge.name}`),
       expect.stringContaining(`Failed${ship.name}`),
       expect.stringContaining(`Done${charge.name}`),
     ]);
