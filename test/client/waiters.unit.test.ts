@@ -41,3 +41,10 @@ it('does not count commits that find no poll waiting', () => {
   commit();
   expect(wake).toHaveBeenCalledTimes(1);
 });
+
+it('wakes at once for its own send', () => {
+  waiters.join(queue.name, wake);
+  commit(3);
+  waiters.onOwnCommit(queue.name);
+  expect(wake).toHaveBeenCalledTimes(4);
+});
