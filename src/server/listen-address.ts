@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { createServer } from 'node:net';
+import { type AddressInfo, connect, createServer } from 'node:net';
 
 /** The server cannot listen on its host and port. The message names the setting and says what to do. */
 export class ListenError extends Error {
@@ -13,13 +13,25 @@ export class ListenError extends Error {
  * @throws {ListenError}
  */
 export async function checkListenAddress(host: string, port: number): Promise<number> {
-  const probe = createServer();
+  const probe = createServer((socket) => socket.destroy());
   probe.listen({ host, port });
   await once(probe, 'listening').catch((error) => throwListenError(error));
-  const address = probe.address();
+  const address = probe.address() as AddressInfo;
+  if (port === 0) {
+    await reserve(address);
+  }
   probe.close();
   await once(probe, 'close');
-  return typeof address === 'object' && address !== null ? address.port : port;
+  return address.port;
+}
+
+/**
+ * A connection that the listener has closed leaves its port in TIME_WAIT. For that minute, the system gives the port
+ * only to a program that asks for it by number.
+ */
+async function reserve({ address, port }: AddressInfo): Promise<void> {
+  const socket = connect({ host: address, port, signal: AbortSignal.timeout(1_000) });
+  await once(socket, 'close').catch(() => {});
 }
 
 /**

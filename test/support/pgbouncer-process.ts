@@ -1,11 +1,11 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { chmod, mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Client } from 'pg';
 import { afterAll, beforeAll } from 'vitest';
+import { checkListenAddress } from '../../src/server/listen-address.ts';
 import type { TestDatabase } from './database.ts';
 
 /** A PgBouncer in transaction mode in front of a test database. */
@@ -18,14 +18,7 @@ export const program = 'pgbouncer';
 /** Fewer than any test has clients, so that transactions of different clients do share connections. */
 const serverConnections = 3;
 
-export async function freePort(): Promise<number> {
-  const probe = createServer().listen(0, '127.0.0.1');
-  await once(probe, 'listening');
-  const address = probe.address();
-  probe.close();
-  await once(probe, 'close');
-  return typeof address === 'object' && address !== null ? address.port : 0;
-}
+export const freePort = () => checkListenAddress('127.0.0.1', 0);
 
 function configuration(target: URL, port: number, poolSize: number): string {
   const login = [
