@@ -1,22 +1,29 @@
 """Makes Celery send tasks in Django's transaction. See docs/guides/transactions.md in Trunkline.
 
-app.conf.broker_transport = "celery_transaction:Transport"
+CELERY_BROKER_TRANSPORT = "celery_transaction:Transport"
 """
 
+import re
 from inspect import currentframe, unwrap
 from io import BytesIO
 from traceback import walk_stack
 from typing import Any
+from urllib.parse import urljoin
 
 from botocore.awsrequest import AWSPreparedRequest, AWSResponse
 from botocore.client import BaseClient
 from celery import Task
+from django.core.exceptions import ImproperlyConfigured
 from django.db import connections
+from django.db.backends.base.base import BaseDatabaseWrapper
 from kombu.transport import SQS
 from urllib3 import HTTPResponse
 
 # The alias of the database that holds the queues.
 DATABASE = "default"
+
+# The endpoints that boto3 chooses when it is given none.
+AWS_ENDPOINT = re.compile(r"//(sqs(-fips)?\.[\w-]+|([\w-]+\.)?queue)\.(amazonaws|api\.aws|api\.amazonwebservices)\b")
 
 
 def must_survive_rollback() -> bool:
@@ -26,11 +33,21 @@ def must_survive_rollback() -> bool:
     return any(frame.f_code in methods for frame, _ in walk_stack(currentframe()))
 
 
+def is_in_commit_callback() -> bool:
+    # Only the stack shows that Django is running an on_commit callback, and for which database.
+    methods = (BaseDatabaseWrapper.run_and_clear_commit_hooks.__code__, BaseDatabaseWrapper.on_commit.__code__)
+    frames = (frame for frame, _ in walk_stack(currentframe()) if frame.f_code in methods)
+    return any(frame.f_locals["self"].alias == DATABASE for frame in frames)
+
+
 def send(request: AWSPreparedRequest, **_: Any) -> AWSResponse | None:
     aliases = [db.alias for db in connections.all() if db.in_atomic_block or (db.connection and not db.autocommit)]
     if not aliases or must_survive_rollback():
         return None
     if DATABASE not in aliases:
+        # The data has already committed, so refusing the task would lose it.
+        if is_in_commit_callback():
+            return None
         raise RuntimeError(f"A task can only join a transaction of the database {DATABASE!r}.")
     action = request.headers.get("X-Amz-Target")
     if not action:
@@ -45,9 +62,23 @@ def send(request: AWSPreparedRequest, **_: Any) -> AWSResponse | None:
 class Channel(SQS.Channel):
     def new_sqs_client(self, *args: Any, **kwargs: Any) -> BaseClient:
         sqs = super().new_sqs_client(*args, **kwargs)
+        # This transport also replaces that of a URL such as memory://, which must not send tasks to AWS.
+        if self.endpoint_url is None and AWS_ENDPOINT.search(sqs.meta.endpoint_url):
+            self.endpoint_url = self.predefined_endpoint()
+            sqs = super().new_sqs_client(*args, **kwargs)
         sqs.meta.events.register("before-send.sqs.SendMessage", send)
         sqs.meta.events.register("before-send.sqs.SendMessageBatch", send)
         return sqs
+
+    def predefined_endpoint(self) -> str:
+        # boto3 sends every request to its endpoint, regardless of the host in the queue's URL.
+        endpoints = {urljoin(queue["url"], "/") for queue in self.predefined_queues.values()}
+        if len(endpoints) != 1:
+            raise ImproperlyConfigured(
+                "Celery's settings do not identify a Trunkline server, so tasks would go to AWS. Use a broker URL "
+                'such as sqs://id:secret@host:9324. In tests, set CELERY_BROKER_TRANSPORT = "memory".'
+            )
+        return endpoints.pop()
 
 
 class Transport(SQS.Transport):

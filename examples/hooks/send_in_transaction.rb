@@ -6,6 +6,7 @@ require 'aws-sdk-sqs'
 class SendInTransaction < Seahorse::Client::Plugin
   class Handler < Seahorse::Client::Handler
     def call(context)
+      # A base class with its own connection is not seen here, so a send in its transaction uses HTTP.
       connection = ActiveRecord::Base.connection_pool.active_connection?
       return @handler.call(context) unless connection&.transaction_open?
 

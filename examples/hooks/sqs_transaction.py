@@ -14,6 +14,8 @@ def send_in_transaction(sqs: BaseClient, get_connection: Callable[[], Any]) -> B
 
     For a scoped_session of SQLAlchemy, pass `lambda: Session.connection().connection`.
     """
+    if hasattr(sqs, "__aenter__"):
+        raise TypeError("This hook needs a boto3 client. For aioboto3 or aiobotocore, use sqs_transaction_async.py.")
 
     def send(request: AWSPreparedRequest, **_: Any) -> AWSResponse | None:
         connection = get_connection()

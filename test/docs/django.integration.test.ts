@@ -14,9 +14,9 @@ import { openSession } from '../support/sessions.ts';
 const repository = resolve(import.meta.dirname, '../..');
 const example = join(repository, 'examples/django');
 // Only a Django that supports psycopg 3 has this module.
-const python = pythonWith('psycopg, django.db.backends.postgresql.psycopg_any');
+const python = pythonWith('psycopg, django.db.backends.postgresql.psycopg_any, celery');
 
-describe.runIf(prerequisite('Django with psycopg 3', python !== undefined))('The example', () => {
+describe.runIf(prerequisite('Django with Celery', python !== undefined))('The example', () => {
   const database = useDatabase({ isMigrated: false });
   let directory = '';
 
@@ -47,7 +47,7 @@ describe.runIf(prerequisite('Django with psycopg 3', python !== undefined))('The
     expect.poll(() => value(statement), { timeout: 60_000 }).toBe(true);
 
   it('passes its own tests', async () => {
-    expect(await manage('test', '--no-input')).toContain('Ran 3 tests');
+    expect(await manage('test', '--no-input')).toContain('Ran 5 tests');
   }, 120_000);
 
   it('maintains, reconnects, extends the timeout, and finishes its message after SIGTERM', async () => {
@@ -89,4 +89,10 @@ it('is the source of the Python in the guide', async () => {
   const excerpts = [...guide.matchAll(/^```python\n(.*?)^```$/gms)].map(([, code = '']) => code);
   expect(excerpts).not.toEqual([]);
   expect(excerpts.filter((code) => !squeeze(sources.join('')).includes(squeeze(code)))).toEqual([]);
+});
+
+it('has the Celery settings of the guide', async () => {
+  const guide = await readFile(join(repository, 'docs/guides/transactions.md'), 'utf8');
+  const [, settings] = /```python\n(CELERY_.*?)```/s.exec(guide) ?? [];
+  expect(await readFile(join(example, 'settings.py'), 'utf8')).toContain(settings);
 });
