@@ -1,17 +1,23 @@
+import { randomBytes } from 'node:crypto';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
+import { commandsFor } from '../support/command.ts';
 import { useDatabase } from '../support/database.ts';
 import { prerequisite } from '../support/prerequisites.ts';
 import { awsEnvironment, type Program, startProgram } from '../support/programs.ts';
 import { pythonWith } from '../support/python.ts';
-import { useServer } from '../support/server.ts';
+import { openServer } from '../support/server.ts';
 
-/** Runs Celery's recipe as the guide prints it. */
+/** Runs Celery's recipe as the guide prints it, with a key that can only send and receive. */
 
 const database = useDatabase();
-const server = useServer(database);
+const encryptionKey = randomBytes(32);
+const { runJson } = commandsFor(
+  { DATABASE_URL: database.url, TRUNKLINE_ENCRYPTION_KEY: encryptionKey.toString('base64') },
+  { allowsRemarks: true },
+);
 const python = pythonWith('celery, boto3, pycurl');
 const hasCelery = prerequisite('Celery', python !== undefined);
 
@@ -19,7 +25,8 @@ const page = await readFile(
   resolve(import.meta.dirname, '../../docs/guides/sqs-clients.md'),
   'utf8',
 );
-const recipe = /## Celery.*?```python\n(.*?)```/s.exec(page)?.[1] ?? '';
+const [, recipe = '', predefinedQueues = ''] =
+  /## Celery.*?```python\n(.*?)```.*?```python\n(.*?)```/s.exec(page) ?? [];
 
 const webhook = `
 import time
@@ -41,9 +48,24 @@ it.runIf(hasCelery)('keeps to a limit and to priorities, and retries without a s
   const { pool } = database;
   await pool.query(`select trunkline.create_queue('celery', '{"VisibilityTimeout": 600}')`);
   await pool.query(`select trunkline.set_queue_limits('celery', max_in_flight => 1)`);
+  const key = await runJson([
+    'keys',
+    'create',
+    'celery',
+    '--allow',
+    'send,receive',
+    '--queues',
+    'celery',
+  ]);
+  const server = await openServer(database.url, {
+    access: { rootKey: undefined, encryptionKeys: [encryptionKey], isOpenWithoutKeys: false },
+  });
+  onTestFinished(() => server.close());
   const cwd = await mkdtemp(join(tmpdir(), 'trunkline-celery-'));
   onTestFinished(() => rm(cwd, { recursive: true }));
-  const tasks = recipe.replace('127.0.0.1:9324', new URL(server.url).host) + webhook;
+  const tasks = (recipe + predefinedQueues + webhook)
+    .replaceAll('127.0.0.1:9324', new URL(server.url).host)
+    .replace('any:any', `${key.accessKeyId}:${key.secretAccessKey}`);
   await writeFile(join(cwd, 'tasks.py'), tasks);
   const start = (...arguments_: string[]): Program =>
     startProgram(python ?? '', arguments_, { cwd, environment: awsEnvironment(server.url) });
