@@ -3,8 +3,10 @@
 use Symfony\Component\HttpClient\DecoratorTrait;
 use Symfony\Component\HttpClient\MockHttpClient;
 use Symfony\Component\HttpClient\Response\MockResponse;
+use Symfony\Component\HttpClient\Response\ResponseStream;
 use Symfony\Contracts\HttpClient\HttpClientInterface;
 use Symfony\Contracts\HttpClient\ResponseInterface;
+use Symfony\Contracts\HttpClient\ResponseStreamInterface;
 
 /** Makes an SQS client of AsyncAws send in a database transaction. See docs/guides/transactions.md in Trunkline. */
 final class SendInTransaction implements HttpClientInterface
@@ -35,5 +37,23 @@ final class SendInTransaction implements HttpClientInterface
         $info = ['http_code' => (int) $status, 'response_headers' => ['x-amzn-query-error' => $error]];
 
         return (new MockHttpClient(new MockResponse($body, $info)))->request($method, $url);
+    }
+
+    /** AsyncAws waits through this method, and the wrapped client refuses responses that are not its own. */
+    public function stream($responses, ?float $timeout = null): ResponseStreamInterface
+    {
+        $stored = $remote = [];
+        foreach ($responses instanceof ResponseInterface ? [$responses] : $responses as $response) {
+            if ($response instanceof MockResponse) {
+                $stored[] = $response;
+            } else {
+                $remote[] = $response;
+            }
+        }
+
+        return new ResponseStream((function () use ($stored, $remote, $timeout) {
+            yield from (new MockHttpClient())->stream($stored, $timeout);
+            yield from $this->client->stream($remote, $timeout);
+        })());
     }
 }

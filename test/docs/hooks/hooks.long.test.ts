@@ -51,7 +51,9 @@ it.runIf(hasSpring)("the Java SDK and SqsTemplate send in Spring's transaction",
 });
 
 it.runIf(hasAsyncAws)("AsyncAws sends in PDO's transaction", () =>
-  expectTransactionalSends(database, server, 'php', ['php', 'sender.php', autoloader]),
+  expectTransactionalSends(database, server, 'php', ['php', 'sender.php', autoloader], {
+    moreBodies: ['resolved', 'awaited', 'awaited'],
+  }),
 );
 
 it.runIf(hasCelery)(
