@@ -28,8 +28,20 @@ it('does not fail the requests behind one that is too slow', () => {
   expect(timeoutsOf([40, 45, 50])).toEqual([30]);
 });
 
-it('gives no more time to a request that a later one has overtaken', () => {
-  expect(timeoutsOf([20, never, 10])).toEqual([30]);
+it("does not count the wait in one worker's backlog while another worker responds to later requests", () => {
+  expect(timeoutsOf([20, 40, 60, 19, 39])).toEqual([]);
+});
+
+it('gives a hung request no more time when later ones end', () => {
+  expect(timeoutsOf([never, 10, 25, 50])).toEqual([30]);
+});
+
+it('ends hung requests together while the server responds to others', () => {
+  expect(timeoutsOf([never, never, never, 10])).toEqual([30, 30, 30]);
+});
+
+it('ends every request within one timeout for each that was open', () => {
+  expect(timeoutsOf([never, never, never])).toEqual([30, 60, 90]);
 });
 
 it('gives no more time during a stop', () => {
