@@ -16,8 +16,8 @@ export interface Target {
   name: string;
   /** The most messages in a dispatch, if the target takes batches. */
   batchSize?: number;
-  /** A likely mistake in the options, which is logged at startup. */
-  warning?: string;
+  /** Likely mistakes in the options, which are logged at startup. */
+  warnings?: readonly string[];
   /** Settles at the latest when the signal aborts. The class of its error selects one of the `Rules`. */
   deliver(dispatch: Dispatch): Promise<unknown>;
 }

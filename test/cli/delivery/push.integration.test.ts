@@ -403,6 +403,21 @@ it.each([
   expect(output().includes('add --format lambda')).toBe(name === 'emulator');
 });
 
+it.each([
+  ['--timeout 60', true, 'can wait 540 s'],
+  ['--format lambda --concurrency 2', true, 'can wait 900 s'],
+  ['--timeout 60', false, undefined],
+  ['--timeout 30', true, undefined],
+  ['--timeout 3600 --concurrency 1', true, undefined],
+])('warns if a signature can expire: %s, signed %s', async (options, isSigned, warning) => {
+  const words = ['push', 'missing', '--url', 'http://127.0.0.1:9400', ...options.split(' ')];
+  const secret = `whsec_${Buffer.alloc(32).toString('base64')}`;
+  const { output, ended } = start(words, isSigned ? { TRUNKLINE_PUSH_SECRET: secret } : {});
+  await ended;
+  expect(output()).toContain('The queue missing does not exist.');
+  expect(/can wait \d+ s/.exec(output())?.[0]).toBe(warning);
+});
+
 it("keeps an event within Lambda's 6 MB", async () => {
   // JSON doubles the size of each quote.
   await fill('large', Array(8).fill('"'.repeat(500_000)), { maxReceiveCount: 1 });
