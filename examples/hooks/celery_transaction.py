@@ -73,7 +73,7 @@ class Channel(SQS.Channel):
     def predefined_endpoint(self) -> str:
         # boto3 sends every request to its endpoint, regardless of the host in the queue's URL.
         endpoints = {urljoin(queue["url"], "/") for queue in self.predefined_queues.values()}
-        if len(endpoints) != 1:
+        if len(endpoints) != 1 or AWS_ENDPOINT.search(*endpoints):
             raise ImproperlyConfigured(
                 "Celery's settings do not identify a Trunkline server, so tasks would go to AWS. Use a broker URL "
                 'such as sqs://id:secret@host:9324. In tests, set CELERY_BROKER_TRANSPORT = "memory".'

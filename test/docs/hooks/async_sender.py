@@ -1,6 +1,9 @@
 import asyncio
 import os
+import re
 from contextvars import ContextVar
+from pathlib import Path
+from typing import Annotated
 from unittest import TestCase
 
 import aioboto3
@@ -8,15 +11,20 @@ import boto3
 import sqs_transaction
 from aiobotocore.client import AioBaseClient
 from botocore.awsrequest import AWSRequest
+from fastapi import BackgroundTasks, Depends, FastAPI, HTTPException
+from httpx import ASGITransport, AsyncClient
 from sqlalchemy import text
 from sqlalchemy.exc import DBAPIError
-from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
+from sqlalchemy.ext.asyncio import AsyncSession, async_sessionmaker, create_async_engine
 from sqs_transaction_async import send_in_transaction
 
 endpoint = os.environ["AWS_ENDPOINT_URL"]
 engine = create_async_engine("postgresql+asyncpg://")
-current_session = ContextVar("session", default=None)
 raises = TestCase().assertRaisesRegex
+
+# The guide's code defines current_session and SessionDep.
+guide = Path("../../../docs/guides/transactions.md").read_text()
+exec(re.search(r"```python\n(current_session = .*?)```", guide, re.DOTALL)[1])
 
 
 async def send(client: AioBaseClient, body: str, url: str = os.environ["QUEUE_URL"]) -> None:
@@ -26,6 +34,21 @@ async def send(client: AioBaseClient, body: str, url: str = os.environ["QUEUE_UR
 
 def remove_target(request: AWSRequest, **_: object) -> None:
     del request.headers["X-Amz-Target"]
+
+
+async def send_from_routes(sqs: AioBaseClient) -> None:
+    app = FastAPI()
+
+    @app.post("/{body}")
+    async def route(body: str, _: SessionDep, tasks: BackgroundTasks) -> None:
+        await send(sqs, body)
+        if body == "failed":
+            raise HTTPException(409)
+        tasks.add_task(send, sqs, "background")
+
+    async with AsyncClient(transport=ASGITransport(app), base_url=endpoint) as client:
+        assert (await client.post("/route")).status_code == 200
+        assert (await client.post("/failed")).status_code == 409
 
 
 async def main() -> None:
@@ -54,6 +77,7 @@ async def main() -> None:
 
         current_session.set(None)
         await send(sqs, "outside")
+        await send_from_routes(sqs)
 
         current_session.set(session)
         await session.execute(text("set transaction read only"))

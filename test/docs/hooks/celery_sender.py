@@ -62,6 +62,8 @@ def endpoints() -> None:
         send("no host", "sqs://", region="cn-north-1")
     with refused():
         send("two servers", "sqs://", predefined_queues={**queues, "other": {"url": "http://127.0.0.2/0/other"}})
+    with refused():
+        send("AWS", "sqs://", predefined_queues={"celery": {"url": "https://sqs.eu-west-1.amazonaws.com/0/celery"}})
     with refused(), patch.dict(os.environ, AWS_ENDPOINT_URL=endpoint, AWS_IGNORE_CONFIGURED_ENDPOINT_URLS="true"):
         send("ignored variable", "sqs://")
 
