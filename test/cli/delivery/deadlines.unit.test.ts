@@ -36,8 +36,8 @@ it('gives a hung request no more time when later ones end', () => {
   expect(timeoutsOf([never, 10, 25, 50])).toEqual([30]);
 });
 
-it('ends hung requests together while the server responds to others', () => {
-  expect(timeoutsOf([never, never, never, 10])).toEqual([30, 30, 30]);
+it('does not fail the requests behind a slow one while another worker responds to others', () => {
+  expect(timeoutsOf([40, 50, 10])).toEqual([30]);
 });
 
 it('ends every request within one timeout for each that was open', () => {
