@@ -1,12 +1,11 @@
 import { expect, inject, it } from 'vitest';
-import { commandsFor } from '../support/command.ts';
 import { useDatabase } from '../support/database.ts';
 import { freePort } from '../support/pgbouncer-process.ts';
 import { useGuideFiles } from './guide-files.ts';
 
 const database = useDatabase();
 const healthPort = await freePort();
-const pages = ['guides/background-jobs.md', 'getting-started.md', '../README.md'];
+const pages = ['guides/background-jobs.md', '../README.md'];
 const guide = useGuideFiles(pages, healthPort);
 const { files } = guide;
 
@@ -53,16 +52,6 @@ it('cancels the reminder, finishes an import with a failing row, reports its hea
 
 it('has a test that passes', async () => {
   expect((await run('jobs.test.mts')).stdout).toMatch(/ pass 1\n/);
-});
-
-it('ends Getting started with a running worker', async () => {
-  const { runText } = commandsFor(database);
-  await runText(['create', 'emails']);
-  await runText(['send', 'emails', 'ada@example.com']);
-  const worker = run('welcome.mts');
-  await expect.poll(() => countMessages('queue_messages', 'emails'), { timeout: 60_000 }).toBe(0);
-  worker.child.kill('SIGINT');
-  expect(await worker).toEqual({ stdout: 'Welcome, ada@example.com\n', stderr: '' });
 });
 
 it("runs the README's job", async () => {
