@@ -22,7 +22,6 @@ const pagesWithExamples = [
   'guides/keyed-messages.md',
   'guides/topics.md',
   'guides/schedules.md',
-  'guides/reporting.md',
   'operations/runbook.md',
   'reference/sql-api.md',
   'reference/views.md',
