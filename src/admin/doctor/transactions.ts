@@ -78,7 +78,7 @@ export async function checkTransactions(
     findings.push({
       level: 'notice',
       about,
-      text: `Those of other roles are hidden from this one. To see them, run as an administrator: grant pg_read_all_stats to ${rights[0].role};`,
+      text: `This role cannot see the transactions of other roles. To check those too, run as an administrator: grant pg_read_all_stats to ${rights[0].role};`,
     });
   }
   return findings.length > 0
