@@ -112,9 +112,10 @@ it.runIf(hasBrowser)(
     await openTab('Messages');
     await search('100123');
     await page.getByRole('link', { name: 'Search the archive' }).click();
-    await see('199,750 archived messages');
+    // The discarded dead letters are in their source's archive too.
+    await see('200,000 archived messages');
     await see('Processing p99');
-    await see('Searched 199,750 messages, found 1.');
+    await see('Searched 200,000 messages, found 1.');
     await page.getByRole('link', { name: '{"order": 100123, "note": "<b>gift</b>"}' }).click();
     await page.getByRole('listitem').filter({ hasText: 'Done' }).waitFor();
     await expectNoBarriers(page);
