@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import { beforeEach, expect, it } from 'vitest';
 import { z } from 'zod';
 import { Trunkline } from '../../src/client/index.ts';
@@ -105,6 +106,27 @@ it('upserts a schedule at run time, which follows the rule for a cron', async ()
     'b {}',
   ]);
   expect([await job.unschedule('a'), await job.unschedule('a')]).toEqual([true, false]);
+});
+
+it('follows a limit per group that a deploy adds or removes', async () => {
+  const job = await deploy('limited');
+  await job.schedule('a:b', { cron });
+  await job.schedule('Acme Ltd', { cron });
+  const receive = () => trunkline.receiveMessages({ queueName: job, maxNumberOfMessages: 10 });
+  const groups = async () => (await receive()).map((run) => run.messageGroupId).sort();
+
+  await deploy('limited', { limits: { maxInFlightPerGroup: 1 } });
+  await pass(0, 0);
+  const hashed = createHash('sha256').update('Acme Ltd').digest('hex');
+  expect(await groups()).toEqual([hashed, 'a:b', 'limited'].sort());
+  await pass(1, 1);
+  expect(await groups()).toEqual([]);
+
+  await job.schedule('a:b', { cron });
+  await deploy('limited', { limits: { maxInFlightPerGroup: null } });
+  await trunkline.purgeQueue({ queueName: job });
+  await pass(2, 2);
+  expect(await groups()).toEqual([undefined, undefined, undefined]);
 });
 
 it('stores no schedule that is invalid or rolled back', async () => {

@@ -73,9 +73,10 @@ security definer
 set search_path = pg_catalog, pg_temp
 as $$
 declare
+  v_queue constant trunkline.queues := trunkline._find_queue(p_queue_name, 'send');
   v_new trunkline.schedules := trunkline._accept_schedule(
     p_name, p_queue_name, null, p_body, p_cron, null, p_time_zone, null, null,
-    trunkline._group_of_key(trunkline._find_queue(p_queue_name, 'send'), p_key), null
+    case when v_queue.is_fifo then trunkline._group_of_key(v_queue, p_key) end, null
   );
 begin
   v_new.is_job := true;
