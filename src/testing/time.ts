@@ -28,8 +28,7 @@ export async function advanceTime(
   const totalSeconds = skippedSeconds + seconds;
   await shiftTimes(client, totalSeconds, 'trunkline.schedules');
   await planCronRuns(client, skippedSeconds);
-  // Nothing can receive a job's run during the skip, so its schedule would omit all the others.
-  await client.query('update trunkline.schedules set is_job = false where is_job');
+  await suspendJobRules(client);
   // One call for each due time, because a late call would merge or skip missed runs. Each starts behind the
   // dead rows of the previous ones.
   await client.query(
@@ -56,11 +55,46 @@ export async function advanceTime(
     end $$;
     reset enable_seqscan`,
   );
-  await client.query('update trunkline.schedules set is_job = true where not is_job');
+  await restoreJobRules(client);
   await shiftTimes(client, -totalSeconds, 'trunkline.schedules');
   // An empty delta wakes the receives that are waiting.
   await client.query(
     'insert into trunkline.count_deltas (queue_id, added, removed) select id, 0, 0 from trunkline.queues',
+  );
+}
+
+/**
+ * Nothing can receive a job's run during the skip, so its schedule would omit all the others. That is right only for a
+ * schedule with an unfinished run that has already started.
+ */
+async function suspendJobRules(client: PoolClient): Promise<void> {
+  await client.query(
+    `update trunkline.schedules as schedule set is_job = false
+    where is_job and not exists (
+      select
+      from trunkline.queues as queue
+      where (queue.account_id, queue.name) = (schedule.account_id, schedule.queue_name) and (
+        'new' <> any ((trunkline._unfinished_runs(queue.id, earlier_message_ids || last_message_id)).states)
+      )
+    )`,
+  );
+}
+
+/** The schedules learn of their runs only now, because a list that grew with each run would take quadratic time. */
+async function restoreJobRules(client: PoolClient): Promise<void> {
+  await client.query(
+    `update trunkline.schedules as schedule
+    set earlier_message_ids = nullif(array_remove(run.message_ids, last_message_id), '{}')
+    from (
+      select queue_id, attributes #>> '{Trunkline.ScheduleName,StringValue}' as name,
+        array_agg(message_id order by id) as message_ids
+      from trunkline.messages
+      group by 1, 2
+    ) as run
+    join trunkline.queues as queue on queue.id = run.queue_id
+    where not is_job
+      and (schedule.account_id, schedule.queue_name, schedule.name) = (queue.account_id, queue.name, run.name);
+    update trunkline.schedules set is_job = true where not is_job`,
   );
 }
 

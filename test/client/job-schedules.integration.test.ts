@@ -1,13 +1,17 @@
 import { createHash } from 'node:crypto';
-import { beforeEach, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { Trunkline } from '../../src/client/index.ts';
+import { type Job, type JobFilter, Trunkline } from '../../src/client/index.ts';
 import { applyQueues } from '../../src/setup/migrate.ts';
 import { dueTimes, later, newYear, sendDue } from '../sql/schedules/schedule-calls.ts';
 import { useDatabase } from '../support/database.ts';
+import { openSession } from '../support/sessions.ts';
 import { onlyItem } from '../support/values.ts';
+import { jobHarness } from './job-harness.ts';
 
-const { pool, url } = useDatabase();
+const database = useDatabase();
+const { pool, url } = database;
+const { start, failNext } = jobHarness(database);
 const trunkline = new Trunkline(pool);
 const cron = '*/5 * * * *';
 const runAt = (run: number) => later(newYear, run * 300);
@@ -47,6 +51,109 @@ it('sends one more run beside one that is running or retrying', async () => {
   await trunkline.failMessage({ queueName, receiptHandle, error: 'a', retryInSeconds: 600 });
   await pass(4, 5);
   expect(await dueTimes(pool, queueName.name)).toEqual([runAt(4)]);
+});
+
+describe('during an outage', () => {
+  /** Returns the numbers of the listed runs. */
+  async function runs(job: Pick<Job, 'list'>, filter?: JobFilter): Promise<number[]> {
+    const numbers: number[] = [];
+    for await (const { messageAttributes } of job.list(filter)) {
+      const dueAt = Date.parse(`${messageAttributes?.['Trunkline.ScheduledAt']?.stringValue}`);
+      numbers.push((dueAt - +newYear) / 300_000);
+    }
+    return numbers;
+  }
+
+  it('keeps the oldest run until it fails for good, and replaces a newer one', async () => {
+    const job = await deploy('failing', { attempts: 2, onFailed() {} });
+    for (const run of [0, 1, 2, 3]) {
+      await pass(run, run);
+      await failNext(job);
+    }
+    expect(await runs(job)).toEqual([0, 3]);
+    expect(await runs(job, { phase: 'canceled' })).toEqual([1, 2]);
+
+    await job.retry(`${(await job.list().next()).value?.messageId}`);
+    await failNext(job);
+    expect(await runs(job, { phase: 'dead_lettered' })).toEqual([0]);
+    await pass(4, 4);
+    expect(await runs(job)).toEqual([3, 4]);
+    expect(await trunkline.getQueueAttributes({ queueName: 'failing-on-failed' })).toMatchObject({
+      ApproximateNumberOfMessages: '1',
+    });
+  });
+
+  it.for(['crashing', 'crashing.fifo'])('replaces a run of %s whose worker died', async (name) => {
+    const queueName = await deploy(name);
+    for (const run of [0, 1, 2, 3]) {
+      await pass(run, run);
+      await trunkline.receiveMessages({ queueName, maxNumberOfMessages: 10, visibilityTimeout: 0 });
+    }
+    expect(await runs(queueName)).toEqual([0, 3]);
+  });
+
+  it('counts a postponed run as waiting, even after a failure', async () => {
+    const queueName = await deploy('postponing');
+    await pass(0, 0);
+    await failNext(queueName, 'a', 0);
+    const { receiptHandle } = await start(queueName);
+    await trunkline.releaseMessage({ queueName, receiptHandle, delaySeconds: 3_600 });
+    await pass(1, 3);
+    expect(await runs(queueName)).toEqual([0]);
+  });
+
+  it('replaces a run that fails only after the next one has started', async () => {
+    const job = await deploy('timing-out');
+    await pass(0, 0);
+    let fail = await start(job);
+    for (const run of [1, 2, 3]) {
+      await pass(run, run);
+      const next = await start(job);
+      await fail();
+      fail = next;
+    }
+    expect(await runs(job, { phase: 'retrying' })).toEqual([0, 2]);
+  });
+
+  it('lets slow runs overlap, and keeps two once they have failed', async () => {
+    const job = await deploy('slow');
+    const attempts = [];
+    for (const run of [0, 1, 2, 3]) {
+      await pass(run, run);
+      attempts.push(await start(job));
+    }
+    await pass(4, 4);
+    await Promise.all(attempts.map((fail) => fail()));
+    await pass(5, 5);
+    expect(await runs(job)).toEqual([0, 4]);
+  });
+
+  it('leaves a locked run for the next due time', async () => {
+    const job = await deploy('locked');
+    for (const run of [0, 1]) {
+      await pass(run, run);
+      await failNext(job);
+    }
+    const session = await openSession(database);
+    await session.query('begin; select from trunkline.messages for update');
+    await pass(2, 2);
+    await session.query('rollback');
+    expect(await runs(job)).toEqual([0, 1, 2]);
+    await pass(3, 3);
+    expect(await runs(job)).toEqual([0, 2]);
+  });
+
+  it('keeps a failed run that was retried, and extra runs that have not started', async () => {
+    const job = await deploy('operated', { attempts: 1 });
+    await pass(0, 0);
+    await failNext(job);
+    await pass(1, 1);
+    await job.retry(`${(await job.list({ phase: 'dead_lettered' }).next()).value?.messageId}`);
+    await trunkline.sendScheduleNow({ scheduleName: 'job:operated' });
+    await trunkline.sendScheduleNow({ scheduleName: 'job:operated' });
+    await pass(2, 2);
+    expect(await runs(job)).toHaveLength(4);
+  });
 });
 
 it('does not count a run that was given back as received, and resumes after a purge', async () => {

@@ -99,6 +99,20 @@ describe('jobs', () => {
     expect(rows).toEqual([{ is_job: true }]);
   });
 
+  it('keeps two runs of a failing cron, however much time passes at once', async () => {
+    const job = database.trunkline.defineJob('minutely', { cron: '* * * * *', ...fail });
+    await applyQueues(database.url, { jobs: [job] });
+    const counts: number[] = [];
+    for (const seconds of [300, 60, 900, 900]) {
+      await database.advanceTime(seconds);
+      await database.drain([job]);
+      const { ApproximateNumberOfMessagesNotVisible: retrying } =
+        await database.trunkline.getQueueAttributes({ queueName: job });
+      counts.push(Number(retrying));
+    }
+    expect(counts).toEqual([5, 2, 2, 2]);
+  });
+
   it('names the job that exceeds the default limit', async () => {
     const job = database.trunkline.defineJob<number>('orders', {
       handler: ({ value }) => job.sendBatch([value, value]),
