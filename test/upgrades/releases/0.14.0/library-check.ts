@@ -1,11 +1,16 @@
 // Compiles only while a program that uses what 0.14.0 added to the library does.
+import type { Knex } from 'knex';
 import type { Pool, PoolClient } from 'pg';
+import type { Sequelize } from 'sequelize';
 import { z } from 'zod';
 import {
   type Consumer,
+  type DatabaseSource,
   defineQueue,
   defineTopic,
   exponentialBackoff,
+  fromKnex,
+  fromSequelize,
   type Job,
   type JobOptions,
   type JobSendOptions,
@@ -28,6 +33,11 @@ declare const pool: Pool;
 declare const client: PoolClient;
 declare const database: TestDatabase;
 declare const source: MessageSource;
+declare const databaseSource: DatabaseSource<Pool>;
+declare const knex: Knex;
+declare const sequelize: Sequelize;
+// biome-ignore lint/suspicious/noExplicitAny: A handler may come from a module without types.
+declare const untypedHandler: any;
 
 const trunkline = new Trunkline(pool);
 const email = trunkline.defineJob('email', {
@@ -113,3 +123,48 @@ await applyQueues('', { jobs, schedules });
 ({ declarations: { jobs, schedules } }) satisfies TestDatabaseOptions;
 const outcomes: JobOutcome[] = await database.drain(jobs, { maxDeliveries: 1 });
 outcomes satisfies { queueName: string }[];
+
+// A job with a schema and a job without one can take each other's place.
+type Row = { id: number };
+const plain = trunkline.defineJob<Row>('plain', { handler() {} });
+const checked = trunkline.defineJob('checked', { schema, handler() {} });
+const annotated: Job<Row, Row, PoolClient> = checked;
+new Map([['plain', plain]]).set('checked', checked);
+[checked].push(plain);
+[plain].push(annotated, { ...checked, send: async () => '' });
+[plain].push(trunkline.defineJob('', { schema, handler: untypedHandler }));
+[plain].push(trunkline.defineJob<Row>('', { handler: untypedHandler }));
+await trunkline.defineJob('', { transactionalHandler: untypedHandler }).send(1);
+// @ts-expect-error: its values have another type
+[plain].push(email);
+
+({ ...plain, cancel: async (id) => id.length > 0 }) satisfies typeof plain;
+const onOrms = [
+  new Trunkline(fromKnex(knex)).defineJob('', { handler() {} }),
+  new Trunkline(fromSequelize(sequelize)).defineJob('', { handler() {} }),
+];
+await Promise.all(onOrms.map((job) => job.cancel('')));
+
+// The packages must export each type that the declarations of the following need.
+export function jobWith<Schema extends z.ZodType>(name: string, schema: Schema) {
+  return trunkline.defineJob(name, { schema, handler() {} });
+}
+export function jobFrom<Input, Output>(options: JobOptions<Input, Output, PoolClient>) {
+  return trunkline.defineJob('', { attempts: 3, ...options });
+}
+[plain].push(jobWith('', schema), jobFrom({ schema, handler() {} }));
+export const defineJob = trunkline.defineJob.bind(trunkline);
+export const deadLetter = databaseSource.deadLetter.bind(databaseSource);
+export const declarationsOf = ({ declarations }: TestDatabaseOptions) => declarations;
+
+export const withDefaults: typeof defineJob = (name, options) =>
+  defineJob(name, { attempts: 3, ...options });
+export const annotatedWrapper: typeof defineJob = <Output, Input>(
+  name: string,
+  options: JobOptions<Input, Output, PoolClient>,
+): Job<Input, Output, PoolClient> => defineJob(name, options);
+export class Application extends Trunkline<Pool> {
+  override defineJob<Output, Input>(name: string, options: JobOptions<Input, Output, PoolClient>) {
+    return super.defineJob(name, { attempts: 3, ...options });
+  }
+}

@@ -2,14 +2,18 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { sql } from 'drizzle-orm';
 import type { NodePgDatabase } from 'drizzle-orm/node-postgres';
+import type { Knex } from 'knex';
 import type { Pool, PoolClient } from 'pg';
 import { z } from 'zod';
 import {
   type FailedJob,
   fromDrizzle,
+  fromKnex,
   type GroupRequest,
+  type Job,
   type JobFilter,
   type JobKeyOptions,
+  type JobOptions,
   type JobSchedule,
   type ListedJob,
   type MessageSource,
@@ -30,6 +34,9 @@ declare const drizzle: NodePgDatabase;
 declare const source: MessageSource;
 declare const request: IncomingMessage;
 declare const response: ServerResponse;
+declare const knex: Knex;
+// biome-ignore lint/suspicious/noExplicitAny: A handler may come from a module without types.
+declare const untypedHandler: any;
 
 const trunkline = new Trunkline(pool);
 const email = trunkline.defineJob('email', {
@@ -95,3 +102,56 @@ const options: ConsoleOptions<IncomingMessage> = {
 const handler: ConsoleHandler<IncomingMessage> = createConsole(options);
 await handler(request, response);
 await handler.close();
+
+// Only a schema can leave a value undefined, however the job is defined or annotated.
+const trusting: JobOptions<string, string, PoolClient, never> = {
+  handler: untypedHandler,
+  onFailed: ({ value }) => value.length,
+};
+const withDefaults: typeof trunkline.defineJob = (name, given) =>
+  trunkline.defineJob(name, { onFailed() {}, ...given });
+const trusted = withDefaults<string>('', trusting);
+trusted satisfies Job<string, string, PoolClient, never>;
+for await (const { value } of trusted.list()) {
+  value satisfies string;
+}
+const checked = withDefaults('', {
+  schema: z.string(),
+  handler: untypedHandler,
+  // @ts-expect-error: the schema may reject the body
+  onFailed: ({ value }) => value.length,
+});
+checked satisfies Job<string, string, PoolClient, undefined>;
+for await (const { value } of checked.list()) {
+  // @ts-expect-error: the schema may reject the body
+  value satisfies string;
+  value?.length satisfies number | undefined;
+}
+trunkline.defineJob('', {
+  handler: ({ value }) => value.length,
+  onFailed(_job: FailedJob<string>) {},
+});
+
+({
+  ...checked,
+  cancel: async (job) => typeof job === 'string' || job.key === '',
+  list: (given, transaction) => checked.list(given, transaction),
+}) satisfies typeof checked;
+const onOrms = [
+  onDrizzle.defineJob('', { handler() {} }),
+  new Trunkline(fromKnex(knex)).defineJob('', { handler() {} }),
+];
+onOrms.map((job) => job.list());
+
+// The packages must export each type that the declarations of the following need.
+export function listedWith<Schema extends z.ZodType>(schema: Schema) {
+  return trunkline.defineJob('', { schema, handler() {}, onFailed() {} }).list();
+}
+export function valuesOf<Input, Output, Transaction, Invalid>(
+  job: Job<Input, Output, Transaction, Invalid>,
+): AsyncGenerator<ListedJob<Output | Invalid>> {
+  return job.list();
+}
+export const copy = { ...checked, ...checked['~job'] };
+export const ifPlain = (given: JobOptions<string>) => (given.handler ? given : undefined);
+export const { sendMessage, publish, createSchedule, getQueueAttributes } = trunkline;
