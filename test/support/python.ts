@@ -1,12 +1,14 @@
-import { resolve } from 'node:path';
+import { join } from 'node:path';
 import { isRunnable } from './programs.ts';
+import { toolsDirectory } from './tools.ts';
 
-/** The main environment that `.ci/run` creates, the Python on the path, Debian's, and the environment for aioboto3. */
+/** The main environment that `.ci/run` creates, the Python on the path, Debian's, and the other environments. */
 const pythons = [
-  resolve(import.meta.dirname, '../../node_modules/.cache/python/bin/python'),
+  join(toolsDirectory, 'python/bin/python'),
   'python3',
   '/usr/bin/python3',
-  resolve(import.meta.dirname, '../../node_modules/.cache/python-async/bin/python'),
+  join(toolsDirectory, 'python-async/bin/python'),
+  join(toolsDirectory, 'python-peers/bin/python'),
 ];
 
 /** Returns the first Python that can import these modules, which are separated by commas. */

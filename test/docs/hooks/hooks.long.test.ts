@@ -1,25 +1,24 @@
 import { existsSync } from 'node:fs';
 import { cp, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { delimiter, join, resolve } from 'node:path';
+import { delimiter, join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { useDatabase } from '../../support/database.ts';
 import { prerequisite } from '../../support/prerequisites.ts';
 import { awsEnvironment, isRunnable, type Program, startProgram } from '../../support/programs.ts';
 import { pythonWith } from '../../support/python.ts';
 import { requiresSignatures, useServer } from '../../support/server.ts';
+import { toolsDirectory } from '../../support/tools.ts';
 import { expectTransactionalSends, hooks } from './scenario.ts';
 
 const database = useDatabase();
 const server = useServer(database, requiresSignatures);
 
-/** `.ci/run full` installs the SDKs here. */
-const tools = resolve(import.meta.dirname, '../../../node_modules/.cache');
-const autoloader = join(tools, 'php/vendor/autoload.php');
+const autoloader = join(toolsDirectory, 'php/vendor/autoload.php');
 const python = pythonWith('celery, boto3, pycurl, django, psycopg');
 const hasCelery = prerequisite('Celery with Django', python !== undefined);
 const hasGo = prerequisite('Go', isRunnable('go', 'version'));
-const hasSpring = prerequisite('Spring Cloud AWS', existsSync(join(tools, 'jars')));
+const hasSpring = prerequisite('Spring Cloud AWS', existsSync(join(toolsDirectory, 'jars')));
 const hasAsyncAws = prerequisite('AsyncAws', existsSync(autoloader));
 
 /** Copies the programs to a directory in which they may write. */
@@ -38,7 +37,7 @@ it.runIf(hasGo)('the Go SDK sends in a transaction', { timeout: 600_000 }, async
 
 it.runIf(hasSpring)("the Java SDK and SqsTemplate send in Spring's transaction", async () => {
   const cwd = await copyPrograms();
-  const classPath = ['-cp', `.${delimiter}${join(tools, 'jars/*')}`];
+  const classPath = ['-cp', `.${delimiter}${join(toolsDirectory, 'jars/*')}`];
   const sources = ['Sender.java', join(hooks, 'TransactionalHttpClient.java')];
   const javac = startProgram('javac', [...classPath, '-encoding', 'UTF-8', '-d', '.', ...sources], {
     cwd,
