@@ -3,6 +3,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { type Job, type JobFilter, Trunkline } from '../../src/client/index.ts';
 import { applyQueues } from '../../src/setup/migrate.ts';
+import { temporaryRole } from '../sql/access/temporary-role.ts';
 import { dueTimes, later, newYear, sendDue } from '../sql/schedules/schedule-calls.ts';
 import { useDatabase } from '../support/database.ts';
 import { openSession } from '../support/sessions.ts';
@@ -234,6 +235,60 @@ it('follows a limit per group that a deploy adds or removes', async () => {
   await trunkline.purgeQueue({ queueName: job });
   await pass(2, 2);
   expect(await groups()).toEqual([undefined, undefined, undefined]);
+});
+
+describe('queue_problems', () => {
+  async function alerts(queueName: string): Promise<string[]> {
+    const { rows } = await pool.query<{ alert: string }>(
+      `select problem || ': ' || detail as alert from trunkline.queue_problems
+      where severity = 'problem' and problem <> 'maintenance_overdue' and queue_name = $1`,
+      [queueName],
+    );
+    return rows.map(({ alert }) => alert);
+  }
+
+  it("reports a job's schedule until its owner may send again", async () => {
+    const job = await deploy('revoked', { cron: undefined });
+    const owner = await temporaryRole(pool);
+    const grant = () =>
+      pool.query(`select trunkline.grant_queues($1, 'revoked', '{send}')`, [owner]);
+    await grant();
+    await job.schedule('a', { cron });
+    await trunkline.updateSchedule({ scheduleName: 'job:revoked:a', owner });
+    const plain = { scheduleName: 'plain', queueName: 'revoked', cron, messageBody: '{}', owner };
+    await trunkline.createSchedule(plain);
+    await pool.query('select trunkline.revoke_queues($1)', [owner]);
+    await pass(0, 0);
+    expect(await alerts('revoked')).toEqual([
+      expect.stringMatching(/^behind: The schedule job:revoked:a cannot send. .* may not send/),
+    ]);
+
+    await grant();
+    await trunkline.pauseSchedule(plain);
+    await pass(1, 1);
+    expect(await alerts('revoked')).toEqual([]);
+  });
+
+  it('reports a lock only once it has lasted, and shares the row of a late message', async () => {
+    const job = await deploy('blocked.fifo', { finishWithin: '1s' });
+    const session = await openSession(database);
+    await session.query('begin');
+    await job.send({}, { messageGroupId: job.name }, session);
+    await pool.query('update trunkline.schedules set due_at = now(), attempt_at = now()');
+    await sendDue(pool, later(new Date(), 1));
+    await session.query('commit');
+    await start(job);
+    expect(await trunkline.listSchedules()).toMatchObject([{ status: 'failing' }]);
+    expect((await alerts(job.name)).join()).not.toContain('cannot send');
+
+    await pool.query(
+      `update trunkline.schedules set failing_since = now() - interval '3 minutes';
+      update trunkline.messages set sent_at = now() - interval '1 minute', first_received_at = now() - interval '1 minute'`,
+    );
+    expect(await alerts(job.name)).toEqual([
+      expect.stringMatching(/^behind: .*cannot send. Another transaction.*The oldest message/),
+    ]);
+  });
 });
 
 it('stores no schedule that is invalid or rolled back', async () => {

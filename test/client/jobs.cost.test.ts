@@ -78,3 +78,23 @@ it('keeps one run for each of 10,000 schedules, at a few pages for each omitted 
     ApproximateNumberOfMessages: '10000',
   });
 });
+
+it('reports failing schedules in as many pages, however many there are', async () => {
+  const job = await deploy();
+  async function pagesWith(count: number): Promise<number> {
+    await pool.query(
+      `select count(trunkline._schedule_job($1, 'job:' || $1 || ':' || n, n::text, '{}', '0 8 * * *', 'UTC'))
+      from generate_series(1, $2) as n`,
+      [job.name, count],
+    );
+    await pool.query(
+      `update trunkline.schedules set failing_since = now(), last_error = 'a' where queue_name = $1`,
+      [job.name],
+    );
+    return await pages('(select count(*) from trunkline.queue_problems where queue_name = $1)', [
+      job.name,
+    ]);
+  }
+  const few = await pagesWith(1);
+  expect(await pagesWith(1_000)).toBeLessThan(few + 15);
+});
