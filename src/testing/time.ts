@@ -65,7 +65,7 @@ export async function advanceTime(
 
 /**
  * Nothing can receive a job's run during the skip, so its schedule would omit all the others. That is right only for a
- * schedule with an unfinished run that has already started.
+ * schedule whose group is paused, or that has an unfinished run that has already started.
  */
 async function suspendJobRules(client: PoolClient): Promise<void> {
   await client.query(
@@ -75,6 +75,8 @@ async function suspendJobRules(client: PoolClient): Promise<void> {
       from trunkline.queues as queue
       where (queue.account_id, queue.name) = (schedule.account_id, schedule.queue_name) and (
         'new' <> any ((trunkline._unfinished_runs(queue.id, earlier_message_ids || last_message_id)).states)
+        or coalesce(group_id, trunkline._group_of_key(queue, trunkline._key_of_job_schedule(schedule.name, queue.name)))
+          = any (trunkline._paused_groups(queue, now()))
       )
     )`,
   );

@@ -237,6 +237,23 @@ it('follows a limit per group that a deploy adds or removes', async () => {
   expect(await groups()).toEqual([undefined, undefined, undefined]);
 });
 
+it.for(['tenants', 'tenants.fifo'])('holds back one run of a paused group in %s', async (name) => {
+  const job = await deploy(name, {
+    cron: undefined,
+    limits: { maxInFlightPerGroup: name.endsWith('.fifo') ? null : 1 },
+  });
+  await job.schedule('daily', { cron, messageGroupId: 'acme', priority: 2 });
+  await job.pauseGroup('acme');
+  await pass(0, 3);
+  expect(await trunkline.receiveMessages({ queueName: job })).toEqual([]);
+  await job.resumeGroup('acme');
+  expect(
+    await trunkline.receiveMessages({ queueName: job, maxNumberOfMessages: 10 }),
+  ).toMatchObject([
+    { messageGroupId: 'acme', messageAttributes: { 'Trunkline.Priority': { stringValue: '2' } } },
+  ]);
+});
+
 describe('queue_problems', () => {
   async function alerts(queueName: string): Promise<string[]> {
     const { rows } = await pool.query<{ alert: string }>(
@@ -297,6 +314,9 @@ it('stores no schedule that is invalid or rolled back', async () => {
   await expect(job.schedule('a', { value: 1 } as never)).rejects.toThrow('needs a cron');
   await expect(job.schedule('a', { cron, tz: 'UTC' } as never)).rejects.toThrow('no option tz');
   await expect(job.schedule('a', { cron, timeZone: 'Mars', value: 1 })).rejects.toThrow('Mars');
+  const valid = { cron, value: 1 };
+  await expect(job.schedule('a', { ...valid, messageGroupId: 'a b' })).rejects.toThrow('GroupId');
+  await expect(job.schedule('a', { ...valid, priority: 3 as never })).rejects.toThrow('0, 1 or 2');
   await expect(job.schedule('a'.repeat(250), { cron, value: 1 })).rejects.toThrow('up to 245');
   const undone = trunkline.transaction(async (transaction) => {
     await job.schedule('a', { cron, value: 1 }, transaction);

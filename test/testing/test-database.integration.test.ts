@@ -113,6 +113,16 @@ describe('jobs', () => {
     expect(counts).toEqual([5, 2, 2, 2]);
   });
 
+  it('keeps one run for a paused group', async () => {
+    const job = database.trunkline.defineJob('minutely', { handler: succeed });
+    await applyQueues(database.url, { jobs: [job] });
+    await job.schedule('a', { cron: '* * * * *', messageGroupId: 'acme' });
+    await job.pauseGroup('acme');
+    await database.advanceTime(600);
+    await job.resumeGroup('acme');
+    expect(await database.drain([job])).toHaveLength(1);
+  });
+
   it('names the job that exceeds the default limit', async () => {
     const job = database.trunkline.defineJob<number>('orders', {
       handler: ({ value }) => job.sendBatch([value, value]),

@@ -20,7 +20,9 @@ create or replace function trunkline._schedule_job(
   p_key text,
   p_body text,
   p_cron text,
-  p_time_zone text
+  p_time_zone text,
+  p_group_id text default null,
+  p_attributes jsonb default null
 )
 returns timestamptz
 language plpgsql
@@ -30,8 +32,8 @@ as $$
 declare
   v_queue constant trunkline.queues := trunkline._find_queue(p_queue_name, 'send');
   v_new trunkline.schedules := trunkline._accept_schedule(
-    p_name, p_queue_name, null, p_body, p_cron, null, p_time_zone, null, null,
-    case when v_queue.is_fifo then trunkline._group_of_key(v_queue, p_key) end, null
+    p_name, p_queue_name, null, p_body, p_cron, null, p_time_zone, null, p_attributes,
+    coalesce(p_group_id, case when v_queue.is_fifo then trunkline._group_of_key(v_queue, p_key) end), null
   );
 begin
   v_new.is_job := true;

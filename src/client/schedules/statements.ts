@@ -13,6 +13,9 @@ cross join lateral trunkline.${name}(
   "messageGroupId", subject${owner}
 ) as next_run_at`;
 
+const scheduleJobWith = (options: string): string => `
+select ${epochMs(`trunkline._schedule_job($1::text, $2::text, $3::text, $4::text, $5::text, $6::text${options})`)}::text as result`;
+
 /** These follow the conventions of ../statements.ts. */
 export const statements = {
   // Without an owner, the call also works on a schema before 0.7.0.
@@ -20,8 +23,9 @@ export const statements = {
   createOwnedSchedule: storeWith('create_schedule', ', $6::text'),
   updateSchedule: storeWith('update_schedule', ', $6::text'),
 
-  scheduleJob: `
-select ${epochMs('trunkline._schedule_job($1::text, $2::text, $3::text, $4::text, $5::text, $6::text)')}::text as result`,
+  // Without options, the call also works on the schema of 0.15.0.
+  scheduleJob: scheduleJobWith(''),
+  scheduleJobWithOptions: scheduleJobWith(', $7::text, $8::text::jsonb'),
 
   listSchedules: `
 select json_strip_nulls(json_build_object(
