@@ -6,7 +6,7 @@ import { applyQueues } from '../../src/setup/migrate.ts';
 import { temporaryRole } from '../sql/access/temporary-role.ts';
 import { dueTimes, later, newYear, sendDue } from '../sql/schedules/schedule-calls.ts';
 import { useDatabase } from '../support/database.ts';
-import { openSession } from '../support/sessions.ts';
+import { openSession, openSessionAs } from '../support/sessions.ts';
 import { onlyItem } from '../support/values.ts';
 import { jobHarness } from './job-harness.ts';
 
@@ -252,6 +252,36 @@ it.for(['tenants', 'tenants.fifo'])('holds back one run of a paused group in %s'
   ).toMatchObject([
     { messageGroupId: 'acme', messageAttributes: { 'Trunkline.Priority': { stringValue: '2' } } },
   ]);
+});
+
+it('outlives the login that stored it, if it names an owner', async () => {
+  const job = await deploy('owned', { cron: undefined });
+  const owner = await temporaryRole(pool);
+  await pool.query(`select trunkline.grant_queues($1, 'owned', '{send}')`, [owner]);
+  await pool.query(`create role ${owner}_login in role ${owner}`);
+  const session = await openSessionAs(database, `${owner}_login`);
+  await job.schedule('a', { cron, owner }, session);
+  await job.schedule('b', { cron }, session);
+  const stolen = job.schedule('c', { cron, owner: 'trunkline_messages' }, session);
+  await expect(stolen).rejects.toThrow('does not inherit');
+  await pool.query(`drop role ${owner}_login`);
+  await pass(0, 0);
+  expect(await trunkline.listSchedules()).toMatchObject([
+    { status: 'active', createdBy: owner, lastRunAt: runAt(0) },
+    { status: 'failing' },
+  ]);
+});
+
+it("gives a job's cron to the schema's owner, whichever login deploys it", async () => {
+  const login = await temporaryRole(pool);
+  const { rows } = await pool.query<{ owner: string }>('select current_user as owner');
+  const { owner } = onlyItem(rows);
+  await pool.query(`grant "${owner}" to ${login}`);
+  const loginUrl = new URL(url);
+  loginUrl.searchParams.set('options', `-crole=${login}`);
+  const job = trunkline.defineJob('deployed', { cron, handler() {} });
+  await applyQueues(loginUrl.href, { jobs: [job] });
+  expect(await trunkline.listSchedules()).toMatchObject([{ createdBy: owner }]);
 });
 
 describe('queue_problems', () => {

@@ -22,7 +22,8 @@ create or replace function trunkline._schedule_job(
   p_cron text,
   p_time_zone text,
   p_group_id text default null,
-  p_attributes jsonb default null
+  p_attributes jsonb default null,
+  p_owner text default null
 )
 returns timestamptz
 language plpgsql
@@ -37,6 +38,6 @@ declare
   );
 begin
   v_new.is_job := true;
-  return trunkline._store_schedule(v_new);
+  return trunkline._store_schedule(trunkline._with_schedule_owner(v_new, p_owner));
 end
 $$;

@@ -25,7 +25,7 @@ export const statements = {
 
   // Without options, the call also works on the schema of 0.15.0.
   scheduleJob: scheduleJobWith(''),
-  scheduleJobWithOptions: scheduleJobWith(', $7::text, $8::text::jsonb'),
+  scheduleJobWithOptions: scheduleJobWith(', $7::text, $8::text::jsonb, $9::text'),
 
   listSchedules: `
 select json_strip_nulls(json_build_object(
