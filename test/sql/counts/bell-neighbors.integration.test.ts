@@ -38,20 +38,25 @@ async function connect(setUp: string) {
 
 const listen = `listen trunkline; select pg_advisory_lock_shared(hashtext('trunkline'), hashtext('watchers asleep'))`;
 const send = `select trunkline.send_message('orders', 'body')`;
+const limit = `set lock_timeout = '10ms'`;
 
-it("outlasts a sender's lock timeout while another commit notifies", async () => {
+it.each([
+  [limit, send],
+  [`begin; set constraints all immediate`, `${send}; ${limit}; commit`],
+  [`begin; ${send}; set constraints all immediate`, `${limit}; commit`],
+])("outlasts a sender's lock timeout while another commit notifies: %s", async (setUp, text) => {
   const listener = await connect(`select trunkline.create_queue('orders'); ${listen}`);
   const notifier = await connect('set synchronous_commit = on');
-  const sender = await connect(`set lock_timeout = '10ms'`);
+  const sender = await connect(setUp);
   const waits = async () => {
     const { rows } = await listener.query(
       `select wait_event from pg_stat_activity where wait_event in ('SyncRep', 'object') order by 1`,
     );
     return rows.map((row) => row.wait_event);
   };
-  const notified = notifier.query('create table own (); notify own');
+  const notified = notifier.query('create table own (); drop table own; notify own');
   await expect.poll(waits).toEqual(['SyncRep']);
-  const sent = sender.query(send).then(() => 'sent', String);
+  const sent = sender.query(text).then(() => 'sent', String);
   await expect.poll(waits).toContain('object');
   await sleep(100);
   await listener.query(
