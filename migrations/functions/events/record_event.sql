@@ -22,6 +22,8 @@ declare
   v_caller constant name := trunkline._caller();
   v_acting text[];
 begin
+  -- Migrations make such changes, and may then drop or truncate the tables, which a pending trigger event would prevent.
+  set constraints trunkline.ring_bell immediate;
   -- Detours and retired forwarding queues are internal.
   if starts_with(p_account_id, '/') then
     return;
