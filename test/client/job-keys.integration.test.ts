@@ -191,3 +191,62 @@ it('refuses a key that cannot work', async () => {
   await expect(job.sendBatch([1], { key } as never)).rejects.toThrow('no option key');
   await expect((await deploy({}, '.fifo')).send(1, { key })).rejects.toThrow('standard queue');
 });
+
+/** Receives a job as a worker that is then killed, and returns the function that ends its visibility timeout. */
+async function crash(queueName) {
+  const { receiptHandle } = await start(queueName);
+  return () =>
+    trunkline.changeMessageVisibility({ queueName, receiptHandle, visibilityTimeout: 0 });
+}
+
+const receiveAll = async (queueName) =>
+  (await trunkline.receiveMessages({ queueName, maxNumberOfMessages: 10 })).map(({ body }) => body);
+
+it.for([
+  ['with attempts left', {}, {}],
+  ['in its last attempt', { attempts: 1 }, {}],
+  ['with a priority', {}, { priority: 2 }],
+  ['under a limit per group', { limits: { maxInFlightPerGroup: 2 } }, {}],
+] as const)('ends a replaced job as canceled after a crash %s', async ([, options, fields]) => {
+  const job = await deploy({ ...options, onFailed() {} });
+  const id = await job.send('old', { key, ...fields });
+  const timeOut = await crash(job);
+  await job.send('new', { key });
+  await timeOut();
+  expect(await receiveAll(job)).toEqual(['"new"']);
+  expect((await job.status(id)).phase).toBe('canceled');
+  expect(await receiveAll(`${job.name}-on-failed`)).toEqual([]);
+});
+
+it('does not restart a canceled job after a crash, even without a dead-letter queue', async () => {
+  const job = await deploy({ limits: { maxInFlightPerGroup: 1 } });
+  const id = await job.send('old', { key });
+  const timeOut = await crash(job);
+  await job.cancel({ key });
+  await trunkline.setQueueLimits({ queueName: job, maxInFlightPerGroup: null });
+  await trunkline.setQueueAttributes({ queueName: job, attributes: { RedrivePolicy: '' } });
+  await timeOut();
+  expect(await receiveAll(job)).toEqual([]);
+  expect((await job.status(id)).phase).toBe('canceled');
+});
+
+it('does not retry a job that fails before the send of its key commits', async () => {
+  const job = await deploy();
+  await job.send('old', { key });
+  const fail = await start(job);
+  const session = await openSession(database);
+  await session.query('begin');
+  await job.send('new', { key }, session);
+  await fail('failed', 0);
+  await session.query('commit');
+  expect(await receiveAll(job)).toEqual(['"new"']);
+  expect(await listed(job)).toEqual(['new running']);
+});
+
+it('retries a job after a crash if its key was not sent again', async () => {
+  const job = await deploy();
+  await job.send('first', { key });
+  await job.send('only', { key });
+  await (await crash(job))();
+  expect(await receiveAll(job)).toEqual(['"only"']);
+});

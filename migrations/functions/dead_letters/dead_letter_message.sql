@@ -40,10 +40,7 @@ begin
   elsif v_message.message_key is not null
     and trunkline._is_superseded((p_queue).id, v_message.message_key, v_handle.id)
   then
-    if (p_queue).archive_id is not null then
-      perform trunkline._archive_messages(p_queue, array[v_message.tid], 'discarded', p_now);
-    end if;
-    perform trunkline._remove_messages((p_queue).id, array[v_message.tid], 'discarded');
+    perform trunkline._discard_superseded(p_queue, array[v_message.tid], p_now);
     return 'deleted';
   end if;
 

@@ -17,3 +17,13 @@ begin
   ), false);
 end
 $$;
+
+-- Returns whether a receive must discard this message instead of delivering it again. Inlined, so that only the later
+-- deliveries of keyed messages read the key.
+create or replace function trunkline._is_superseded_retry(p_message trunkline.messages)
+returns boolean
+language sql
+stable
+return (p_message).message_key is not null
+  and (p_message).received_at is not null
+  and trunkline._is_superseded((p_message).queue_id, (p_message).message_key, (p_message).id);
