@@ -250,3 +250,91 @@ it('retries a job after a crash if its key was not sent again', async () => {
   await (await crash(job))();
   expect(await receiveAll(job)).toEqual(['"only"']);
 });
+
+/** Sends a key that was due 20 minutes ago, to a job that allows 15. */
+async function overdueJob(options = {}) {
+  const job = await deploy({ finishWithin: '15m', ...options });
+  const id = await job.send('old', { key });
+  await pool.query(
+    `update trunkline.messages
+    set sent_at = sent_at - interval '20 minutes', visible_at = visible_at - interval '20 minutes'
+    where message_id = $1`,
+    [id],
+  );
+  return job;
+}
+
+async function isLate({ name }) {
+  const { rowCount } = await pool.query(
+    `select from trunkline.queue_problems
+    where queue_name = $1 and severity = 'problem' and problem <> 'maintenance_overdue'`,
+    [name],
+  );
+  return rowCount !== 0;
+}
+
+it('stays late through replacements, until one of them succeeds', async () => {
+  const queueName = await overdueJob();
+  await failNext(queueName);
+  await queueName.send('second', { key });
+  expect(await isLate(queueName)).toBe(true);
+  await failNext(queueName);
+  await queueName.send('debounced', { key, delaySeconds: 30 });
+  expect(await isLate(queueName)).toBe(true);
+  await queueName.send('last', { key });
+  const { receiptHandle } = await start(queueName);
+  expect(await isLate(queueName)).toBe(true);
+  await queueName.send('next', { key });
+  await trunkline.deleteMessage({ queueName, receiptHandle });
+  expect(await isLate(queueName)).toBe(false);
+});
+
+it.for(['fails', 'postpones itself', 'crashes'])(
+  'stays late when the job is replaced while it runs, and then %s',
+  async (end) => {
+    const queueName = await overdueJob();
+    const fail = await start(queueName);
+    const { receiptHandle } = fail;
+    await queueName.send('new', { key });
+    if (end === 'fails') {
+      await fail();
+    } else if (end === 'crashes') {
+      await trunkline.changeMessageVisibility({ queueName, receiptHandle, visibilityTimeout: 0 });
+    } else {
+      await trunkline.releaseMessage({ queueName, receiptHandle, delaySeconds: 60 });
+    }
+    expect(await receiveAll(queueName)).toEqual(['"new"']);
+    expect(await listed(queueName)).toEqual(['new running']);
+    expect(await isLate(queueName)).toBe(true);
+  },
+);
+
+it('reports a late replacement that was sent after a healthy job', async () => {
+  const job = await overdueJob();
+  await failNext(job);
+  await job.send('healthy');
+  await job.send('new', { key });
+  expect(await isLate(job)).toBe(true);
+});
+
+it('keeps the lateness when a send merges its copy', async () => {
+  const job = await overdueJob();
+  await failNext(job);
+  await job.send('second', { key });
+  await pool.query('select pg_sleep(0.5)');
+  await job.send('third', { key });
+  expect(await isLate(job)).toBe(true);
+});
+
+it.for([1, 2])(
+  'is not late once a failed job has been moved to another day (%i)',
+  async (sends) => {
+    const job = await overdueJob();
+    await failNext(job);
+    if (sends === 2) {
+      await job.send('second', { key });
+    }
+    await job.send('moved', { key, sendAt: inDays(1) });
+    expect(await isLate(job)).toBe(false);
+  },
+);

@@ -1,0 +1,22 @@
+-- Returns when a message first became due in its queue, or will. Retries and postponements do not change that, and
+-- neither does replacing a job that has failed.
+create or replace function trunkline._due_at(p_message trunkline.messages)
+returns timestamptz
+language sql
+stable
+return least((p_message).inherited_due_at, case
+  when (p_message).dead_lettered_at is not null then (p_message).dead_lettered_at
+  when (p_message).received_at is null then (p_message).visible_at
+  else greatest(
+    (p_message).sent_at,
+    coalesce((p_message).first_received_at, (p_message).received_at) - make_interval(secs => (p_message).waited)
+  )
+end);
+
+-- Returns the due time that a job inherits if it starts at p_starts_at. A debounced job is still late, but one that
+-- the sender has moved by more than 15 minutes has a new deadline.
+create or replace function trunkline._inherited_due_at(p_due_at timestamptz, p_starts_at timestamptz, p_now timestamptz)
+returns timestamptz
+language sql
+stable
+return case when p_starts_at <= p_now + interval '15 minutes' then p_due_at end;
