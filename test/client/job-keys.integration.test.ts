@@ -338,3 +338,16 @@ it.for([1, 2])(
     expect(await isLate(job)).toBe(false);
   },
 );
+
+it('ends the cap of a debounce with sendAt, unless the send repeats it', async () => {
+  const job = await deploy();
+  const dueInSeconds = async (options) => {
+    const { visibleAt } = await job.status(await job.send('a', { key, ...options }));
+    return (Number(visibleAt) - Date.now()) / 1000;
+  };
+  await dueInSeconds({ delaySeconds: 30, maxDelaySeconds: 300 });
+  expect(await dueInSeconds({ delaySeconds: 900 })).toBeLessThan(301);
+  expect(await dueInSeconds({ sendAt: inDays(1) })).toBeGreaterThan(86_000);
+  expect(await dueInSeconds({ delaySeconds: 900 })).toBeGreaterThan(800);
+  expect(await dueInSeconds({ sendAt: inDays(1), maxDelaySeconds: 300 })).toBeLessThan(301);
+});
