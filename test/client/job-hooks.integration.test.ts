@@ -227,3 +227,17 @@ it('waits for a worker that has the hook, until a deploy removes it', async () =
     [],
   ]);
 });
+
+it.for(['', '.fifo'])(
+  'cancels the notice of a job%s that is retried after a rollback',
+  async (suffix) => {
+    const job = await deploy({ attempts: 1, onFailed }, suffix);
+    const id = await job.send('a', { messageGroupId: 'group' });
+    await failNext(job);
+    const rolledBack = trunkline.defineJob(job.name, { attempts: 1, handler() {} });
+    await applyQueues(database.url, { jobs: [rolledBack] });
+    expect(await noticesOf(job)).toHaveLength(1);
+    await rolledBack.retry(id);
+    expect(await noticesOf(job)).toEqual([]);
+  },
+);
