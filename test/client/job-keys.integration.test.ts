@@ -351,3 +351,68 @@ it('ends the cap of a debounce with sendAt, unless the send repeats it', async (
   expect(await dueInSeconds({ delaySeconds: 900 })).toBeGreaterThan(800);
   expect(await dueInSeconds({ sendAt: inDays(1), maxDelaySeconds: 300 })).toBeLessThan(301);
 });
+
+async function fieldsOf(job, filter = {}) {
+  const fields = [];
+  for await (const { messageGroupId, messageAttributes } of job.list(filter)) {
+    fields.push([messageGroupId, messageAttributes['Trunkline.Priority']?.stringValue]);
+  }
+  return fields;
+}
+
+it.for(['to start', 'for a retry', 'after a crash'])(
+  'keeps the priority and the group of a job that waits %s',
+  async (state) => {
+    const job = await deploy({ limits: { maxInFlightPerGroup: 1 } });
+    await job.send('plain');
+    await job.send('old', { key, priority: 2, messageGroupId: 'tenant' });
+    if (state === 'for a retry') {
+      await failNext(job);
+    } else if (state === 'after a crash') {
+      await (await crash(job))();
+    }
+    await job.send('new', { key, messageAttributes: { source: 'web' } });
+    expect(await fieldsOf(job, { group: 'tenant' })).toEqual([['tenant', '2']]);
+    expect(await trunkline.receiveMessages({ queueName: job })).toMatchObject([
+      { body: '"new"', messageAttributes: { source: { stringValue: 'web' } } },
+    ]);
+  },
+);
+
+it('changes only the field that a send names', async () => {
+  const job = await deploy();
+  const fieldsAfter = async (options) => {
+    await job.send('a', { key, ...options });
+    return await fieldsOf(job);
+  };
+  await fieldsAfter({ priority: 2, messageGroupId: 'a' });
+  expect(await fieldsAfter({ messageGroupId: 'b' })).toEqual([['b', '2']]);
+  expect(await fieldsAfter({ messageAttributes: { 'Trunkline.Priority': 1 } })).toEqual([
+    ['b', '1'],
+  ]);
+  expect(await fieldsAfter({ priority: 0 })).toEqual([['b', undefined]]);
+  await fieldsAfter({ priority: 2 });
+  await start(job);
+  expect(await fieldsAfter({})).toEqual([
+    ['b', '2'],
+    [undefined, undefined],
+  ]);
+});
+
+it('replaces both fields for the library of 0.15.0, which omits a priority of 0', async () => {
+  const job = await deploy();
+  await job.send('a', { key, priority: 2, messageGroupId: 'tenant' });
+  await pool.query(`select trunkline._send_keyed_job($1, $2, '1', null, null, null, null, null)`, [
+    job.name,
+    key,
+  ]);
+  expect(await fieldsOf(job)).toEqual([[undefined, undefined]]);
+});
+
+it('gives a replacement the group of its key once a deploy has added a limit', async () => {
+  const job = await deploy();
+  await job.send('a', { key: 'tenant' });
+  await trunkline.setQueueLimits({ queueName: job, maxInFlightPerGroup: 1 });
+  await job.send('b', { key: 'tenant' });
+  expect(await fieldsOf(job)).toEqual([['tenant', undefined]]);
+});
