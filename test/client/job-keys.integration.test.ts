@@ -416,3 +416,42 @@ it('gives a replacement the group of its key once a deploy has added a limit', a
   await job.send('b', { key: 'tenant' });
   expect(await fieldsOf(job)).toEqual([['tenant', undefined]]);
 });
+
+it('leaves one job when eight requests send its key at once', async () => {
+  const job = await deploy();
+  for (const _ of ['a new key', 'a waiting job']) {
+    const sessions = await Promise.all(Array.from({ length: 8 }, () => openSession(database)));
+    await Promise.all(sessions.map((session) => session.query('begin')));
+    const ids = await Promise.all(
+      sessions.map(async (session) => {
+        const id = await job.send('a', { key }, session);
+        await session.query('commit');
+        return id;
+      }),
+    );
+    expect(new Set(ids).size).toBe(1);
+    expect(await listed(job)).toEqual(['a queued']);
+  }
+});
+
+it('frees a job for the workers when senders keep overlapping', async () => {
+  const job = await deploy();
+  await job.send(0, { key });
+  const sessions = [await openSession(database), await openSession(database)];
+  await sessions[1].query('begin');
+  let received: string[] = [];
+  let sends = 0;
+  // Each sender has begun before the previous one commits, and locks the job by merging its copy early.
+  while (received.length === 0 && sends < 200) {
+    sends += 1;
+    const [sender, next] = [sessions[sends % 2], sessions[(sends + 1) % 2]];
+    await next.query('begin');
+    await job.send(sends, { key }, sender);
+    await sender.query('set constraints all immediate');
+    received = await receiveAll(job);
+    await sender.query('commit');
+  }
+  await sessions[(sends + 1) % 2].query('rollback');
+  expect(received).toEqual([`${sends - 1}`]);
+  expect(await listed(job, { phase: 'queued' })).toEqual([`${sends} queued`]);
+});

@@ -66,7 +66,8 @@ begin
         transaction_id = pg_current_xact_id(),
         earlier_ids = nullif(p_key.earlier_ids, '{}'),
         original_id = p_key.original_id,
-        successor_due_at = p_key.successor_due_at
+        successor_due_at = p_key.successor_due_at,
+        overlapping_sends = p_key.overlapping_sends
     where known.queue_id = p_key.queue_id and known.message_key = p_key.message_key and known.id = p_key.id;
   end if;
 end
