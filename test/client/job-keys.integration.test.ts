@@ -455,3 +455,22 @@ it('frees a job for the workers when senders keep overlapping', async () => {
   expect(received).toEqual([`${sends - 1}`]);
   expect(await listed(job, { phase: 'queued' })).toEqual([`${sends} queued`]);
 });
+
+it.for(['Acme Ltd', 'ü'.repeat(200)])(
+  'finds the group of a key that is no group ID',
+  async (key) => {
+    const job = await deploy({ limits: { maxInFlightPerGroup: 1 } });
+    await job.send('a', { key });
+    await job.send('other', { key: 'Other Ltd' });
+    expect(await listed(job, { group: key })).toEqual(['a queued']);
+    await job.pauseGroup(key);
+    expect(await receiveAll(job)).toEqual(['"other"']);
+
+    // Without the limit, new jobs get no such group, but those that have it must not stay paused.
+    await trunkline.setQueueLimits({ queueName: job, maxInFlightPerGroup: null });
+    await expect(job.pauseGroup(key)).rejects.toThrow('MessageGroupId is invalid');
+    expect(await job.resumeGroup(key)).toBe(true);
+    expect(await receiveAll(job)).toEqual(['"a"']);
+    expect(await listed(job, { group: key })).toEqual(['a running']);
+  },
+);
