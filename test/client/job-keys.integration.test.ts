@@ -6,6 +6,7 @@ import { jobHarness, listed } from './job-harness.ts';
 const database = useDatabase();
 const { pool } = database;
 const { trunkline, deploy, work, start, failNext } = jobHarness(database);
+type AnyJob = Awaited<ReturnType<typeof deploy>>;
 const key = 'booking 7';
 const inDays = (days: number) => new Date(Date.now() + days * 86_400_000);
 
@@ -193,13 +194,13 @@ it('refuses a key that cannot work', async () => {
 });
 
 /** Receives a job as a worker that is then killed, and returns the function that ends its visibility timeout. */
-async function crash(queueName) {
+async function crash(queueName: AnyJob) {
   const { receiptHandle } = await start(queueName);
   return () =>
     trunkline.changeMessageVisibility({ queueName, receiptHandle, visibilityTimeout: 0 });
 }
 
-const receiveAll = async (queueName) =>
+const receiveAll = async ({ name: queueName }: Pick<AnyJob, 'name'>) =>
   (await trunkline.receiveMessages({ queueName, maxNumberOfMessages: 10 })).map(({ body }) => body);
 
 it.for([
@@ -215,7 +216,7 @@ it.for([
   await timeOut();
   expect(await receiveAll(job)).toEqual(['"new"']);
   expect((await job.status(id)).phase).toBe('canceled');
-  expect(await receiveAll(`${job.name}-on-failed`)).toEqual([]);
+  expect(await receiveAll({ name: `${job.name}-on-failed` })).toEqual([]);
 });
 
 it('does not restart a canceled job after a crash, even without a dead-letter queue', async () => {
@@ -252,8 +253,8 @@ it('retries a job after a crash if its key was not sent again', async () => {
 });
 
 /** Sends a key that was due 20 minutes ago, to a job that allows 15. */
-async function overdueJob(options = {}) {
-  const job = await deploy({ finishWithin: '15m', ...options });
+async function overdueJob() {
+  const job = await deploy({ finishWithin: '15m' });
   const id = await job.send('old', { key });
   await pool.query(
     `update trunkline.messages
@@ -264,7 +265,7 @@ async function overdueJob(options = {}) {
   return job;
 }
 
-async function isLate({ name }) {
+async function isLate({ name }: AnyJob) {
   const { rowCount } = await pool.query(
     `select from trunkline.queue_problems
     where queue_name = $1 and severity = 'problem' and problem <> 'maintenance_overdue'`,
@@ -341,7 +342,7 @@ it.for([1, 2])(
 
 it('ends the cap of a debounce with sendAt, unless the send repeats it', async () => {
   const job = await deploy();
-  const dueInSeconds = async (options) => {
+  const dueInSeconds = async (options: object) => {
     const { visibleAt } = await job.status(await job.send('a', { key, ...options }));
     return (Number(visibleAt) - Date.now()) / 1000;
   };
@@ -352,7 +353,7 @@ it('ends the cap of a debounce with sendAt, unless the send repeats it', async (
   expect(await dueInSeconds({ sendAt: inDays(1), maxDelaySeconds: 300 })).toBeLessThan(301);
 });
 
-async function fieldsOf(job, filter = {}) {
+async function fieldsOf(job: AnyJob, filter = {}) {
   const fields = [];
   for await (const { messageGroupId, messageAttributes } of job.list(filter)) {
     fields.push([messageGroupId, messageAttributes['Trunkline.Priority']?.stringValue]);
@@ -381,7 +382,7 @@ it.for(['to start', 'for a retry', 'after a crash'])(
 
 it('changes only the field that a send names', async () => {
   const job = await deploy();
-  const fieldsAfter = async (options) => {
+  const fieldsAfter = async (options: object) => {
     await job.send('a', { key, ...options });
     return await fieldsOf(job);
   };
@@ -437,21 +438,21 @@ it('leaves one job when eight requests send its key at once', async () => {
 it('frees a job for the workers when senders keep overlapping', async () => {
   const job = await deploy();
   await job.send(0, { key });
-  const sessions = [await openSession(database), await openSession(database)];
-  await sessions[1].query('begin');
+  let [sender, next] = [await openSession(database), await openSession(database)];
+  await sender.query('begin');
   let received: string[] = [];
   let sends = 0;
   // Each sender has begun before the previous one commits, and locks the job by merging its copy early.
   while (received.length === 0 && sends < 200) {
     sends += 1;
-    const [sender, next] = [sessions[sends % 2], sessions[(sends + 1) % 2]];
     await next.query('begin');
     await job.send(sends, { key }, sender);
     await sender.query('set constraints all immediate');
     received = await receiveAll(job);
     await sender.query('commit');
+    [sender, next] = [next, sender];
   }
-  await sessions[(sends + 1) % 2].query('rollback');
+  await sender.query('rollback');
   expect(received).toEqual([`${sends - 1}`]);
   expect(await listed(job, { phase: 'queued' })).toEqual([`${sends} queued`]);
 });
