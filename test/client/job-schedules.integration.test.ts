@@ -113,7 +113,7 @@ describe('during an outage', () => {
       await fail();
       fail = next;
     }
-    expect(await runs(job, { phase: 'retrying' })).toEqual([0, 2]);
+    expect(await runs(job)).toEqual([0, 3]);
   });
 
   it('lets slow runs overlap, and keeps two once they have failed', async () => {
@@ -125,8 +125,18 @@ describe('during an outage', () => {
     }
     await pass(4, 4);
     await Promise.all(attempts.map((fail) => fail()));
-    await pass(5, 5);
     expect(await runs(job)).toEqual([0, 4]);
+  });
+
+  it('cancels a slow run that is postponed between two others', async () => {
+    const queueName = await deploy('slow-postponing');
+    await pass(0, 0);
+    await failNext(queueName);
+    await pass(1, 1);
+    const { receiptHandle } = await start(queueName);
+    await pass(2, 2);
+    await trunkline.releaseMessage({ queueName, receiptHandle, delaySeconds: 600 });
+    expect(await runs(queueName)).toEqual([0, 2]);
   });
 
   it('leaves a locked run for the next due time', async () => {
