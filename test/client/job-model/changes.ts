@@ -1,0 +1,97 @@
+import { toSeconds } from './application.ts';
+import { spacedKey, type Target } from './histories.ts';
+import type { Model, Players } from './model.ts';
+import { type ModeledJob, must } from './modeled-job.ts';
+
+export const changes: Players<
+  'cancelKey' | 'cancel' | 'retry' | 'discard' | 'pauseGroup' | 'resumeGroup'
+> = {
+  async cancelKey(model, { key }) {
+    const sentence =
+      'A cancel by key removes a waiting job, and a running one unless there is a limit per group';
+    const unfinished = model.jobs.filter((job) => job.key === key && job.isUnfinished);
+    const removed = unfinished.filter((job) => job.isWaiting || !model.hasGroupLimit);
+    const result = await model.application.job.cancel({ key });
+    // A job whose worker has crashed may already count as gone.
+    const isRight = result ? removed.length > 0 : removed.every(({ fate }) => fate === 'canceled');
+    must(sentence, isRight, `it returned ${result}`);
+    for (const job of removed) {
+      model.end(job, 'canceled', sentence);
+    }
+    for (const job of unfinished.filter(({ isRunning }) => isRunning)) {
+      job.supersededBy = 'a cancel';
+    }
+  },
+
+  cancel: onTarget(async (model, job) => {
+    const sentence = 'A cancel removes a waiting or running job, but none that has ended or failed';
+    const result = await model.application.job.cancel(job.id);
+    must(sentence, result === job.isUnfinished, `it returned ${result}`);
+    if (result) {
+      model.end(job, 'canceled', sentence);
+    }
+  }),
+
+  retry: onTarget(async (model, job) => {
+    const sentence = 'retry gives a failed job fresh attempts under the same ID, or ends a backoff';
+    const { now } = model;
+    const hasFailed = job.facts.phase === 'dead_lettered';
+    const hasBackoff = job.isWaiting && job.last === 'failed' && job.facts.dueAt > now;
+    const mayHaveBackoff = job.isWaiting && ['failed', 'postponed'].includes(job.last);
+    const result = await model.application.job.retry(job.id);
+    const isRight = result ? hasFailed || mayHaveBackoff : !hasFailed && !hasBackoff;
+    must(sentence, isRight, `it returned ${result}`);
+    if (result) {
+      job.promise(sentence, { dueAt: [now] });
+    }
+    if (hasFailed) {
+      job.promise(sentence, { phase: ['queued'] });
+      job.last = 'revived';
+      job.wasRevived = true;
+      job.isSurplus = false;
+      job.usedAttempts = 0;
+      job.debounce = { firstSentAt: now };
+      job.lateFrom = now;
+      job.replacesFailure = false;
+      job.hookRuns.owed = job.hookRuns.seen;
+    }
+  }),
+
+  discard: onTarget(async (model, job) => {
+    const sentence = 'discard removes a failed job, which then has the phase canceled';
+    const result = await model.application.job.discard(job.id);
+    must(sentence, result === (job.facts.phase === 'dead_lettered'), `it returned ${result}`);
+    if (result) {
+      model.end(job, 'canceled', sentence);
+    }
+  }),
+
+  async pauseGroup({ application, pausedUntil, now, hasGroupLimit }, { group, hours }) {
+    // Only the limit makes this key a group.
+    if (group === spacedKey && !hasGroupLimit) {
+      return;
+    }
+    await application.job.pauseGroup(group, { seconds: hours && toSeconds(hours) });
+    const end = now + (hours ?? Number.POSITIVE_INFINITY);
+    pausedUntil.set(group, Math.max(end, pausedUntil.get(group) ?? 0));
+  },
+
+  async resumeGroup(model, { group }) {
+    const result = await model.application.job.resumeGroup(group);
+    must('resumeGroup returns whether the group was paused', result === model.isPaused(group));
+    model.pausedUntil.delete(group);
+  },
+};
+
+function onTarget(play: (model: Model, job: ModeledJob) => Promise<void>) {
+  return async (model: Model, { among, index }: Target): Promise<void> => {
+    const jobs = model.jobs.filter(
+      ({ facts }) => among === 'all' || facts.phase === 'dead_lettered',
+    );
+    const job = jobs.at(-1 - (index % jobs.length));
+    if (job) {
+      model.note(`picks ${job}`);
+      await play(model, job);
+    }
+  };
+}

@@ -1,0 +1,111 @@
+import type { ListedJob } from '../../../src/client/index.ts';
+import { lateAfter } from './application.ts';
+import { type Step, spacedKey } from './histories.ts';
+import { type Model, runsOf } from './model.ts';
+import { type Facts, must } from './modeled-job.ts';
+
+/** Compares what a user can see after a step with what the steps so far have promised. */
+export async function checkInvariants(model: Model, [name]: Step): Promise<void> {
+  await checkJobs(model);
+  checkSchedules(model);
+  checkHooks(model, name === 'work');
+  // Reports rely on the samples of maintenance, which has just run.
+  if (name === 'wait') {
+    await checkAlerts(model);
+  }
+}
+
+async function checkJobs(model: Model): Promise<void> {
+  const { application, now } = model;
+  const listed = await application.list();
+  const unknown = listed.find(({ messageId }) => !model.find(messageId));
+  must('Each send or due time adds at most one job', !unknown, unknown?.body);
+  for (const job of model.jobs) {
+    const found = listed.find(({ messageId }) => messageId === job.id);
+    if (found) {
+      job.see(factsOf(found, now), now);
+    } else if (job.seenPhase !== job.facts.phase || job.isUnfinished) {
+      job.see({ phase: (await application.job.status(job.id)).phase }, now);
+      must('list yields the queued, running and retrying jobs', !job.isUnfinished, job);
+    }
+    if (job.facts.phase === job.fate) {
+      model.end(job, job.fate, job.sentenceOn('phase'));
+    }
+    job.seenPhase = job.facts.phase;
+  }
+
+  const members = model.jobs.filter((job) => job.isUnfinished && job.facts.group === spacedKey);
+  if (members.length > 0) {
+    const found = await application.list({ group: spacedKey });
+    must("A job's methods find the group of a key", found.length === members.length, members);
+  }
+}
+
+function factsOf(job: ListedJob, now: number): Partial<Facts> {
+  const { phase, value, messageGroupId, messageAttributes, retryAt, visibleAt } = job;
+  const hoursLeft = Math.round(((retryAt ?? visibleAt).getTime() - Date.now()) / 3_600_000);
+  return {
+    phase,
+    value,
+    priority: Number(messageAttributes['Trunkline.Priority']?.stringValue ?? 0),
+    // The manual does not say how a key is hashed, but no other group has such a long name.
+    group: (messageGroupId?.length ?? 0) > spacedKey.length ? spacedKey : messageGroupId,
+    ...(phase !== 'running' && { dueAt: now + hoursLeft }),
+  };
+}
+
+function checkSchedules({ schedules }: Model): void {
+  for (const schedule of schedules.values()) {
+    // Nobody notices a crash before the next due time.
+    const waiting = runsOf(schedule).filter(
+      (run) => run.isWaiting && !(run.isSurplus && run.last === 'crashed'),
+    );
+    must('An outage leaves at most two runs waiting', waiting.length <= 2, waiting);
+  }
+}
+
+function checkHooks({ application, jobs }: Model, hasWorked: boolean): void {
+  for (const job of jobs) {
+    const { hookRuns } = job;
+    hookRuns.seen = application.hookCalls.filter((id) => id === job.id).length;
+    must(
+      'onFailed runs only for a job that has failed for good, and not if you retry the job first',
+      hookRuns.seen <= hookRuns.owed,
+      job,
+    );
+    if (hasWorked && application.setup.hasHook) {
+      must('onFailed runs whenever a job is dead-lettered', hookRuns.seen === hookRuns.owed, job);
+    }
+  }
+}
+
+async function checkAlerts(model: Model): Promise<void> {
+  const { application, jobs, now } = model;
+  const alerts = await application.alerts();
+  const reported = `it reports ${alerts.join(', ') || 'nothing'}`;
+  const hasFailedJobs = jobs.some(({ facts }) => facts.phase === 'dead_lettered');
+  must(
+    'The alert reports jobs that have failed for good',
+    alerts.includes('dead_letters') === hasFailedJobs,
+    reported,
+  );
+
+  const hasProblem = alerts.some((name) => name !== 'dead_letters');
+  const due = jobs.filter(
+    (job) => job.isUnfinished && (job.last !== 'sent' || job.facts.dueAt <= now),
+  );
+  // The jobs of a paused group make no queue late.
+  const active = due.filter(({ fate, facts }) => !fate && !model.isPaused(facts.group));
+  for (const job of active.filter(({ lateFrom }) => now >= lateFrom + lateAfter)) {
+    const sentence = job.replacesFailure
+      ? 'Sending the key of a failing job again does not reset its lateness'
+      : 'The alert reports jobs that are still unfinished finishWithin after they were due';
+    must(sentence, hasProblem, `${job} is late, but ${reported}`);
+  }
+  const schedules = [...model.schedules.values()];
+  if (schedules.some(({ isFailing }) => isFailing)) {
+    must('The alert reports schedules that cannot send', hasProblem, reported);
+  } else if (due.length === 0 && !model.hasDeadLettered) {
+    must('A healthy queue has no row', !hasProblem, reported);
+  }
+}
