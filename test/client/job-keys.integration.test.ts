@@ -396,8 +396,10 @@ it('changes only the field that a send names', async () => {
   await start(job);
   expect(await fieldsAfter({})).toEqual([
     ['b', '2'],
-    [undefined, undefined],
+    ['b', '2'],
   ]);
+  await job.cancel({ key });
+  expect(await fieldsAfter({})).toEqual([[undefined, undefined]]);
 });
 
 it('replaces both fields for the library of 0.15.0, which omits a priority of 0', async () => {

@@ -1,10 +1,9 @@
--- Returns a job's batch of one message, with the priority and the group of the waiting job that it replaces, as far as
--- p_kept_fields names them. That job waits to start or for a retry. One that is running is not replaced.
+-- Returns a job's batch of one message, with the priority and the group of the key's unfinished job, as far as
+-- p_kept_fields names them. A running job counts too, or its successor would escape the pause and the limit of its group.
 create or replace function trunkline._with_kept_fields(
   p_batch trunkline.message_batch,
   p_key trunkline.message_keys,
-  p_kept_fields text[],
-  p_now timestamptz
+  p_kept_fields text[]
 )
 returns trunkline.message_batch
 language plpgsql
@@ -19,7 +18,6 @@ begin
     select message.id, message.group_id, message.attributes -> 'Trunkline.Priority' as priority
     from trunkline.messages as message
     where message.queue_id = p_key.queue_id and message.id = listed.id and message.message_key = p_key.message_key
-      and (message.receipt_nonce is null or message.visible_at <= p_now)
       and message.id > coalesce(p_key.superseded_until_id, 0)
     limit 1
   ) as stored
