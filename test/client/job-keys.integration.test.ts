@@ -252,9 +252,9 @@ it('retries a job after a crash if its key was not sent again', async () => {
   expect(await receiveAll(job)).toEqual(['"only"']);
 });
 
-/** Sends a key that was due 20 minutes ago, to a job that allows 15. */
-async function overdueJob() {
-  const job = await deploy({ finishWithin: '15m' });
+/** Sends a key that was due 20 minutes ago. */
+async function overdueJob(finishWithin = '15m') {
+  const job = await deploy({ finishWithin });
   const id = await job.send('old', { key });
   await pool.query(
     `update trunkline.messages
@@ -440,6 +440,7 @@ it('leaves one job when eight requests send its key at once', async () => {
 it('frees a job for the workers when senders keep overlapping', async () => {
   const job = await deploy();
   await job.send(0, { key });
+  await pool.query('select pg_sleep(0.5)');
   let [sender, next] = [await openSession(database), await openSession(database)];
   await sender.query('begin');
   let received: string[] = [];
@@ -477,3 +478,31 @@ it.for(['Acme Ltd', 'ü'.repeat(200)])(
     expect(await listed(job, { group: key })).toEqual(['a running']);
   },
 );
+
+it('stays late if the old job fails while a sender has locked its successor', async () => {
+  const job = await overdueJob();
+  const fail = await start(job);
+  await job.send('second', { key, delaySeconds: 30 });
+  const session = await openSession(database);
+  await session.query('begin');
+  await job.send('third', { key }, session);
+  await fail();
+  await session.query('commit');
+  expect(await isLate(job)).toBe(true);
+  const received: string[] = [];
+  await expect
+    .poll(async () => {
+      received.push(...(await receiveAll(job)));
+      return await listed(job);
+    })
+    .toEqual(['third running']);
+  expect(received).toEqual(['"third"']);
+  expect(await isLate(job)).toBe(true);
+});
+
+it('stays late through a long debounce that is shorter than finishWithin', async () => {
+  const job = await overdueJob('19m');
+  await failNext(job);
+  await job.send('new', { key, delaySeconds: 1_000 });
+  expect(await isLate(job)).toBe(true);
+});

@@ -1,7 +1,8 @@
 -- Discards locked jobs whose key has been sent again or canceled, and whose attempt has ended without success. The
--- latest job of each key inherits their lateness, unless another transaction has locked it.
+-- latest job of each key inherits their lateness. If another transaction has locked that job, the old one stays for a
+-- second, so that the next send or receive can try again. It is never delivered.
 --
--- That update changes the job's TID. A receive therefore passes the messages that it has claimed, and gets them back.
+-- Inheriting changes a job's TID. A receive therefore passes the messages that it has claimed, and gets them back.
 create or replace function trunkline._discard_superseded(
   p_queue trunkline.queues,
   p_tids tid[],
@@ -17,15 +18,16 @@ as $$
 declare
   v_now constant timestamptz := coalesce(p_now, clock_timestamp());
   v_discarded record;
+  v_heir_id bigint;
   v_heir_tid tid;
   v_tid tid;
 begin
   for v_discarded in
-    select message.message_key, trunkline._due_at(message) as due_at
+    select message.ctid as tid, message.message_key, trunkline._due_at(message) as due_at
     from trunkline.messages as message
     where message.ctid = any (p_tids) and message.queue_id + 0 = p_queue.id
   loop
-    select message.ctid into v_heir_tid
+    select message.id into v_heir_id
     from trunkline.messages as message
     where message.queue_id = p_queue.id
       and message.id = (
@@ -36,16 +38,31 @@ begin
         limit 1
       )
       and message.ctid <> all (p_tids)
-      and trunkline._inherited_due_at(v_discarded.due_at, coalesce(message.received_at, message.visible_at), v_now)
-        < trunkline._due_at(message)
+      and trunkline._due_at(message) > trunkline._inherited_due_at(
+        v_discarded.due_at, coalesce(message.received_at, message.visible_at), p_queue.tags, v_now
+      )
+    limit 1;
+    continue when not found;
+
+    select message.ctid into v_heir_tid
+    from trunkline.messages as message
+    where message.queue_id = p_queue.id and message.id = v_heir_id
     limit 1
     for update skip locked;
-    continue when not found;
-    update trunkline.messages as message
-    set inherited_due_at = v_discarded.due_at
-    where message.ctid = v_heir_tid and message.queue_id + 0 = p_queue.id
-    returning message.ctid into v_tid;
-    p_claimed_tids := array_replace(p_claimed_tids, v_heir_tid, v_tid);
+    if found then
+      update trunkline.messages as message
+      set inherited_due_at = least(message.inherited_due_at, v_discarded.due_at)
+      where message.ctid = v_heir_tid and message.queue_id + 0 = p_queue.id
+      returning message.ctid into v_tid;
+      p_claimed_tids := array_replace(p_claimed_tids, v_heir_tid, v_tid);
+    else
+      update trunkline.messages as message
+      set visible_at = v_now + interval '1 second', receipt_nonce = null
+      where message.ctid = v_discarded.tid and message.queue_id + 0 = p_queue.id;
+      p_tids := array_remove(p_tids, v_discarded.tid);
+      -- An empty count delta tells long polls when the message is due.
+      insert into trunkline.count_deltas (queue_id, added, removed) values (p_queue.id, 0, 0);
+    end if;
   end loop;
   if p_queue.archive_id is not null then
     perform trunkline._archive_messages(p_queue, p_tids, 'discarded', p_now);

@@ -56,7 +56,8 @@ begin
   set message_id = v_original.message_id,
       slot = coalesce(message.slot, v_original.slot),
       inherited_due_at = trunkline._inherited_due_at(
-        least(message.inherited_due_at, v_original.inherited_due_at), message.visible_at, message.sent_at
+        least(message.inherited_due_at, v_original.inherited_due_at), message.visible_at,
+        (select queue.tags from trunkline.queues as queue where queue.id = p_key.queue_id), message.sent_at
       ),
       visible_at = case
         when message.visible_at > message.sent_at then message.visible_at

@@ -13,10 +13,16 @@ return least((p_message).inherited_due_at, case
   )
 end);
 
--- Returns the due time that a job inherits if it starts at p_starts_at. A debounced job is still late, but one that
--- the sender has moved by more than 15 minutes has a new deadline.
-create or replace function trunkline._inherited_due_at(p_due_at timestamptz, p_starts_at timestamptz, p_now timestamptz)
+-- Returns the due time that a job inherits if it starts at p_starts_at. A debounced job is still late. One that the
+-- sender has moved by more than 15 minutes, and by more than the queue's tags allow a job to take, has a new deadline.
+create or replace function trunkline._inherited_due_at(
+  p_due_at timestamptz, p_starts_at timestamptz, p_tags jsonb, p_now timestamptz
+)
 returns timestamptz
 language sql
 stable
-return case when p_starts_at <= p_now + interval '15 minutes' then p_due_at end;
+return case
+  when p_due_at is null then null
+  when date_part('epoch', p_starts_at - p_now) <= greatest(900, nullif(trunkline._finish_within_seconds(p_tags), 'infinity'))
+    then p_due_at
+end;
