@@ -23,7 +23,10 @@ declare
   v_acting text[];
 begin
   -- Migrations make such changes, and may then drop or truncate the tables, which a pending trigger event would prevent.
-  set constraints trunkline.ring_bell immediate;
+  -- Schedules change no messages, and requests create them, whose bell should ring at the commit.
+  if p_action not like '%schedule%' then
+    set constraints trunkline.ring_bell immediate;
+  end if;
   -- Detours and retired forwarding queues are internal.
   if starts_with(p_account_id, '/') then
     return;

@@ -15,10 +15,11 @@ declare
 begin
   if p_payloads is null then
     v_ignored := trunkline._close_bell_cursor();
-    -- The condition is false if the transaction goes on to drop the schema.
+    -- The condition is false if the transaction goes on to drop or rename the schema.
     execute format(
       'declare trunkline_bell no scroll cursor with hold for '
-      'select trunkline._ring_postponed(%s) where pg_function_is_visible(%s) is not null',
+      'select trunkline._ring_postponed(%s) '
+      'where pg_function_is_visible(%s) is not null and to_regnamespace(''trunkline'') is not null',
       p_queue_id, 'trunkline._ring_postponed'::regproc::oid
     );
   elsif p_payloads && array[p_queue_id::text, ''] then
