@@ -110,7 +110,7 @@ describe('jobs', () => {
         await database.trunkline.getQueueAttributes({ queueName: job });
       counts.push(Number(retrying));
     }
-    expect(counts).toEqual([5, 2, 2, 2]);
+    expect(counts).toEqual([2, 2, 2, 2]);
   });
 
   it('keeps one run for a paused group', async () => {

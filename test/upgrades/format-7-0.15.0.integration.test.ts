@@ -46,10 +46,8 @@ it('finds by its key a job that waits for a retry', async () => {
 });
 
 it('does not retry a job whose key was sent again while it ran', async () => {
-  const [message] = await trunkline.receiveMessages({ queueName: sync });
-  expect(message?.messageId).toBe(jobIds.superseded);
-  const receiptHandle = message?.receiptHandle ?? '';
-  await trunkline.failMessage({ queueName: sync, receiptHandle, error: 'late', retryInSeconds: 0 });
+  expect(await sync.status(jobIds.superseded)).toMatchObject({ phase: 'retrying' });
+  expect(await trunkline.receiveMessages({ queueName: sync })).toEqual([]);
   expect(await sync.status(jobIds.superseded)).toMatchObject({ phase: 'canceled' });
   expect(await sync.status(jobIds.successor)).toMatchObject({ phase: 'queued' });
 });

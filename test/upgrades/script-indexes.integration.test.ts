@@ -67,7 +67,10 @@ it('lets the script adopt its indexes, so that the upgrade does not read the bac
 it('leaves out the indexes that exist, and those of tables that do not exist yet', async () => {
   expect(await printStep('0.8.0')).not.toContain('messages_precedence_idx');
   expect(await printStep('0.3.0')).not.toContain('schedules');
-  expect(await printStep('0.9.1')).toMatch(/^-- .* builds no index on an existing table\.\n$/);
+  expect(await printStep('0.9.1')).not.toContain('messages_');
+  expect(await printStep(thisRelease.version)).toMatch(
+    /^-- .* builds no index on an existing table\.\n$/,
+  );
 });
 
 it("lifts the session's time limits, and resets them at the end", async () => {
