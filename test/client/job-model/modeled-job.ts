@@ -72,9 +72,9 @@ export class ModeledJob {
     }
   }
 
-  /** A job that was moved by more than 15 minutes has a new deadline. */
+  /** A job that was moved by more than `finishWithin`, which is 90 minutes, has a new deadline. */
   inheritLateness(lateFrom: Hours, now: Hours): void {
-    if (this.facts.dueAt <= now) {
+    if (this.facts.dueAt <= now + 1.5) {
       this.lateFrom = Math.min(this.lateFrom, lateFrom);
       this.replacesFailure = true;
     }

@@ -58,7 +58,8 @@ function recordKeyedSend(model: Model, id: string, value: number, given: Steps['
     must('A job that has not started keeps its ID', !unstarted, unstarted);
   }
   const job = kept ?? model.add(id);
-  promisePlacement(model, job, waiting, given);
+  const unfinished = ofKey.filter((other) => other.isUnfinished);
+  promisePlacement(model, job, unfinished, given);
   promiseDueTime(model, job, given);
   recordLateness(model, job, waiting);
   job.promise(replaces, { phase: ['queued'], value: [value] });
@@ -76,13 +77,13 @@ function recordKeyedSend(model: Model, id: string, value: number, given: Steps['
 function promisePlacement(
   model: Model,
   job: ModeledJob,
-  waiting: ModeledJob[],
+  unfinished: ModeledJob[],
   { key, priority, messageGroupId }: Steps['sendKey'],
 ): void {
-  const earlier = waiting.map(({ facts }) => ({ ...facts }));
+  const earlier = unfinished.map(({ facts }) => ({ ...facts }));
   const defaultGroup = model.hasGroupLimit ? key : undefined;
-  // A job whose worker has crashed may already count as gone.
-  const replacesNone = waiting.every(({ fate }) => fate);
+  // A job whose worker has crashed, or that was only left to finish, may already count as gone.
+  const replacesNone = unfinished.every(({ fate, supersededBy }) => fate ?? supersededBy);
   const sources = [...earlier, ...(replacesNone ? [{ priority: 0, group: undefined }] : [])];
   job.promise('The job keeps its priority and messageGroupId, unless the send names others', {
     priority: sources.map((source) => source.priority),
