@@ -39,6 +39,21 @@ it('dead-letters a job without a hook in as many pages as any other message', as
   expect(await pagesOfLastFailure(hooked.name)).toBeGreaterThan(plain + 1);
 });
 
+it('reads a key only to deliver a keyed job again', async () => {
+  async function pagesOfReceives(options: { key?: string }): Promise<[number, number]> {
+    const job = await deploy();
+    await job.send(1, options);
+    const receive = () => pages('(select count(*) from trunkline.receive_message($1))', [job.name]);
+    const first = await receive();
+    await start(job, 0);
+    return [first, await receive()];
+  }
+  const [first, again] = await pagesOfReceives({});
+  const [keyedFirst, keyedAgain] = await pagesOfReceives({ key: 'key' });
+  expect(keyedFirst).toBeLessThanOrEqual(first);
+  expect(keyedAgain).toBeGreaterThan(again);
+});
+
 it('sends a busy key in as many pages under an old snapshot', async () => {
   const job = await deploy();
   const send = `trunkline._send_keyed_job($1, 'key', '{}', 60, null, null, null, null)`;
