@@ -506,3 +506,35 @@ it('stays late through a long debounce that is shorter than finishWithin', async
   await job.send('new', { key, delaySeconds: 1_000 });
   expect(await isLate(job)).toBe(true);
 });
+
+it('replaces a delayed job that a failing attempt has locked for a moment', async () => {
+  const queueName = await deploy();
+  await queueName.send('first', { key });
+  const { receiptHandle } = await start(queueName);
+  const id = await queueName.send('second', { key, delaySeconds: 60 });
+  const [worker, sender] = [await openSession(database), await openSession(database)];
+  await worker.query('begin');
+  await trunkline.failMessage({ queueName, receiptHandle, error: 'failed' }, worker);
+  const { rows } = await sender.query('select pg_backend_pid() as pid');
+  // The worker commits by itself once the sender sleeps, so that a busy machine cannot delay it.
+  const committing = worker.query(`do $$ begin
+    for attempt in 1..2000 loop
+      perform pg_stat_clear_snapshot();
+      exit when (select wait_event = 'PgSleep' from pg_stat_activity where pid = ${rows[0].pid});
+      perform pg_sleep(0.002);
+    end loop;
+  end $$; commit`);
+  const sentId = await queueName.send('third', { key }, sender);
+  await committing;
+  expect(sentId).toBe(id);
+  expect(await listed(queueName)).toEqual(['third queued']);
+});
+
+it('keeps a send in the group of a canceled job that is still running', async () => {
+  const job = await deploy({ limits: { maxInFlightPerGroup: 1 } });
+  await job.send('running', { key, messageGroupId: 'tenant' });
+  await start(job);
+  await job.cancel({ key });
+  await job.send('next', { key });
+  expect(await receiveAll(job)).toEqual([]);
+});

@@ -18,7 +18,6 @@ begin
     select message.id, message.group_id, message.attributes -> 'Trunkline.Priority' as priority
     from trunkline.messages as message
     where message.queue_id = p_key.queue_id and message.id = listed.id and message.message_key = p_key.message_key
-      and message.id > coalesce(p_key.superseded_until_id, 0)
     limit 1
   ) as stored
   order by stored.id desc
