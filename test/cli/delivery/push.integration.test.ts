@@ -116,13 +116,16 @@ it('postpones a message for at least a second after Retry-After, without using a
 });
 
 it('postpones after a bare 429, backs off after a 500, and does not reuse its connection', async () => {
-  await fill('waiting', ['500', '429']);
+  await fill('waiting', ['500']);
   const sockets = new Set<unknown>();
   const { url } = await startEndpoint(({ body }, response) => {
     sockets.add(response.socket);
     response.writeHead(Number(body)).end();
   });
   start(['push', 'waiting', '--url', url, '--concurrency', '1']);
+  // The messages of one batch have no order, and the 429 must come second.
+  await expect.poll(() => sockets.size).toBe(1);
+  await database.pool.query(`select trunkline.send_message('waiting', '429')`);
   await expect
     .poll(() => stored('waiting'))
     .toMatchObject([
