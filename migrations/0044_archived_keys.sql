@@ -1,0 +1,6 @@
+-- A finished job keeps its key.
+
+-- A call that waits for this upgrade must do so before it enters the functions that change with this table.
+lock table trunkline.queues;
+
+alter table trunkline.archive_entries add column message_key text collate "C";
