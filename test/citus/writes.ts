@@ -24,6 +24,7 @@ export const writes: readonly string[] = [
   `send_message_batch('work.fifo', array['b', 'c'], message_group_ids => array['group', 'other'])`,
   `send_keyed_message('work', 'key', 'a')`,
   `send_keyed_message('work', 'key', 'b', 'replace')`,
+  `send_keyed_job('work', 'key', 'c', 'keep')`,
   `cancel_keyed_message('work', 'key')`,
   `sqs_request('SendMessage', '{"QueueUrl": "work", "MessageBody": "a"}')`,
   `publish('events', 'a')`,

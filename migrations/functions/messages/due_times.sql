@@ -26,3 +26,10 @@ return case
   when date_part('epoch', p_starts_at - p_now) <= greatest(900, nullif(trunkline._finish_within_seconds(p_tags), 'infinity'))
     then p_due_at
 end;
+
+-- Returns whether a message that was sent at p_sent_at has expired by p_retry_at.
+create or replace function trunkline._expires_by(p_queue trunkline.queues, p_sent_at timestamptz, p_retry_at timestamptz)
+returns boolean
+language sql
+stable
+return p_sent_at + make_interval(secs => (p_queue).message_retention_seconds) <= p_retry_at;

@@ -1,12 +1,5 @@
 -- A message that would expire before its retry moves to the dead-letter queue at once.
 
--- Returns whether a message that was sent at p_sent_at has expired by p_retry_at.
-create or replace function trunkline._expires_by(p_queue trunkline.queues, p_sent_at timestamptz, p_retry_at timestamptz)
-returns boolean
-language sql
-stable
-return p_sent_at + make_interval(secs => (p_queue).message_retention_seconds) <= p_retry_at;
-
 -- Without a dead-letter queue the message stays, because an expedite or a longer retention period can still save it.
 create or replace function trunkline._warn_of_expiry(p_queue trunkline.queues, p_message_id uuid)
 returns void

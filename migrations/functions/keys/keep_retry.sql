@@ -1,0 +1,48 @@
+-- Keeps the job of a locked key that waits for a retry, and returns its message ID. The retry cannot start before the
+-- caller commits. Returns null if there is no such job, or if a new one has to take its place.
+create or replace function trunkline._keep_retry(
+  p_queue trunkline.queues,
+  p_key trunkline.message_keys,
+  p_now timestamptz
+)
+returns uuid
+language plpgsql
+set search_path = pg_catalog, pg_temp
+as $$
+declare
+  v_id constant bigint := (
+    select max(id) from trunkline._unfinished_messages(p_key) where id > coalesce(p_key.superseded_until_id, 0)
+  );
+  v_retry record;
+begin
+  select message.ctid as tid, message.message_id, message.visible_at <= p_now as is_due into v_retry
+  from trunkline.messages as message
+  where message.queue_id = p_queue.id and message.id = v_id
+    and case
+      when message.visible_at > p_now then message.receipt_nonce is null
+      -- Senders that never pause would keep a due retry locked forever.
+      else coalesce(p_key.overlapping_sends, 0) < 100
+    end
+    and not trunkline._is_exhausted(message, p_queue.max_receive_count)
+    and not trunkline._expires_by(p_queue, message.sent_at, greatest(message.visible_at, p_now))
+  limit 1
+  for update skip locked;
+  if not found then
+    return null;
+  end if;
+
+  if v_retry.is_due then
+    -- An attempt that has timed out may still be running with older data, so it must not finish the job.
+    perform trunkline._count_timeouts(p_queue.id, array[v_retry.tid], null);
+    update trunkline.messages set receipt_nonce = null where ctid = v_retry.tid and queue_id + 0 = p_queue.id;
+  end if;
+  if v_retry.is_due or p_key.overlapping_sends is not null then
+    update trunkline.message_keys as known
+    set overlapping_sends = case when v_retry.is_due then coalesce(known.overlapping_sends, 0) + 1 end
+    where known.queue_id = p_key.queue_id and known.message_key = p_key.message_key and known.id = p_key.id;
+  end if;
+  -- Receives skip the job while it is locked. An empty count delta wakes long polls at the commit.
+  insert into trunkline.count_deltas (queue_id, added, removed) values (p_queue.id, 0, 0);
+  return v_retry.message_id;
+end
+$$;
