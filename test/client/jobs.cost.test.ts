@@ -113,3 +113,87 @@ it('reports failing schedules in as many pages, however many there are', async (
   const few = await pagesWith(1);
   expect(await pagesWith(1_000)).toBeLessThan(few + 15);
 });
+
+async function fill(name: string, count: number, delaySeconds = 0): Promise<void> {
+  await pool.query(
+    `select count(*) from trunkline.send_message_batch($1, array_fill('{}'::text, array[$2::integer]), array_fill($3::bigint, array[$2::integer]))`,
+    [name, count, delaySeconds],
+  );
+}
+
+/** Sends messages, and moves them and all others of the queue to `failed-jobs`. */
+async function deadLetterMany(name: string, count: number): Promise<void> {
+  await fill(name, count);
+  await pool.query(
+    `select count(*) from trunkline.redrive_messages(
+      $1, array(select message_id from trunkline.queue_messages where queue_name = $1), 'failed-jobs'
+    )`,
+    [name],
+  );
+}
+
+it('looks for the keys of jobs without reading another page', async () => {
+  const job = await deploy();
+  const messageId = await job.send(1);
+  await fill(job.name, 49);
+  async function pagesOfReads(): Promise<number[]> {
+    // Both measurements start from the same layout.
+    await pool.query('vacuum full trunkline.messages, trunkline.queues, trunkline.count_deltas');
+    const receive = `trunkline._receive_messages_for_consumer($1, '{}', 50, 50, 60, 'single', false)`;
+    return [
+      await pages('trunkline.message_status($1, $2::uuid)', [job.name, messageId]),
+      await pages(`(select count(*) from ${receive})`, [job.name]),
+    ];
+  }
+  const ofJob = await pagesOfReads();
+  await pool.query('update trunkline.queues set declared_limits = null where name = $1', [
+    job.name,
+  ]);
+  expect(ofJob).toEqual(await pagesOfReads());
+});
+
+it('counts jobs in about the pages of a row of queue_backlog', async () => {
+  const [job, other] = [await deploy(), await deploy()];
+  async function expectCheap(state: string): Promise<void> {
+    const row = '(select backlog from trunkline.queue_backlog as backlog where queue_name = $1)';
+    const backlog = await pages(row, [job.name]);
+    const counting = await pages('trunkline._count_jobs($1)', [job.name]);
+    expect(counting, state).toBeLessThan(backlog * 1.2 + 30);
+  }
+  await expectCheap('empty');
+  await fill(job.name, 1_000);
+  await expectCheap('the most due jobs that are read');
+  await fill(job.name, 19_000);
+  await expectCheap('due');
+  await job.clear({ phase: 'queued' });
+  await expectCheap('archived');
+  expect(await job.counts()).toMatchObject({ queued: 0, archived: 5_000 });
+  await deadLetterMany(other.name, 10_000);
+  await expectCheap('dead letters of another job');
+  await fill(job.name, 20_000, 600);
+  await expectCheap('delayed');
+  await expect
+    .poll(
+      async () => {
+        await pool.query('select trunkline._advance_commit_horizon()');
+        await pool.query('select trunkline._trim_archives(50000)');
+        return await job.counts();
+      },
+      { timeout: 60_000 },
+    )
+    .toMatchObject({ queued: 20_000, dead_lettered: 0, archived: 20_000 });
+});
+
+it("clears dead letters without reading other jobs' older ones", async () => {
+  const [job, other] = [await deploy(), await deploy()];
+  const step = () => pages(`trunkline._clear_jobs($1, 'dead_lettered', null)`, [job.name]);
+  await deadLetterMany(other.name, 1);
+  const none = await step();
+  await deadLetterMany(job.name, 5);
+  const few = await step();
+  await job.clear({ phase: 'dead_lettered' });
+  await deadLetterMany(other.name, 10_000);
+  expect(await step()).toBeLessThan(none + 10);
+  await deadLetterMany(job.name, 5);
+  expect(await step()).toBeLessThan(few + 50);
+});
