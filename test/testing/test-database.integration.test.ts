@@ -12,10 +12,14 @@ import { createQueue, receive, send as sendOverHttp } from '../support/plain-req
 const RedrivePolicy = { deadLetterTargetArn: 'failed', maxReceiveCount: 2 };
 let database: TestDatabase;
 
+const declareOn = (pool: Pool) =>
+  new Trunkline(pool).declareJob('declared', { attempts: 1, hasOnFailed: true });
+
 beforeAll(async () => {
   database = await startTestDatabase({
     postgresUrl: inject('administrationUrl'),
     http: true,
+    jobs: [declareOn(new Pool())],
     limits: { delaySeconds: 86_400 },
     declarations: {
       queues: {
@@ -76,6 +80,23 @@ describe('jobs', () => {
     expect(brief(await database.drain(jobs))).toEqual(['"later" deadLettered']);
     await database.advanceTime(89 * 86_400);
     expect(await drained('failed-jobs')).toEqual(['"later" deleted']);
+  });
+
+  it('drains a bound job with its key and middleware, and refuses a declared one', async () => {
+    const seen: unknown[] = [];
+    const declared = declareOn(database.pool);
+    const job = declared.withHandler({
+      handler({ key }) {
+        seen.push(key);
+        throw new Error('down');
+      },
+      onFailed: ({ key }) => seen.push(key),
+    });
+    await declared.send('a', { key: 'key' });
+    await expect(database.drain([declared] as never)).rejects.toThrow('withHandler');
+    await database.drain([job], { middleware: [(run, next) => seen.push(run) && next()] });
+    const run = { name: 'declared', key: 'key', value: 'a' };
+    expect(seen).toMatchObject([run, 'key', { ...run, isOnFailed: true }, 'key']);
   });
 
   it('stops jobs that keep sending to each other', async () => {
@@ -173,7 +194,14 @@ describe('reset', () => {
     await database.reset();
 
     expect(await database.sent()).toEqual([]);
-    expect(await trunkline.listQueues()).toEqual(['failed', 'orders', 'steps.fifo']);
+    expect(await trunkline.listQueues()).toEqual([
+      'declared',
+      'declared-on-failed',
+      'failed',
+      'failed-jobs',
+      'orders',
+      'steps.fifo',
+    ]);
     await trunkline.publish({ topicName: 'sales', message: 'sold' });
     await send('later', { delaySeconds: 5_000 });
     await step('once');
