@@ -1,4 +1,6 @@
--- Returns what the last migrate has declared. An operator's change of a limit does not show.
+-- Returns what the last migrate has declared for a job: MigratedJob in src/client/jobs/differences.ts. An operator's
+-- change of a limit does not show. Returns null for a queue that is missing or not the caller's, because a worker asks
+-- about all its jobs in one statement.
 create or replace function trunkline._describe_job(p_queue_name text)
 returns jsonb
 language plpgsql
@@ -7,16 +9,25 @@ security definer
 set search_path = pg_catalog, pg_temp
 as $$
 declare
-  v_job constant trunkline.queues := trunkline._find_queue(p_queue_name, 'any');
+  v_job trunkline.queues;
+  v_schedule record;
 begin
-  return coalesce(v_job.declared_limits, '{}')
-    || jsonb_build_object('attempts', v_job.max_receive_count, 'onFailed', trunkline._hook_queue_name(v_job) is not null)
-    || coalesce((
-      select jsonb_build_object('cron', cron, 'timeZone', time_zone)
-      from trunkline.schedules
-      where account_id = v_job.account_id and name = 'job:' || v_job.name
-      order by changed_at desc
-      limit 1
-    ), '{}');
+  begin
+    v_job := trunkline._find_queue(p_queue_name, 'any');
+  exception when sqlstate 'TQ001' or insufficient_privilege then
+    return null;
+  end;
+  select cron, time_zone into v_schedule
+  from trunkline.schedules
+  where account_id = v_job.account_id and name = 'job:' || v_job.name and queue_name = v_job.name
+  order by changed_at desc
+  limit 1;
+  return jsonb_build_object(
+    'attempts', v_job.max_receive_count,
+    'hasOnFailed', trunkline._hook_queue_name(v_job) is not null,
+    'limits', v_job.declared_limits,
+    'cron', v_schedule.cron,
+    'timeZone', v_schedule.time_zone
+  );
 end
 $$;
