@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import {
   DeadLetterError,
+  type FailedJob,
   type Job,
   type JobFilter,
   type ListedJob,
@@ -37,8 +38,7 @@ export class Application {
   async deploy(setup: Setup): Promise<void> {
     const handler = () => this.#handle();
     this.setup = setup;
-    this.job = this.database.trunkline.defineJob('modeled', {
-      ...(setup.isTransactional ? { transactionalHandler: handler } : { handler }),
+    const declared = this.database.trunkline.declareJob('modeled', {
       attempts: setup.attempts,
       backoff: () => toSeconds(backoff),
       concurrency: 1,
@@ -49,10 +49,16 @@ export class Application {
         maxInFlightPerGroup: setup.limit === 'maxInFlightPerGroup' ? 1 : null,
       },
       ...(setup.hasCron && { cron }),
-      ...(setup.hasHook && { onFailed: ({ messageId }) => this.hookCalls.push(messageId) }),
+      hasOnFailed: setup.hasHook,
+    });
+    this.job = declared.withHandler({
+      ...(setup.isTransactional ? { transactionalHandler: handler } : { handler }),
+      ...(setup.hasHook && {
+        onFailed: ({ messageId }: FailedJob) => this.hookCalls.push(messageId),
+      }),
     });
     // This is the part of `migrate` that reads the jobs.
-    await applyQueues(this.database.url, { jobs: [this.job] }, { log() {} });
+    await applyQueues(this.database.url, { jobs: [declared] }, { log() {} });
   }
 
   /** Runs the jobs and hooks that are due, and returns the jobs' IDs in order. */

@@ -61,6 +61,7 @@ function recordStart(model: Model, id: string): ModeledJob {
   must(job.sentenceOn('phase'), job.isWaiting && !job.fate, `${job} has started`);
   must(job.sentenceOn('dueAt'), job.facts.dueAt <= model.now, `${job} has started early`);
   must('pauseGroup holds back the jobs of its group', !model.isPaused(job.facts.group), job);
+  must('pause keeps all workers from starting the job', !model.isJobPaused, job);
   // A new limit per group does not count the jobs that were already running.
   const { limit } = model.application.setup;
   const rival = model

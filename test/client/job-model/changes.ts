@@ -4,7 +4,15 @@ import type { Model, Players } from './model.ts';
 import { type ModeledJob, must } from './modeled-job.ts';
 
 export const changes: Players<
-  'cancelKey' | 'cancel' | 'retry' | 'discard' | 'pauseGroup' | 'resumeGroup'
+  | 'cancelKey'
+  | 'cancel'
+  | 'retry'
+  | 'discard'
+  | 'pauseGroup'
+  | 'resumeGroup'
+  | 'pause'
+  | 'resume'
+  | 'clear'
 > = {
   async cancelKey(model, { key }) {
     const sentence =
@@ -80,6 +88,28 @@ export const changes: Players<
     const result = await model.application.job.resumeGroup(group);
     must('resumeGroup returns whether the group was paused', result === model.isPaused(group));
     model.pausedUntil.delete(group);
+  },
+
+  async pause(model) {
+    const result = await model.application.job.pause();
+    must('pause returns false if the job was already paused', result === !model.isJobPaused);
+    model.isJobPaused = true;
+  },
+
+  async resume(model) {
+    const result = await model.application.job.resume();
+    must('resume returns whether the job was paused', result === model.isJobPaused);
+    model.isJobPaused = false;
+  },
+
+  async clear(model, { phase }) {
+    const sentence = 'clear removes the jobs in one phase, and returns how many';
+    const removed = model.jobs.filter(({ facts }) => facts.phase === phase);
+    const result = await model.application.job.clear({ phase });
+    must(sentence, result === removed.length, `it returned ${result} for ${removed}`);
+    for (const job of removed) {
+      model.end(job, 'canceled', sentence);
+    }
   },
 };
 

@@ -42,6 +42,9 @@ export interface Steps {
   send: Placement & Pick<Timing, 'delay'>;
   sendKey: { key: string } & Placement & Timing;
   sendKeyEightTimes: { key: string };
+  keepKey: { key: string } & Placement & Timing;
+  /** Sends each key, and one job without a key, in one call. */
+  sendEach: { keys: string[] };
   cancelKey: { key: string };
   cancel: Target;
   retry: Target;
@@ -54,6 +57,9 @@ export interface Steps {
   wait: { hours: Hours };
   pauseGroup: { group: string; hours?: Hours };
   resumeGroup: { group: string };
+  pause: object;
+  resume: object;
+  clear: { phase: 'queued' | 'retrying' | 'dead_lettered' };
   schedule: { key: string; hasOwner: boolean } & Placement;
   unschedule: { key: string };
   dropOwners: object;
@@ -90,6 +96,8 @@ const chances: { [Name in keyof Steps]: [weight: number, fc.Arbitrary<Steps[Name
   send: [2, merged(placement, fc.constantFrom({}, { delay: 1 }))],
   sendKey: [8, merged(fc.record({ key }), merged(placement, timing))],
   sendKeyEightTimes: [1, fc.record({ key })],
+  keepKey: [4, merged(fc.record({ key }), merged(placement, timing))],
+  sendEach: [1, fc.record({ keys: fc.uniqueArray(key, { minLength: 1 }) })],
   cancelKey: [2, fc.record({ key })],
   cancel: [2, target('all')],
   retry: [3, target('failed', 'failed', 'all')],
@@ -100,6 +108,9 @@ const chances: { [Name in keyof Steps]: [weight: number, fc.Arbitrary<Steps[Name
   wait: [3, fc.record({ hours: fc.constantFrom(1, 2) })],
   pauseGroup: [2, fc.record({ group, hours: fc.constant(2) }, { requiredKeys: ['group'] })],
   resumeGroup: [2, fc.record({ group })],
+  pause: [1, fc.constant({})],
+  resume: [3, fc.constant({})],
+  clear: [2, fc.record({ phase: fc.constantFrom('queued', 'retrying', 'dead_lettered') })],
   schedule: [2, merged(fc.record({ key, hasOwner: fc.boolean() }), placement)],
   unschedule: [1, fc.record({ key })],
   dropOwners: [1, fc.constant({})],
@@ -173,6 +184,20 @@ export const stories: Record<string, Story> = {
       maybe(sendNow(key)),
       step('work', { outcome: 'throw' }),
       step('wait', { hours: 1 }),
+    ],
+  },
+  'a key that is kept': {
+    setup: { attempts: 3 },
+    rounds: 3,
+    plot: (key) => [
+      sendNow(key),
+      step('keepKey', { key }),
+      step('start', { timeout: 1 }),
+      fc.oneof(step('finish'), step('wait'), nothing),
+      step('keepKey', { key }),
+      fc.oneof(step('clear'), step('pause'), step('sendEach')),
+      step('work'),
+      step('resume'),
     ],
   },
   'a schedule during an outage': {

@@ -5,8 +5,10 @@ import { type Model, runsOf } from './model.ts';
 import { type Facts, must } from './modeled-job.ts';
 
 /** Compares what a user can see after a step with what the steps so far have promised. */
-export async function checkInvariants(model: Model, [name]: Step): Promise<void> {
+export async function checkInvariants(model: Model, [name, given]: Step): Promise<void> {
   await checkJobs(model);
+  await checkCounts(model);
+  await checkKey(model, given);
   checkSchedules(model);
   checkHooks(model, name === 'work');
   // Reports rely on the samples of maintenance, which has just run.
@@ -24,6 +26,7 @@ async function checkJobs(model: Model): Promise<void> {
     const found = listed.find(({ messageId }) => messageId === job.id);
     if (found) {
       job.see(factsOf(found, now), now);
+      must('list shows the key', found.key === job.key, job);
     } else if (job.seenPhase !== job.facts.phase || job.isUnfinished) {
       job.see({ phase: (await application.job.status(job.id)).phase }, now);
       must('list yields the queued, running and retrying jobs', !job.isUnfinished, job);
@@ -38,6 +41,37 @@ async function checkJobs(model: Model): Promise<void> {
   if (members.length > 0) {
     const found = await application.list({ group: spacedKey });
     must("A job's methods find the group of a key", found.length === members.length, members);
+  }
+}
+
+async function checkCounts({ application, jobs, isJobPaused }: Model): Promise<void> {
+  const counts = await application.job.counts();
+  const count = (...phases: Facts['phase'][]) =>
+    jobs.filter(({ facts }) => phases.includes(facts.phase)).length;
+  must(
+    'counts agrees with list, except that a retry that is due counts as queued',
+    counts.queued + counts.retrying === count('queued', 'retrying') &&
+      counts.running === count('running') &&
+      counts.dead_lettered === count('dead_lettered') &&
+      counts.isPaused === isJobPaused,
+    JSON.stringify(counts),
+  );
+}
+
+/** Checks the key of the latest step, if it has one. */
+async function checkKey(
+  { application, jobs }: Model,
+  { key }: { key?: string } & object,
+): Promise<void> {
+  if (key !== undefined) {
+    const unfinished = jobs.filter((job) => job.key === key && job.isUnfinished);
+    const status = await application.job.statusOfKey(key);
+    const found = unfinished.find(({ id }) => id === status?.messageId);
+    must(
+      'statusOfKey finds an unfinished job with that key, if there is one',
+      found ? status?.phase === found.facts.phase : !status && unfinished.length === 0,
+      `it found ${found} among ${unfinished}`,
+    );
   }
 }
 
@@ -94,8 +128,10 @@ async function checkAlerts(model: Model): Promise<void> {
   const due = jobs.filter(
     (job) => job.isUnfinished && (job.last !== 'sent' || job.facts.dueAt <= now),
   );
-  // The jobs of a paused group make no queue late.
-  const active = due.filter(({ fate, facts }) => !fate && !model.isPaused(facts.group));
+  // Paused jobs make no queue late.
+  const active = due.filter(
+    ({ fate, facts }) => !fate && !model.isJobPaused && !model.isPaused(facts.group),
+  );
   for (const job of active.filter(({ lateFrom }) => now >= lateFrom + lateAfter)) {
     const sentence = job.replacesFailure
       ? 'Sending the key of a failing job again does not reset its lateness'

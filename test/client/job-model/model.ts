@@ -30,6 +30,7 @@ export class Model {
   /** By key, with the job's own `cron` under undefined. */
   readonly schedules = new Map<string | undefined, ModeledSchedule>();
   readonly pausedUntil = new Map<string | undefined, Hours>();
+  isJobPaused = false;
   hasDeadLettered = false;
   /** The steps so far, and what came of them. */
   readonly log: string[] = [];
@@ -75,6 +76,7 @@ export class Model {
   ready(): ModeledJob[] {
     return this.jobs.filter(
       (job) =>
+        !this.isJobPaused &&
         job.isWaiting &&
         job.facts.dueAt <= this.now &&
         !this.isPaused(job.facts.group) &&

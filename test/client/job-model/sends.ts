@@ -6,19 +6,12 @@ import { type ModeledJob, must } from './modeled-job.ts';
 const replaces =
   'If a job with that key is waiting to start or to be retried, a send replaces it, so the latest value and due time win';
 
-export const sends: Players<'send' | 'sendKey' | 'sendKeyEightTimes'> = {
+export const sends: Players<'send' | 'sendKey' | 'sendKeyEightTimes' | 'keepKey' | 'sendEach'> = {
   async send(model, { delay, ...placement }) {
     const value = model.log.length;
     const options = { ...placement, ...toOptions({ delay }) };
-    const job = model.add(await model.application.job.send(value, options));
-    job.promise('A send adds a job', {
-      phase: ['queued'],
-      value: [value],
-      priority: [placement.priority ?? 0],
-      group: [placement.messageGroupId],
-      dueAt: [model.now + (delay ?? 0)],
-    });
-    job.lateFrom = job.facts.dueAt;
+    const id = await model.application.job.send(value, options);
+    recordSend(model, id, value, { ...placement, ...(delay && { delay }) });
   },
 
   async sendKey(model, given) {
@@ -35,7 +28,47 @@ export const sends: Players<'send' | 'sendKey' | 'sendKeyEightTimes'> = {
     must('Requests that send one key at once leave one job', ids.length === 1);
     recordKeyedSend(model, ids[0] as string, value, { key });
   },
+
+  async keepKey(model, given) {
+    const sentence = 'keep leaves alone a job that is waiting to start or to be retried';
+    const value = model.log.length;
+    const { sendIn, delay, maxDelay, ...rest } = given;
+    const options = { ...rest, ...toOptions(given), onConflict: 'keep' } as const;
+    const id = await model.application.job.send(value, options);
+    const ofKey = model.jobs.filter((job) => job.key === given.key);
+    // A job whose worker has crashed may have no retry to wait for.
+    const waiting = ofKey.filter((job) => job.isWaiting && !job.fate);
+    const kept = waiting.find((job) => job.id === id);
+    if (kept === undefined) {
+      must(sentence, waiting.length === 0, waiting);
+      recordKeyedSend(model, id, value, given);
+    } else if (kept.last === 'sent' || kept.last === 'revived') {
+      supersedeOthers(model, kept, ofKey);
+    }
+  },
+
+  async sendEach(model, { keys }) {
+    const value = model.log.length;
+    const entries = [{ value }, ...keys.map((key) => ({ value, key }))];
+    const [plainId, ...ids] = await model.application.job.sendEach(entries);
+    recordSend(model, plainId as string, value, {});
+    for (const [index, key] of keys.entries()) {
+      recordKeyedSend(model, ids[index] as string, value, { key });
+    }
+  },
 };
+
+function recordSend(model: Model, id: string, value: number, given: Steps['send']): void {
+  const job = model.add(id);
+  job.promise('A send adds a job', {
+    phase: ['queued'],
+    value: [value],
+    priority: [given.priority ?? 0],
+    group: [given.messageGroupId],
+    dueAt: [model.now + (given.delay ?? 0)],
+  });
+  job.lateFrom = job.facts.dueAt;
+}
 
 function toOptions({ sendIn, delay, maxDelay }: { [Name in keyof Timing]: number | undefined }) {
   return {
@@ -65,6 +98,10 @@ function recordKeyedSend(model: Model, id: string, value: number, given: Steps['
   job.promise(replaces, { phase: ['queued'], value: [value] });
   job.key = given.key;
   job.last = 'sent';
+  supersedeOthers(model, job, ofKey);
+}
+
+function supersedeOthers(model: Model, job: ModeledJob, ofKey: ModeledJob[]): void {
   for (const other of ofKey.filter((other) => other !== job)) {
     if (other.isWaiting) {
       model.end(other, 'canceled', replaces);
