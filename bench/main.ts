@@ -3,6 +3,7 @@ import { constants } from 'node:os';
 import { archive } from './archive.ts';
 import { batches } from './batches.ts';
 import { bell } from './bell/benchmark.ts';
+import { budget } from './budget.ts';
 import { fair } from './fair.ts';
 import { growth } from './growth/benchmark.ts';
 import type { Benchmark, Report, Run } from './harness/benchmark.ts';
@@ -43,6 +44,7 @@ const benchmarks: Record<string, Benchmark> = {
   wal,
   library,
   batches,
+  budget,
   push,
   topics,
   schedules,
