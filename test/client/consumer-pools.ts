@@ -176,15 +176,20 @@ export function describePools(
             .toBe(0);
           await consumer.stop();
           await pool.end();
-          expect(receiveCounts).toEqual(Array(runs).fill(1));
+          // A heartbeat that is under way when the second run begins returns the message, without using an attempt.
+          expect(receiveCounts.length).toBeGreaterThanOrEqual(runs);
+          expect(receiveCounts).toEqual(
+            Array(by === 'choice' ? receiveCounts.length : runs).fill(1),
+          );
           const { rows } = await on.pool.query(
             'select name from effects where starts_with(name, $1) order by name',
             [queueName],
           );
-          expect(rows).toEqual([
-            { name: `${queueName} handled under repeatable read` },
-            { name: `${queueName} received under read committed` },
-          ]);
+          const [handled, ...received] = rows.map((row) => row.name);
+          expect(handled).toBe(`${queueName} handled under repeatable read`);
+          expect(new Set(received)).toEqual(
+            new Set([`${queueName} received under read committed`]),
+          );
         },
       );
 
