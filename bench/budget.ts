@@ -60,7 +60,8 @@ async function measure(
   { kinds, isShared }: Task,
   { prefix, hasBudget, seconds }: { prefix: string; hasBudget: boolean; seconds: number },
 ): Promise<number> {
-  const perKind = Math.ceil(Math.max((seconds * 1000) / jobMs, 3) * (handlers / kinds));
+  // The first kind to receive takes the whole budget, and must not run out of jobs with that.
+  const perKind = Math.max(Math.ceil((seconds * 1000 * handlers) / jobMs / kinds), 2 * handlers);
   const endedAtMs: number[] = [];
   let onDrained = (): void => {};
   const jobs = Array.from({ length: kinds }, (_, kind) => {
