@@ -212,6 +212,23 @@ describe('clear', () => {
     expect(await job.counts()).toEqual({ ...nothing, queued: 1_102 });
   });
 
+  it('spares a job that changes its phase during a step', async () => {
+    const job = await deploy();
+    const ids = await job.sendBatch(Array.from({ length: 300 }, (_, index) => index));
+    const session = await openSession(database);
+    // The trigger stands in for a worker that fails the last job while the first ones are being removed.
+    await session.query(
+      `begin;
+      create function public.fail_last() returns trigger language plpgsql as $$
+      begin
+        update trunkline.messages set receive_count = 1 where message_id = '${ids.at(-1)}';
+        return null;
+      end $$;
+      create trigger fail_last after insert on trunkline.archive_entries execute function public.fail_last()`,
+    );
+    expect(await job.clear({ phase: 'queued' }, session)).toBe(299);
+  });
+
   it('tries a locked job once more, and never waits for it', async () => {
     const job = await deploy();
     const [brief, lasting] = [await openSession(database), await openSession(database)];
@@ -332,6 +349,28 @@ describe('the key', () => {
         ['c', 3],
       ]),
     );
+  });
+
+  it('reaches a handler whose worker started before its role had the privilege', async () => {
+    const { name } = await deploy();
+    const session = await sessionWith({ another: ['receive'] });
+    const seen: unknown[] = [];
+    const job = new Trunkline(session).defineJob(name, {
+      handler: ({ key }) => void seen.push(key),
+    });
+    const { rows } = await session.query('select current_user');
+    await job.send(1, { key: 'key' }, pool);
+    const consumer = onlyItem([...work([job]).consumers.values()]);
+    const role = rows[0].current_user;
+    // On the worker's own connection, the grant precedes the next receive.
+    const grant = `reset role; select trunkline.grant_queues('${role}', '${name}'); set role ${role}`;
+    await new Promise((resolve) => {
+      consumer.on(
+        'error',
+        (_, { during }) => during === 'receive' && resolve(session.query(grant)),
+      );
+    });
+    await expect.poll(() => seen, { timeout: 60_000 }).toEqual(['key']);
   });
 
   it('stays out of the results for a plain queue', async () => {
