@@ -49,8 +49,9 @@ async function checkCounts({ application, jobs, isJobPaused }: Model): Promise<v
   const count = (...phases: Facts['phase'][]) =>
     jobs.filter(({ facts }) => phases.includes(facts.phase)).length;
   must(
-    'counts agrees with list, except that a retry that is due counts as queued',
-    counts.queued + counts.retrying === count('queued', 'retrying') &&
+    'The phases of counts are those of list',
+    counts.queued === count('queued') &&
+      counts.retrying === count('retrying') &&
       counts.running === count('running') &&
       counts.dead_lettered === count('dead_lettered') &&
       counts.isPaused === isJobPaused,
