@@ -145,5 +145,6 @@ it('sends, runs and administers jobs in a web process and a worker', async () =>
   // NestJS raises the signal again after its hooks, and exits with 1 if one of them fails.
   expect([worker.child.signalCode, web.child.signalCode]).toEqual(['SIGTERM', 'SIGTERM']);
   expect(await select('select file from thumbnails')).toContain('late.jpg');
+  expect(worker.output()).toMatch(/late.jpg\] Made a thumbnail.*The worker has stopped/s);
   expect(worker.output()).not.toMatch(/TrunklineWarning|Cannot use a pool/);
 }, 300_000);

@@ -48,6 +48,7 @@ class JobRunner implements OnApplicationBootstrap, OnModuleDestroy {
   async onModuleDestroy(): Promise<void> {
     Logger.log('Waiting for the running jobs.');
     await this.worker.stop();
+    Logger.log('The worker has stopped.');
   }
 }
 
