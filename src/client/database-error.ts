@@ -79,21 +79,6 @@ export function sqlStateOf(error: unknown): string | undefined {
   return findRaised(error, (code) => sqlStatePattern.test(code))?.sqlState;
 }
 
-/** Adds a hint to a driver's error, which keeps its class and code. */
-export function addAdvice(error: unknown, advice: string): void {
-  if (error instanceof Error) {
-    const { message, stack } = error;
-    const hinted = withHint(message, advice);
-    // Node.js prints the stack, which has its own copy of the message.
-    Reflect.set(
-      error,
-      'stack',
-      stack?.replace(message, () => hinted),
-    );
-    Reflect.set(error, 'message', hinted);
-  }
-}
-
 export function isSerializationFailure(error: unknown): boolean {
   return sqlStateOf(error) === '40001';
 }

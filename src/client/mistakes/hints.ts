@@ -52,10 +52,16 @@ export function withoutHint(message: string): string {
   return message.split(prefix)[0] as string;
 }
 
-/** Adds to the driver's error instead of replacing it, because programs test its class and code. */
 export function addSetupHint(error: unknown, sqlState = ''): void {
   const hint = setupHints[sqlState];
-  if (hint !== undefined && error instanceof Error && !error.message.includes(hint)) {
+  if (hint !== undefined) {
+    addHint(error, hint);
+  }
+}
+
+/** Adds to the driver's error instead of replacing it, because programs test its class and code. */
+export function addHint(error: unknown, hint: string): void {
+  if (error instanceof Error && !error.message.includes(hint)) {
     const { message, stack } = error;
     const hinted = message + prefix + hint;
     // Node.js prints the stack, which has its own copy of the message.
@@ -65,5 +71,7 @@ export function addSetupHint(error: unknown, sqlState = ''): void {
       stack?.replace(message, () => hinted),
     );
     Reflect.set(error, 'message', hinted);
+    // An ORM's own message may be only the statement, so a log shows its cause instead.
+    addHint(error.cause, hint);
   }
 }
