@@ -538,3 +538,33 @@ it('keeps a send in the group of a canceled job that is still running', async ()
   await job.send('next', { key });
   expect(await receiveAll(job)).toEqual([]);
 });
+
+/** Leaves two jobs of one key waiting, as a send does that finds the first one locked. */
+async function twoWaiting(job: AnyJob, options: { priority?: 2 } = {}) {
+  const old = await job.send('old', { key });
+  const locker = await openSession(database);
+  await locker.query('begin');
+  await locker.query('select from trunkline.messages where message_id = $1 for update', [old]);
+  await job.send('new', { key, ...options });
+  return { old, unlock: () => locker.query('rollback') };
+}
+
+it.for([null, 1])(
+  'does not start a replaced job after its successor (limit per group: %s)',
+  async (maxInFlightPerGroup) => {
+    const job = await deploy({ limits: { maxInFlightPerGroup } });
+    const { old, unlock } = await twoWaiting(job);
+    const { receiptHandle } = await start(job);
+    await unlock();
+    await trunkline.deleteMessage({ queueName: job, receiptHandle });
+    expect(await receiveAll(job)).toEqual([]);
+    expect((await job.status(old)).phase).toBe('canceled');
+  },
+);
+
+it('does not deliver a replaced job together with a successor that goes first', async () => {
+  const job = await deploy();
+  await (await twoWaiting(job, { priority: 2 })).unlock();
+  expect(await receiveAll(job)).toEqual(['"new"']);
+  expect(await listed(job)).toEqual(['new running']);
+});

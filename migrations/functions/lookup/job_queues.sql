@@ -1,12 +1,5 @@
 -- A deploy records what a job declares in declared_limits. The queue's row has it, so no caller reads another page.
 
--- Only a job declares an archive there.
-create or replace function trunkline._is_job(p_queue trunkline.queues)
-returns boolean
-language sql
-immutable
-return coalesce((p_queue).declared_limits ? 'archiveRetentionSeconds', false);
-
 -- Returns the name of the queue whose handler is this job's onFailed, or null.
 create or replace function trunkline._hook_queue_name(p_queue trunkline.queues)
 returns text
