@@ -82,6 +82,27 @@ describe("onConflict: 'keep'", () => {
     expect(await receiveAll(job)).toEqual(['first']);
   });
 
+  it('keeps a retry from a receive whose snapshot is older than the send', async () => {
+    const job = await deploy();
+    await job.send('first', keep);
+    await failNext(job, 'failed', 1);
+    const receiver = await openParty(database);
+    await receiver.begin('repeatable read');
+    await receiver.client.query('select 1');
+    await job.send('second', keep);
+    const receive = () => trunkline.receiveMessages({ queueName: job }, receiver.client);
+    await expect.poll(() => receive().catch(({ code }) => code)).toBe('40001');
+  });
+
+  it('keeps a due retry however often its key is sent during a pause', async () => {
+    const job = await deploy();
+    const id = await job.send('first', keep);
+    await failNext(job, 'failed', 0);
+    await job.pause();
+    const ids = await job.sendEach(Array(110).fill({ value: 'second', ...keep }));
+    expect(new Set(ids)).toEqual(new Set([id]));
+  });
+
   it('keeps a job that has timed out, which its old attempt can no longer finish', async () => {
     const job = await deploy();
     const id = await job.send('first', keep);

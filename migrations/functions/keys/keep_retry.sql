@@ -14,14 +14,15 @@ declare
     select max(id) from trunkline._unfinished_messages(p_key) where id > coalesce(p_key.superseded_until_id, 0)
   );
   v_retry record;
+  v_sends integer;
 begin
-  select message.ctid as tid, message.message_id, message.visible_at <= p_now as is_due into v_retry
+  select message.ctid as tid, message.message_id, message.visible_at into v_retry
   from trunkline.messages as message
   where message.queue_id = p_queue.id and message.id = v_id
     and case
       when message.visible_at > p_now then message.receipt_nonce is null
       -- Senders that never pause would keep a due retry locked forever.
-      else coalesce(p_key.overlapping_sends, 0) < 100
+      else coalesce(p_key.overlapping_sends, 0) < 100 or p_queue.paused_at is not null
     end
     and not trunkline._is_exhausted(message, p_queue.max_receive_count)
     and not trunkline._expires_by(p_queue, message.sent_at, greatest(message.visible_at, p_now))
@@ -31,14 +32,18 @@ begin
     return null;
   end if;
 
-  if v_retry.is_due then
-    -- An attempt that has timed out may still be running with older data, so it must not finish the job.
+  -- An attempt that has timed out may still be running with older data, so it must not finish the job. The write also
+  -- keeps the retry from a receive with an older snapshot. A distant one is spared, or a busy key would leave many versions.
+  if v_retry.visible_at <= p_now + interval '1 minute' then
     perform trunkline._count_timeouts(p_queue.id, array[v_retry.tid], null);
     update trunkline.messages set receipt_nonce = null where ctid = v_retry.tid and queue_id + 0 = p_queue.id;
   end if;
-  if v_retry.is_due or p_key.overlapping_sends is not null then
+  v_sends := case
+    when v_retry.visible_at <= p_now and p_queue.paused_at is null then coalesce(p_key.overlapping_sends, 0) + 1
+  end;
+  if v_sends is distinct from p_key.overlapping_sends then
     update trunkline.message_keys as known
-    set overlapping_sends = case when v_retry.is_due then coalesce(known.overlapping_sends, 0) + 1 end
+    set overlapping_sends = v_sends
     where known.queue_id = p_key.queue_id and known.message_key = p_key.message_key and known.id = p_key.id;
   end if;
   -- Receives skip the job while it is locked. An empty count delta wakes long polls at the commit.
