@@ -241,6 +241,46 @@ it('gives the budget to others while a transactional job waits for a permit of t
   endAll(plain, ...kinds);
 });
 
+it('keeps a place for transactional kinds that take turns with one connection', async () => {
+  const { define, defineSlow, start } = open(2);
+  let done = 0;
+  const work = () => sleep(5).then(() => (done += 1));
+  const kinds = [1, 2, 3].map(() => define(work, {}, 'transactionalHandler'));
+  const slow = defineSlow();
+  await start([...kinds, slow.job], 4);
+  await Promise.all(kinds.map((job) => send(job, 200)));
+  await expect.poll(() => done).toBeGreaterThan(3);
+  await send(slow.job, 10);
+  await expect.poll(() => slow.ends.length).toBeGreaterThanOrEqual(3);
+  const before = done;
+  await expect.poll(() => done).toBeGreaterThanOrEqual(Math.min(before + 30, 600));
+  endAll(slow);
+});
+
+it("lets another worker use the pool's connections while its own budget is used up", async () => {
+  const { seen, define, defineSlow, start } = open(2);
+  let hasRun = false;
+  const [slow, blocked] = [defineSlow(), define(() => {}, {}, 'transactionalHandler')];
+  const urgent = define(() => (hasRun = true), {}, 'transactionalHandler');
+  await start([slow.job, blocked], 1);
+  await start([urgent], undefined);
+  await send(slow.job, 1);
+  await expect.poll(() => slow.ends.length).toBe(1);
+  // The connection's permit is taken, and then becomes free for the kind that waits for the budget.
+  const holder = defineSlow({}, 'transactionalHandler');
+  await start([holder.job], undefined);
+  await send(holder.job, 1);
+  await expect.poll(() => holder.ends.length).toBe(1);
+  seen.receives = [];
+  await send(blocked, 1);
+  await expect.poll(() => seen.receives).toContainEqual({ queue: blocked.name, mode: 'look' });
+  await send(urgent, 1);
+  await expect.poll(() => seen.receives).toContainEqual({ queue: urgent.name, mode: 'look' });
+  endAll(holder);
+  await expect.poll(() => hasRun).toBe(true);
+  endAll(slow);
+});
+
 it('gives the budget to others while the application occupies the pool', async () => {
   const { pool, seen, define, start } = open(2);
   const done: string[] = [];
