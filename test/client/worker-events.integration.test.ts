@@ -4,7 +4,7 @@ import {
   NodeTracerProvider,
   SimpleSpanProcessor,
 } from '@opentelemetry/sdk-trace-node';
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { expect, expectTypeOf, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
 import {
   DeadLetterError,
@@ -328,10 +328,9 @@ it('runs listeners in the open span of the job', async () => {
   ]);
 });
 
-it("throws a listener's error outside the job, and calls the other listeners", async () => {
-  const uncaught: unknown[] = [];
-  process.setUncaughtExceptionCaptureCallback((error) => uncaught.push(error));
-  onTestFinished(() => process.setUncaughtExceptionCaptureCallback(null));
+it('warns of a listener that throws or rejects, and calls the other listeners', async () => {
+  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  onTestFinished(() => warn.mockRestore());
   const job = await deploy({ backoff, handler: vi.fn().mockRejectedValueOnce('down') });
   const id = await job.send('a');
   const { worker, history } = observe([job]);
@@ -340,11 +339,31 @@ it("throws a listener's error outside the job, and calls the other listeners", a
     throw error;
   };
   const later = vi.fn();
-  worker.on('failed', broken).on('handled', broken).on('handled', later);
+  worker
+    .on('failed', broken)
+    .on('handled', async () => broken())
+    .on('handled', later);
   expect(await history(2)).toEqual(['failed 1', 'handled 2']);
-  expect(uncaught).toEqual([error, error]);
+  await expect
+    .poll(() =>
+      warn.mock.calls.map(([text]) => text).filter((text) => `${text}`.includes(job.name)),
+    )
+    .toEqual(
+      ['failed', 'handled'].map((event) => expect.stringMatching(`listener of ${event} .*bug`)),
+    );
   expect(later).toHaveBeenCalledOnce();
   expect((await job.status(id)).phase).toBe('done');
+});
+
+it('runs behind a proxy, and can be replaced by an object with its members', async () => {
+  const job = await deploy();
+  const worker = new Proxy(new Worker([job]), {});
+  const handled = vi.fn();
+  onTestFinished(() => worker.stop());
+  worker.on('handled', handled).start();
+  await job.send('a');
+  await expect.poll(() => handled).toHaveBeenCalledOnce();
+  expectTypeOf<Pick<Worker, keyof Worker>>().toExtend<Worker>();
 });
 
 it('runs a subclass that has its own on and off', async () => {

@@ -37,10 +37,3 @@ export interface ConsumerEvents {
   /** The consumer has stopped; `abandoned` handlers ignored their signal and are still running. */
   stopped: [details: { abandoned: number }];
 }
-
-/** Makes the error of a listener an uncaught exception, so that it does not fail the message. */
-export function throwLater(error: unknown): void {
-  queueMicrotask(() => {
-    throw error;
-  });
-}

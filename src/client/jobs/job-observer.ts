@@ -1,10 +1,12 @@
 import type { EventEmitter } from 'node:events';
-import { type FailedCall, throwLater } from '../consumer/events.ts';
+import type { FailedCall } from '../consumer/events.ts';
 import type { Failure, Observer } from '../consumer/reporter.ts';
 import type { CallOptions } from '../consumer/source.ts';
 import { databaseOf } from '../database.ts';
+import { describeError } from '../describe-error.ts';
 import type { Message } from '../message.ts';
 import type { MessageStatus } from '../message-status.ts';
+import { warnOnce } from '../mistakes/warn-once.ts';
 import type { Tracing } from '../tracing.ts';
 import type { Trunkline } from '../trunkline.ts';
 import { abortableExecutor } from './abortable-executor.ts';
@@ -131,12 +133,16 @@ export class JobObserver implements Observer, Pick<Tracing, 'handle'> {
   }
 
   #emit<Event extends keyof WorkerEvents>(event: Event, ...details: WorkerEvents[Event]): void {
+    const { name } = this.#runnable.owner;
+    // A listener that trips over one job's value would otherwise end the process on each of its attempts.
+    const warn = (error: unknown): void =>
+      warnOnce(
+        `listener ${event} ${name}`,
+        () =>
+          `A worker's listener of ${event} has thrown for the job ${name}: ${describeError(error)}`,
+      );
     for (const listener of this.#events.listeners(event)) {
-      try {
-        listener(...details);
-      } catch (error) {
-        throwLater(error);
-      }
+      new Promise((resolve) => resolve(listener(...details))).catch(warn);
     }
   }
 }
