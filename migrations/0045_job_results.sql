@@ -6,7 +6,7 @@ lock table trunkline.queues;
 -- The latest progress of each attempt that reports any. It is no column of messages, because a transactional handler
 -- may have locked its message, and above read committed a change to that row would make its delete fail.
 create table trunkline.job_progress (
-  -- These three are as in trunkline.messages. A row counts only while its message still has them.
+  -- These three are copied from the message. A row counts only while its message still has them.
   queue_id bigint not null,
   id bigint not null,
   receipt_nonce bytea not null,
@@ -14,5 +14,5 @@ create table trunkline.job_progress (
   primary key (id, receipt_nonce)
 ) with (fillfactor = 50);
 
--- JSON. It is text, because jsonb rejects \u0000 and lone surrogates.
+-- The result is JSON. It is stored as text, because jsonb rejects \u0000 and lone surrogates.
 alter table trunkline.archive_entries add column result text;
