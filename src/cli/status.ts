@@ -1,6 +1,8 @@
+import type { Pool } from 'pg';
 import type { Argv } from 'yargs';
 import type { MessageStatus } from '../client/message-status.ts';
 import { Trunkline } from '../client/trunkline.ts';
+import { escapeControls } from '../config/terminal-text.ts';
 import { withDatabases } from './command-database.ts';
 import { queueName } from './options.ts';
 import { report, table } from './output.ts';
@@ -23,13 +25,41 @@ export function statusCommand(parser: Argv<{ json: boolean }>) {
     ({ queue, messageId, json }) =>
       withDatabases({ queue, onlyReads: true }, async ({ pool }) => {
         const status = await new Trunkline(pool).messageStatus({ queueName: queue, messageId });
+        const jobReport = await readJobReport(pool, queue, messageId, status);
         const fields = Object.entries(status).map(([name, value]) => [name, value ?? null]);
-        report(json, Object.fromEntries(fields), describeStatus(status));
+        const data = { ...Object.fromEntries(fields), ...jobReport };
+        report(json, data, describeStatus(status, jobReport));
       }),
   );
 }
 
-function describeStatus(status: MessageStatus): string {
+/** Both are JSON text. */
+interface JobReport {
+  result?: string;
+  progress?: string;
+}
+
+async function readJobReport(
+  pool: Pool,
+  queue: string,
+  messageId: string,
+  { phase }: MessageStatus,
+): Promise<JobReport> {
+  if (phase !== 'done' && phase !== 'running') {
+    return {};
+  }
+  // The phase chooses the member, because the job may have moved on since its status was read.
+  const name = phase === 'done' ? 'result' : 'progress';
+  const { rows } = await pool.query<{ text: string | null }>(
+    `select job ->> $3 as text
+    from trunkline._find_jobs($1, array[$2::uuid], p_is_wait => false, p_needs_result => false) as job`,
+    [queue, messageId, name],
+  );
+  const text = rows[0]?.text;
+  return text ? { [name]: text } : {};
+}
+
+function describeStatus(status: MessageStatus, { result, progress }: JobReport): string {
   const facts = {
     State: status.retryAt ? 'retrying' : status.state.replace('_', ' '),
     'Dead-letter queue': status.deadLetterQueueName,
@@ -41,6 +71,8 @@ function describeStatus(status: MessageStatus): string {
     'Next attempt': status.retryAt?.toISOString(),
     'Dead-lettered': status.deadLetteredAt?.toISOString(),
     Archived: status.archivedAt?.toISOString(),
+    Progress: progress && escapeControls(progress),
+    Result: result && escapeControls(result),
   };
   const lines = Object.entries(facts)
     .filter(([, value]) => value !== undefined)

@@ -1,10 +1,14 @@
 import { expect, it } from 'vitest';
 import { Trunkline } from '../../src/client/index.ts';
+import { jobHarness } from '../client/job-harness.ts';
 import { runCli } from '../support/command.ts';
 import { useDatabase } from '../support/database.ts';
+import { finishWithResult, storeProgress } from '../support/job-reports.ts';
 import { receiveOne, send } from '../support/sql-api-calls.ts';
 
-const { url, pool } = useDatabase();
+const database = useDatabase();
+const { url, pool } = database;
+const { deploy, start } = jobHarness(database);
 
 const status = (...words: string[]) =>
   runCli(['status', 'orders', ...words], { DATABASE_URL: url });
@@ -46,4 +50,27 @@ it('shows the stack trace of the last error', async () => {
     `Refused\n\nStack trace of the last error:\n  ${frames[0]}\n  ${frames[1]}\n`,
   );
   expect(JSON.parse((await status(id, '--json')).output).stackTrace).toBe(frames.join('\n'));
+});
+
+it('shows the progress of a running job and the result of a done one', async () => {
+  const job = await deploy();
+  const id = await job.send('a');
+  const show = async (...words: string[]): Promise<string> =>
+    (await runCli(['status', job.name, id, ...words], { DATABASE_URL: url })).output;
+  const first = await start(job);
+  expect((await show()) + (await show('--json'))).not.toMatch(/progress|result/i);
+
+  await storeProgress(pool, job.name, first.receiptHandle, '0');
+  expect(await show()).toMatch(/^State: in flight\n.*\nProgress: 0\n$/s);
+  expect(JSON.parse(await show('--json')).progress).toBe('0');
+  await first('Declined', 600);
+  expect(await show()).not.toContain('Progress');
+
+  await pool.query('update trunkline.messages set visible_at = now() where message_id = $1', [id]);
+  const result = '[\n"\u009b2J\u202e"]';
+  await finishWithResult(pool, job.name, (await start(job)).receiptHandle, result);
+  expect(await show()).toContain('\nResult: [\\n"\\u009b2J\\u202e"]\n');
+  const json = await show('--json');
+  expect(json).not.toMatch(/[\u009b\u202e]|progress/);
+  expect(JSON.parse(json).result).toBe(result);
 });
