@@ -212,6 +212,7 @@ export async function exerciseConsole(call: Call): Promise<void> {
       '/messages',
       '/messages?id=1',
       '/messages/1/stack-trace',
+      '/messages/1/report',
       `/messages?id=${id}`,
       '/messages.ndjson',
       '/messages.ndjson?state=visible&errors=true',

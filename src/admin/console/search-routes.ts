@@ -9,6 +9,8 @@ import { queuePath } from './queue-routes.ts';
 import {
   type DeadLetterReasons,
   deadLetterReasons,
+  type JobReport,
+  jobReport,
   type MessageStackTrace,
   messageFilter,
   messageLocation,
@@ -147,6 +149,28 @@ export function addSearchRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): vo
         ),
       );
       return { stackTrace: found?.stackTrace ?? null };
+    },
+  );
+
+  // A result can have 64 KiB, so lists leave it out, too.
+  app.get(
+    '/queues/:name/messages/:id/report',
+    {
+      schema: {
+        summary: 'The result of a done job or the progress of a running one, by its `id`',
+        params: Type.Object({ ...queuePath.properties, id: rowId }),
+        response: { 200: jobReport },
+      },
+    },
+    async (request) => {
+      const use = { name: request.params.name, actions: ['ReceiveMessage'] };
+      const [report] = await withQueue(calls, request, use, (queue) =>
+        queue.home.statements.run<JobReport>(
+          'select result, progress from trunkline._show_job_report(trunkline._require_queue($1), $2)',
+          [queue.id, request.params.id],
+        ),
+      );
+      return report;
     },
   );
 

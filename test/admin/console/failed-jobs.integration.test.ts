@@ -4,11 +4,13 @@ import { encryptionKey, policyOf, rootKey, TestKeys } from '../../access/access-
 import { jobHarness } from '../../client/job-harness.ts';
 import { hasBrowser, useBrowser } from '../../support/browser.ts';
 import { useDatabase } from '../../support/database.ts';
+import { finishWithResult, storeProgress } from '../../support/job-reports.ts';
 import { openConsole } from './console-port.ts';
 import { consoleUrl, createQueue, expectNoBarriers } from './pages.ts';
 import { createSource } from './shared-dead-letters.ts';
 
 const database = useDatabase();
+const { pool } = database;
 const browser = useBrowser();
 const { trunkline, deploy, start, failNext } = jobHarness(database);
 const access = { rootKey, encryptionKeys: [encryptionKey], isOpenWithoutKeys: false } as const;
@@ -51,6 +53,38 @@ it('serves the stack trace of a queued, failed or archived message, but not in l
   await job.discard(messageId);
   await expectTraceIn(job.name, '&state=archived');
   expect((await call(`queues/${job.name}/messages/first/stack-trace`)).status).toBe(400);
+});
+
+it('serves the progress of a running attempt and the result of a done job, but not in lists', async () => {
+  const call = await openConsole(database);
+  const [job, other] = [await deploy(), await deploy()];
+  await job.send('a');
+  const { id } = (await call(`queues/${job.name}/messages`)).body.messages[0];
+  const reportIn = async ({ name } = job) =>
+    (await call(`queues/${name}/messages/${id}/report`)).body;
+  const nothing = { result: null, progress: null };
+
+  const first = await start(job);
+  await storeProgress(pool, job.name, first.receiptHandle, '"halfway"');
+  expect(await reportIn()).toEqual({ result: null, progress: '"halfway"' });
+  expect(await reportIn(other)).toEqual(nothing);
+  await first('Declined', 600);
+  expect(await reportIn()).toEqual(nothing);
+  await pool.query('update trunkline.messages set visible_at = now() where id = $1', [id]);
+  const second = await start(job);
+  expect(await reportIn()).toEqual(nothing);
+
+  await finishWithResult(pool, job.name, second.receiptHandle, '"exported"');
+  expect(await reportIn()).toEqual({ result: '"exported"', progress: null });
+  expect(await reportIn(other)).toEqual(nothing);
+  const { body: list } = await call(`queues/${job.name}/messages?state=archived`);
+  expect(list.messages).toHaveLength(1);
+  expect(JSON.stringify(list)).not.toContain('exported');
+  await pool.query(
+    `update trunkline.archive_entries set archived_at = now() - interval '10 years' where id = $1`,
+    [id],
+  );
+  expect(await reportIn()).toEqual(nothing);
 });
 
 describe.skipIf(!hasBrowser)('A failed job in a browser', () => {
@@ -154,7 +188,9 @@ describe.skipIf(!hasBrowser)('A failed job in a browser', () => {
       expect([actions, await retry.isVisible()]).toEqual([actions, actions.length === 2]);
     }
     await signIn();
-    const refused = await page.request.get(`${url}api/queues/failed-jobs/messages/1/stack-trace`);
-    expect(refused.status()).toBe(403);
+    for (const part of ['stack-trace', 'report']) {
+      const refused = await page.request.get(`${url}api/queues/failed-jobs/messages/1/${part}`);
+      expect([part, refused.status()]).toEqual([part, 403]);
+    }
   });
 });

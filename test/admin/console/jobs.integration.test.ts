@@ -5,6 +5,7 @@ import { jobHarness } from '../../client/job-harness.ts';
 import { foldAllCountDeltas } from '../../support/background-work.ts';
 import { hasBrowser, useBrowser } from '../../support/browser.ts';
 import { useDatabase } from '../../support/database.ts';
+import { finishWithResult, storeProgress } from '../../support/job-reports.ts';
 import { consoleUrl, createQueue, expectNoBarriers } from './pages.ts';
 import { fail } from './shared-dead-letters.ts';
 
@@ -183,6 +184,31 @@ describe.skipIf(!hasBrowser)('The console for someone with jobs', () => {
     await press(page, 'Cancel 1 message');
     await expect.poll(() => signal?.aborted, { timeout: 60_000 }).toBe(true);
     expect((await job.status(id)).phase).toBe('canceled');
+  });
+
+  it('follows the progress of a job, and shows its result as text', async () => {
+    const job = await deploy();
+    const id = await job.send('export');
+    const { receiptHandle } = await start(job);
+    await storeProgress(pool, job.name, receiptHandle, '10');
+    const url = `${await consoleUrl(database)}queues/${job.name}`;
+    const page = await browser.open(`${url}/messages?id=${id}`);
+    const textOf = (name: string) =>
+      page.locator('article section', { has: page.getByRole('heading', { name }) }).locator('pre');
+    expect(await textOf('Progress').textContent()).toBe('10');
+    await storeProgress(pool, job.name, receiptHandle, '20');
+    await textOf('Progress').getByText('20').waitFor();
+
+    const long = 'x'.repeat(65_000);
+    const result = JSON.stringify({ html: '<img src=x>\u202e\u001b', long });
+    await finishWithResult(pool, job.name, receiptHandle, result);
+    await page.goto(`${url}/archive?id=${id}`);
+    expect(await textOf('Result').textContent()).toBe(
+      `{\n  "html": "<img src=x>\\u202e\\u001b",\n  "long": "${long}"\n}`,
+    );
+    expect(await textOf('Progress').count()).toBe(0);
+    expect(await textOf('Result').evaluate((pre) => pre.scrollWidth > pre.clientWidth)).toBe(false);
+    await expectNoBarriers(page);
   });
 
   it('finds what happened to an order, and names what it did not finish', async () => {
