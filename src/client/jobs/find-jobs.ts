@@ -1,3 +1,5 @@
+import type { MessageStatus } from '../message-status.ts';
+
 export const findJobsStatement = `
 select coalesce(json_agg(job), '[]')::text as result
 from trunkline._find_jobs(
@@ -7,8 +9,12 @@ from trunkline._find_jobs(
 /** What `_find_jobs` returns. */
 export interface FoundJob {
   index: number;
-  state: string;
+  /** Its state in the queue that has it, which may be a dead-letter queue. */
+  state: Exclude<MessageStatus['state'], 'dead_lettered'>;
   hasFailed: boolean | null;
+  /** The job was not found, but its ID may come from a send that has yet to commit. */
+  mayBeUncommitted: boolean | null;
+  hasArchive: boolean;
   lastError: string | null;
   result: string | null;
   progress: string | null;
