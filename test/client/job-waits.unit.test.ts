@@ -46,9 +46,11 @@ it.each([
 it('shares each poll among a thousand waits on the copies of a job', async () => {
   const { job, polls } = jobOn(() => undefined);
   const bound = job.withHandler({ handler() {} });
-  for (let count = 0; count < 1_000; count += 1) {
-    outcomeOf((count % 2 ? job : bound).wait(randomUUID()));
-    await vi.advanceTimersByTimeAsync(1);
+  for (let round = 0; round < 50; round += 1) {
+    for (let count = 0; count < 20; count += 1) {
+      outcomeOf((count % 2 ? job : bound).wait(randomUUID()));
+    }
+    await vi.advanceTimersByTimeAsync(20);
   }
   expect(polls.length).toBeLessThanOrEqual(21);
   await vi.advanceTimersByTimeAsync(1_500);
