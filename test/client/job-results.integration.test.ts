@@ -159,6 +159,17 @@ describe.each(kinds)('The result of a %s', (kind) => {
 
   it('is stored on a FIFO queue', () => expectOwnResults({ kind, suffix: '.fifo' }));
 
+  it('is stored by a Worker from another copy of the library', async () => {
+    vi.resetModules();
+    const { Worker } = await import('../../src/client/jobs/worker.ts');
+    const job = await deploy(({ progress }) => progress(1) ?? 1, { kind });
+    await job.send(1);
+    const worker = new Worker([job]);
+    onTestFinished(() => worker.stop());
+    worker.start();
+    await expect.poll(() => resultsOf(job)).toEqual(['1']);
+  });
+
   it('is stored by drain', async () => {
     const job = await deploy(({ progress }) => progress(1) ?? 1, { kind });
     await job.send(1);
