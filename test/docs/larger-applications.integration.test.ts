@@ -16,6 +16,7 @@ it('sends without handlers, runs the bound jobs, and clears the one that has fai
   await database.pool.query(`${guide.files.get('send.sql')}`);
   const worker = run('work.mts');
   await expect.poll(countArchived, { timeout: 60_000 }).toBe(3);
+  expect((await run('download.mts')).stdout).toMatch(/^\/downloads\/\S+\.zip\n$/);
   worker.child.kill('SIGTERM');
   const { stdout, stderr } = await worker;
   expect(stdout.trim().split('\n').sort()).toEqual([
@@ -25,7 +26,7 @@ it('sends without handlers, runs the bound jobs, and clears the one that has fai
   ]);
   expect(stderr).toMatch(/^thumbnail notes.txt true .*not an image/m);
   expect((await run('overview.mts')).stdout).toMatch(/dead_lettered: 1.*notes.txt .*not an image/s);
-  expect(await countArchived()).toBe(4);
+  expect(await countArchived()).toBe(5);
 });
 
 it('has a test that passes', async () => {

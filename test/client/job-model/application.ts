@@ -1,9 +1,11 @@
 import { randomUUID } from 'node:crypto';
+import { z } from 'zod';
 import {
   DeadLetterError,
   type FailedJob,
   type Job,
   type JobFilter,
+  type JobMessage,
   type ListedJob,
   RetryLaterError,
 } from '../../../src/client/index.ts';
@@ -36,7 +38,7 @@ export class Application {
   }
 
   async deploy(setup: Setup): Promise<void> {
-    const handler = () => this.#handle();
+    const handler = ({ value }: JobMessage) => this.#handle(value);
     this.setup = setup;
     const declared = this.database.trunkline.declareJob('modeled', {
       attempts: setup.attempts,
@@ -50,6 +52,7 @@ export class Application {
       },
       ...(setup.hasCron && { cron }),
       hasOnFailed: setup.hasHook,
+      result: setup.hasResult ? z.object({ value: z.unknown() }) : undefined,
     });
     this.job = declared.withHandler({
       ...(setup.isTransactional ? { transactionalHandler: handler } : { handler }),
@@ -69,17 +72,19 @@ export class Application {
       .map(({ message }) => message.messageId);
   }
 
-  #handle(): void {
+  #handle(value: unknown): unknown {
     if (this.#outcome === 'throw') {
       throw new Error('The service is down.');
     } else if (this.#outcome === 'postpone') {
       throw new RetryLaterError(toSeconds(backoff));
-    } else if (this.#outcome === 'give up') {
+    } else if (this.#outcome === 'give up' && !this.setup.hasResult) {
       throw new DeadLetterError('The value is wrong.');
     }
+    // An invalid result also fails the job for good.
+    return this.#outcome === 'give up' ? 'invalid' : { value };
   }
 
-  /** Ends a received job as a worker does. A real worker would not let hours pass in the middle of an attempt. */
+  /** Ends a received job as a worker of an older release does. A real worker would not let hours pass in the middle of an attempt. */
   async settle(receiptHandle: string, outcome: Outcome): Promise<void> {
     const { trunkline } = this.database;
     const request = { queueName: this.job.name, receiptHandle };

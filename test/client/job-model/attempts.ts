@@ -10,7 +10,11 @@ const lastAttempt = 'After its last attempt, a job fails for good';
 export const attempts: Players<'work' | 'start' | 'finish' | 'wait'> = {
   async work(model, { outcome }) {
     for (const id of await model.application.drain(outcome)) {
-      recordOutcome(model, recordStart(model, id), outcome);
+      const job = recordStart(model, id);
+      recordOutcome(model, job, outcome);
+      if (outcome === 'succeed' && model.application.setup.hasResult) {
+        job.result = { value: job.facts.value };
+      }
     }
     for (const job of model.ready()) {
       must(job.sentenceOn('dueAt'), job.fate !== undefined, `${job} is due, but has not run`);

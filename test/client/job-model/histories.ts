@@ -18,6 +18,7 @@ export interface Release {
 export interface Setup extends Release {
   attempts: number;
   isTransactional: boolean;
+  hasResult: boolean;
 }
 
 export interface Placement {
@@ -268,6 +269,7 @@ export function histories({ setup, rounds, plot }: Story): fc.Arbitrary<History>
     hasHook: fc.boolean(),
     attempts: fc.constantFrom(1, 2, 3),
     isTransactional: fc.boolean(),
+    hasResult: fc.boolean(),
   });
   const interruption = fc.oneof({ weight: 5, arbitrary: nothing }, anyStep);
   const steps = key.chain((chosen) => {

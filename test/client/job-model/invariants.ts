@@ -1,8 +1,9 @@
-import type { ListedJob } from '../../../src/client/index.ts';
+import { isDeepStrictEqual } from 'node:util';
+import type { JobWaitError, ListedJob } from '../../../src/client/index.ts';
 import { lateAfter } from './application.ts';
 import { type Step, spacedKey } from './histories.ts';
 import { type Model, runsOf } from './model.ts';
-import { type Facts, must } from './modeled-job.ts';
+import { type Facts, type ModeledJob, must } from './modeled-job.ts';
 
 /** Compares what a user can see after a step with what the steps so far have promised. */
 export async function checkInvariants(model: Model, [name, given]: Step): Promise<void> {
@@ -28,8 +29,11 @@ async function checkJobs(model: Model): Promise<void> {
       job.see(factsOf(found, now), now);
       must('list shows the key', found.key === job.key, job);
     } else if (job.seenPhase !== job.facts.phase || job.isUnfinished) {
-      job.see({ phase: (await application.job.status(job.id)).phase }, now);
+      const { phase, result } = await application.job.status(job.id);
+      job.see({ phase }, now);
       must('list yields the queued, running and retrying jobs', !job.isUnfinished, job);
+      must('Only a job that is done has a result', isDeepStrictEqual(result, job.result), job);
+      await checkWait(model, job);
     }
     if (job.facts.phase === job.fate) {
       model.end(job, job.fate, job.sentenceOn('phase'));
@@ -42,6 +46,21 @@ async function checkJobs(model: Model): Promise<void> {
     const found = await application.list({ group: spacedKey });
     must("A job's methods find the group of a key", found.length === members.length, members);
   }
+}
+
+async function checkWait({ application }: Model, job: ModeledJob): Promise<void> {
+  const ending = await application.job.wait(job.id).catch((error: JobWaitError) => error.reason);
+  const expected = {
+    done: job.result ?? (application.setup.hasResult ? 'no_result' : undefined),
+    dead_lettered: 'failed',
+    // A job that was discarded has failed before.
+    canceled: job.seenPhase === 'dead_lettered' ? 'failed' : 'canceled',
+  }[job.facts.phase as 'done'];
+  must(
+    'wait resolves with the result of a job that is done, or says why there is none',
+    isDeepStrictEqual(ending, expected),
+    `it gave ${JSON.stringify(ending)} for ${job}`,
+  );
 }
 
 async function checkCounts({ application, jobs, isJobPaused }: Model): Promise<void> {

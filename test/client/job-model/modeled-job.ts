@@ -45,6 +45,8 @@ export class ModeledJob {
   /** When `finishWithin` begins to count. */
   lateFrom: Hours = 0;
   replacesFailure = false;
+  /** What its handler has returned, if the job stores that. */
+  result: unknown;
   hookRuns = { owed: 0, seen: 0 };
 
   constructor(id: string, name: string) {
