@@ -99,6 +99,17 @@ describe('jobs', () => {
     expect(seen).toMatchObject([run, 'key', { ...run, isOnFailed: true }, 'key']);
   });
 
+  it('explains why a drained handler cannot wait for a job', async () => {
+    const declared = declareOn(database.pool);
+    const job = declared.withHandler({
+      handler: ({ messageId }) => declared.wait(messageId),
+      onFailed() {},
+    });
+    const id = await job.send('a');
+    await database.drain([job]);
+    expect((await job.status(id)).lastError).toContain('drain runs one job after another');
+  });
+
   it('stops jobs that keep sending to each other', async () => {
     const ping = database.trunkline.defineJob('orders', { handler: () => pong.send({}) });
     const pong = database.trunkline.defineJob('failed', { handler: () => ping.send({}) });
