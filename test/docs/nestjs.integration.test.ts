@@ -118,6 +118,14 @@ it('sends, runs and administers jobs in a web process and a worker', async () =>
     .toHaveLength(2);
   expect((await admin('DELETE', '/dead_lettered')).body).toEqual({ removed: 1 });
 
+  // On a busy machine, the request may stop waiting before the job ends.
+  const { id, phase, result } = (await request('POST', '/downloads', { files: ['cat.jpg'] })).body;
+  const download = { path: `downloads/${id}.zip` };
+  expect(result).toEqual(phase === 'done' ? download : undefined);
+  await expect
+    .poll(async () => (await request('GET', `/downloads/${id}`)).body, patiently)
+    .toEqual({ id, phase: 'done', result: download });
+
   const refusals = [
     await request('POST', '/albums'),
     await upload(),

@@ -4,7 +4,8 @@ import { fromDrizzle, Trunkline } from 'trunkline-library';
 import { z } from 'zod';
 import { Database } from './database';
 
-export const fileName = z.string().regex(/^\w[\w.-]{0,99}$/);
+const fileName = z.string().regex(/^\w[\w.-]{0,99}$/);
+export const fileList = z.object({ files: z.array(fileName).min(1).max(100) });
 
 const deadlines = { handlerTimeoutMs: 60_000, finishWithin: '15m' };
 
@@ -13,6 +14,7 @@ const deadlines = { handlerTimeoutMs: 60_000, finishWithin: '15m' };
 export class Jobs {
   readonly thumbnail;
   readonly notify;
+  readonly zip;
 
   constructor({ db }: Database) {
     const trunkline = new Trunkline(fromDrizzle(db, sql));
@@ -23,6 +25,12 @@ export class Jobs {
       hasOnFailed: true,
     });
     this.notify = trunkline.declareJob<string>('notify', deadlines);
+    this.zip = trunkline.declareJob('zip', {
+      ...deadlines,
+      schema: z.array(fileName),
+      result: z.object({ path: z.string() }),
+      progress: z.number(),
+    });
   }
 }
 

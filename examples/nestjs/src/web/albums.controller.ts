@@ -1,9 +1,7 @@
 import { BadRequestException, Body, Controller, Post } from '@nestjs/common';
 import { z } from 'zod';
 import { albums, Database } from '../database';
-import { fileName, Jobs } from '../jobs';
-
-const newAlbum = z.object({ files: z.array(fileName).min(1).max(100) });
+import { fileList, Jobs } from '../jobs';
 
 @Controller('albums')
 export class AlbumsController {
@@ -14,7 +12,7 @@ export class AlbumsController {
 
   @Post()
   create(@Body() body: unknown) {
-    const { data, error } = newAlbum.safeParse(body);
+    const { data, error } = fileList.safeParse(body);
     if (error) throw new BadRequestException(z.prettifyError(error));
     return this.database.db.transaction(async (tx) => {
       const [album] = await tx.insert(albums).values(data).returning();

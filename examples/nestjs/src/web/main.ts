@@ -3,8 +3,12 @@ import { NestFactory } from '@nestjs/core';
 import { JobsModule } from '../jobs';
 import { AdminController } from './admin.controller';
 import { AlbumsController } from './albums.controller';
+import { DownloadsController } from './downloads.controller';
 
-@Module({ imports: [JobsModule], controllers: [AlbumsController, AdminController] })
+@Module({
+  imports: [JobsModule],
+  controllers: [AlbumsController, DownloadsController, AdminController],
+})
 class WebModule {}
 
 async function main(): Promise<void> {

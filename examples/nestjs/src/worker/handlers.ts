@@ -34,3 +34,12 @@ export class NotificationService {
     this.logger.log(text);
   }
 }
+
+@Injectable()
+export class ZipService {
+  /** A real application would pack the files here. */
+  create(id: string, files: string[], progress: (percent: number) => void): { path: string } {
+    for (const index of files.keys()) progress((100 * index) / files.length);
+    return { path: `downloads/${id}.zip` };
+  }
+}

@@ -9,7 +9,7 @@ import { NestFactory } from '@nestjs/core';
 import { DrizzleQueryError } from 'drizzle-orm';
 import { Worker } from 'trunkline-library';
 import { Jobs, JobsModule } from '../jobs';
-import { NotificationService, ThumbnailService } from './handlers';
+import { NotificationService, ThumbnailService, ZipService } from './handlers';
 import { JobLogger, labelOf } from './job-logger';
 
 // Drizzle's own message is only the statement, and NestJS's logger omits the cause.
@@ -24,6 +24,7 @@ class JobRunner implements OnApplicationBootstrap, OnModuleDestroy {
     jobs: Jobs,
     thumbnails: ThumbnailService,
     notifications: NotificationService,
+    zips: ZipService,
     logger: JobLogger,
   ) {
     const boundJobs = [
@@ -32,6 +33,9 @@ class JobRunner implements OnApplicationBootstrap, OnModuleDestroy {
         onFailed: ({ value }, tx) => thumbnails.reportFailure(value?.file, tx),
       }),
       jobs.notify.withHandler({ handler: ({ value }) => notifications.send(value) }),
+      jobs.zip.withHandler({
+        handler: ({ messageId, value }, { progress }) => zips.create(messageId, value, progress),
+      }),
     ];
     this.worker = new Worker(boundJobs, { concurrency: 8, middleware: [logger.middleware] });
     this.worker.on('failed', (job, error, { isFinal }) => {
@@ -54,7 +58,7 @@ class JobRunner implements OnApplicationBootstrap, OnModuleDestroy {
 
 @Module({
   imports: [JobsModule],
-  providers: [JobLogger, ThumbnailService, NotificationService, JobRunner],
+  providers: [JobLogger, ThumbnailService, NotificationService, ZipService, JobRunner],
 })
 class WorkerModule {}
 
