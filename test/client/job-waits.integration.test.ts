@@ -312,3 +312,42 @@ describe('status and list', () => {
     expect(texts).toHaveLength(1);
   });
 });
+
+it.for(['succeeds', 'fails'])(
+  'follows a send to its own value if the job that it replaces starts before the commit, and %s',
+  async (outcome) => {
+    const job = await declare();
+    const key = 'document';
+    const id = await job.send('first', { key });
+    const sender = await openSession(database);
+    // A send copies a job that has been due for half a second, and leaves the original to the workers.
+    await pool.query('select pg_sleep(0.5)');
+    await sender.query('begin');
+    expect(await job.send('second', { key }, sender)).toBe(id);
+    const fail = await start(job);
+    await sender.query('commit');
+    await (outcome === 'fails'
+      ? fail()
+      : trunkline.deleteMessage({ queueName: job, receiptHandle: fail.receiptHandle }));
+    expect((await job.status(id)).phase).toBe('queued');
+    await expect(job.wait(id, { timeoutMs: 0 })).rejects.toMatchObject({
+      reason: 'timeout',
+      messageId: id,
+    });
+    echo(job);
+    expect(await job.wait(id)).toBe('second!');
+    expect(await job.status(id)).toMatchObject({ phase: 'done', result: 'second!' });
+  },
+);
+
+it('does not follow a send that has merged with the job, or got an ID of its own', async () => {
+  const job = await declare();
+  const key = 'document';
+  const id = await job.send('first', { key });
+  await pool.query('select pg_sleep(0.5)');
+  expect(await job.send('second', { key })).toBe(id);
+  const fail = await start(job);
+  await job.send('third', { key });
+  await fail();
+  await expect(job.wait(id)).rejects.toMatchObject({ reason: 'canceled' });
+});

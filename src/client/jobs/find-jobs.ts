@@ -16,6 +16,8 @@ export interface FoundJob {
   mayBeUncommitted: boolean | null;
   hasArchive: boolean;
   lastError: string | null;
+  /** The job that has the value of a send which returned this job's ID, because a worker was faster than its commit. */
+  successorId: string | null;
   result: string | null;
   progress: string | null;
 }
