@@ -318,6 +318,13 @@ it('reports a late replacement that was sent after a healthy job', async () => {
   expect(await isLate(job)).toBe(true);
 });
 
+it('stays late when a job that was kept starts', async () => {
+  const job = await overdueJob();
+  await job.send('ignored', { key, onConflict: 'keep' });
+  await start(job);
+  expect(await isLate(job)).toBe(true);
+});
+
 it('keeps the lateness when a send merges its copy', async () => {
   const job = await overdueJob();
   await failNext(job);
