@@ -39,7 +39,7 @@ it('dead-letters a job without a hook in as many pages as any other message', as
   expect(await pagesOfLastFailure(hooked.name)).toBeGreaterThan(plain + 1);
 });
 
-it('reads a key only to deliver a keyed job again', async () => {
+it('reads a key with one lookup to deliver its job', async () => {
   async function pagesOfReceives(options: { key?: string }): Promise<[number, number]> {
     const job = await deploy();
     await job.send(1, options);
@@ -50,8 +50,22 @@ it('reads a key only to deliver a keyed job again', async () => {
   }
   const [first, again] = await pagesOfReceives({});
   const [keyedFirst, keyedAgain] = await pagesOfReceives({ key: 'key' });
-  expect(keyedFirst).toBeLessThanOrEqual(first);
-  expect(keyedAgain).toBeGreaterThan(again);
+  for (const extra of [keyedFirst - first, keyedAgain - again]) {
+    expect(extra).toBeGreaterThan(0);
+    expect(extra).toBeLessThanOrEqual(4);
+  }
+});
+
+it('reads no key for the first delivery of a keyed message that is no job', async () => {
+  const RedrivePolicy = { deadLetterTargetArn: 'failed-jobs', maxReceiveCount: 5 };
+  const counts: number[] = [];
+  for (const call of [`send_message($1, 'a')`, `send_keyed_message($1, 'key', 'a')`]) {
+    const queueName = `no-job-${counts.length}`;
+    await trunkline.createQueue({ queueName, attributes: { RedrivePolicy } });
+    await pool.query(`select trunkline.${call}`, [queueName]);
+    counts.push(await pages('(select count(*) from trunkline.receive_message($1))', [queueName]));
+  }
+  expect(counts[1]).toBeLessThanOrEqual(Number(counts[0]));
 });
 
 it('sends a busy key in as many pages under an old snapshot', async () => {
