@@ -70,7 +70,7 @@ const notInAll = ['scale', 'soak'];
 
 const names = [...Object.keys(benchmarks), 'all'];
 
-const usage = `Usage: npm run bench -- ${names.join('|')} [--only CELL,...] [--seconds N] [--json FILE] [--pgmq FILE] [--pgque FILE] [--checkout DIRECTORY] [--moto] [--quick]`;
+const usage = `Usage: npm run bench -- ${names.join('|')} [--only CELL,...] [--seconds N] [--runs N] [--json FILE] [--pgmq FILE] [--pgque FILE] [--checkout DIRECTORY] [--moto] [--quick]`;
 
 function say(text: string): void {
   process.stdout.write(`${text}\n`);
@@ -160,10 +160,11 @@ async function main(): Promise<void> {
   );
 
   const isAll = options.name === 'all';
-  const { isQuick, seconds, only, hasMoto, checkout } = options;
+  const { isQuick, seconds, runs, only, hasMoto, checkout } = options;
   const rounds = isQuick ? (isAll ? 1 : 3) : 5;
   const run = {
     rounds,
+    runs,
     isQuick,
     pgmq,
     pgque,

@@ -6,6 +6,7 @@ export interface Options {
   name: string;
   /** Undefined: the benchmark's own. */
   seconds: number | undefined;
+  runs: number | undefined;
   jsonFile: string | undefined;
   /** The SQL file that installs pgmq, to compare with it. */
   pgmqFile: string | undefined;
@@ -55,9 +56,14 @@ export function readOptions(
   if (seconds !== undefined && !(seconds > 0)) {
     throw refuse('--seconds must be a positive number.');
   }
+  const runs = values.runs === undefined ? undefined : Number(values.runs);
+  if (runs !== undefined && !(Number.isInteger(runs) && runs > 0)) {
+    throw refuse('--runs must be a positive integer.');
+  }
   return {
     name,
     seconds,
+    runs,
     jsonFile: fromCaller(values.json),
     pgmqFile: fromCaller(values.pgmq),
     pgqueFile: fromCaller(values.pgque),
@@ -87,6 +93,7 @@ function parse(argv: readonly string[]) {
     allowPositionals: true,
     options: {
       seconds: { type: 'string' },
+      runs: { type: 'string' },
       json: { type: 'string' },
       pgmq: { type: 'string' },
       pgque: { type: 'string' },

@@ -1,16 +1,29 @@
 import { existsSync } from 'node:fs';
 import { basename, resolve } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Benchmark, Run } from '../harness/benchmark.ts';
 import { closingAfter } from '../harness/closers.ts';
 import { UsageError } from '../harness/options.ts';
 import { Peers } from '../harness/peers.ts';
+import { kinds } from './adapter.ts';
 import { startApplication } from './application.ts';
 import { type Contender, peers, trunkline, trunklineIn } from './contenders.ts';
-import { type Figures, measureBacklog, measureIdle, measureTrickle, warmUp } from './phases.ts';
-import { tablesOf } from './tables.ts';
+import {
+  type Figures,
+  measureBacklog,
+  measureIdle,
+  measureStart,
+  measureTrickle,
+} from './phases.ts';
+import { type Results, tablesOf } from './tables.ts';
 
-const phases = ['idle', '5/s', '50/s', 'backlog'] as const;
+const phases = ['start', 'idle', '5/s', '50/s', 'backlog-one', 'backlog'] as const;
 const contenderCells = [trunkline, ...peers].map(({ cell }) => cell);
+
+const backlogJobs = 72_000;
+
+/** Outlasts the ten seconds after which a pool of `pg` closes the connections of a busy start. */
+const restMs = 12_000;
 
 /** What workers for many kinds of job cost while they have little to do. */
 export const quiet: Benchmark = {
@@ -22,15 +35,22 @@ export const quiet: Benchmark = {
     const isSelected = ({ cell, isInstalled }: Contender) => isInstalled && cells.includes(cell);
     const ours = [...[trunkline].filter(isSelected), ...otherCheckout(run)];
     const attempts = new Peers(ours.map(({ name }) => name));
-    const results = new Map<Contender, Figures>();
-    for (const contender of [...ours, ...peers.filter(isSelected)]) {
-      const figures = await attempts.attempt(contender.name, () => measure(run, contender));
-      await run.postgres.dropDatabases();
-      if (figures !== undefined) {
-        results.set(contender, figures);
+    const contenders = [...ours, ...peers.filter(isSelected)];
+    const runs = Array.from(
+      { length: run.runs ?? (run.isQuick ? 1 : 3) },
+      (): Results => new Map(),
+    );
+    for (const results of runs) {
+      for (const contender of contenders) {
+        const figures = await attempts.attempt(contender.name, () => measure(run, contender));
+        await run.postgres.dropDatabases();
+        if (figures !== undefined) {
+          results.set(contender, figures);
+        }
       }
     }
-    return { tables: tablesOf(results, ours), notes: attempts.notes };
+    const finished = contenders.filter(({ name }) => !attempts.failed.includes(name));
+    return { tables: tablesOf(runs, finished, ours), notes: attempts.notes };
   },
 };
 
@@ -53,21 +73,32 @@ function otherCheckout({ checkout }: Run): Contender[] {
 function measure(run: Run, contender: Contender): Promise<Figures> {
   return closingAfter(run.closeAtEnd, async (closeAfter) => {
     const { isQuick, seconds } = run;
-    run.progress(`${contender.name}: warming up`);
+    run.progress(`${contender.name}: starting`);
     const url = await run.postgres.createEmptyDatabase('quiet');
     const application = await startApplication(contender, url, isQuick ? 2 : 4, closeAfter);
-    if (!isQuick) {
-      await warmUp(application);
-    }
+    const selected = select(run, phases);
     const figures: Figures = {};
-    for (const phase of select(run, phases)) {
+    if (selected.includes('start')) {
+      figures.start = await measureStart(application, isQuick ? 0.1 : 2, seconds);
+    } else if (!isQuick) {
+      await measureTrickle(application, 20, 3);
+    }
+    if (!isQuick && selected.some((phase) => ['idle', '5/s', '50/s'].includes(phase))) {
+      await sleep(restMs);
+    }
+    for (const phase of selected.filter((each) => each !== 'start')) {
       run.progress(`${contender.name}: ${phase}`);
       if (phase === 'idle') {
         figures.idle = await measureIdle(application, seconds * 1.5);
-      } else if (phase === 'backlog') {
-        figures.backlog = await measureBacklog(application, isQuick ? 1 : contender.backlogPerKind);
-      } else {
+      } else if (phase === '5/s' || phase === '50/s') {
         figures[phase] = await measureTrickle(application, Number.parseInt(phase, 10), seconds);
+      } else {
+        const kindCount = phase === 'backlog' ? kinds.length : 1;
+        const perKind = Math.min(
+          backlogJobs / kindCount,
+          contender.maxBacklogPerKind ?? backlogJobs,
+        );
+        figures[phase] = await measureBacklog(application, kindCount, isQuick ? 1 : perKind);
       }
     }
     return figures;

@@ -10,15 +10,13 @@ export interface Contender {
   library: Setup['library'];
   /** Selects the jobs that are not yet acknowledged. */
   unfinished: string;
-  backlogPerKind: number;
+  maxBacklogPerKind?: number;
   isInstalled: boolean;
 }
 
-const backlogPerKind = 1_000;
-
 export function trunklineIn(checkout: string, cell: string, name: string): Contender {
   const unfinished = 'select from trunkline.messages';
-  return { cell, name, library: { checkout }, unfinished, backlogPerKind, isInstalled: true };
+  return { cell, name, library: { checkout }, unfinished, isInstalled: true };
 }
 
 const unfinishedOf = {
@@ -36,21 +34,22 @@ function peer(
     name,
     library: { adapter: resolve(peersDirectory, `${packageName}-quiet.mjs`), isTuned },
     unfinished: unfinishedOf[packageName],
-    backlogPerKind,
     isInstalled: existsSync(resolve(peersDirectory, 'node_modules', packageName)),
   };
 }
 
 export const trunkline = trunklineIn(repository, 'trunkline', 'Trunkline');
-export const tunedPgBoss = peer('pg-boss', 'pg-boss, tuned', { isTuned: true });
 export const graphileWorker = peer('graphile-worker', 'Graphile Worker, concurrency 1', {
   isTuned: false,
 });
+export const tunedGraphileWorker = peer('graphile-worker', 'Graphile Worker, tuned', {
+  isTuned: true,
+});
 
 export const peers: Contender[] = [
-  // A worker takes one job every two seconds, so the full backlog would last over eight minutes.
-  { ...peer('pg-boss', 'pg-boss', { isTuned: false }), backlogPerKind: 20 },
-  tunedPgBoss,
+  // A worker takes one job every two seconds, so the full backlog would last for hours.
+  { ...peer('pg-boss', 'pg-boss', { isTuned: false }), maxBacklogPerKind: 20 },
+  peer('pg-boss', 'pg-boss, tuned', { isTuned: true }),
   graphileWorker,
-  peer('graphile-worker', 'Graphile Worker, tuned', { isTuned: true }),
+  tunedGraphileWorker,
 ];

@@ -1,27 +1,32 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { median } from '../harness/statistics.ts';
-import { kinds } from './adapter.ts';
 import type { Application } from './application.ts';
 
 const unrelatedPerSecond = 100;
+const samplesPerSecond = 4;
 
-/** Outlasts the ten seconds after which a pool of `pg` closes the connections of a busy start. */
-const restMs = 12_000;
-
-export async function warmUp(application: Application): Promise<void> {
-  await measureTrickle(application, 20, 3);
-  await sleep(restMs);
-}
-
-/** The median of about one sample a second. */
-async function sampleConnections(application: Application, seconds: number): Promise<number> {
-  const samples = Math.ceil(seconds);
+async function sampleConnections(application: Application, seconds: number) {
+  const samples = Math.ceil(seconds * samplesPerSecond);
+  const startedAtMs = performance.now();
   const counts: number[] = [];
   while (counts.length < samples) {
-    await sleep((seconds * 1_000) / samples);
+    const dueAtMs = startedAtMs + ((counts.length + 1) * seconds * 1_000) / samples;
+    await sleep(Math.max(dueAtMs - performance.now(), 0));
     counts.push(await application.countConnections());
   }
-  return median(counts);
+  return { median: median(counts), peak: Math.max(...counts) };
+}
+
+/** Jobs arrive while the workers' connections are still new, as after a deploy. */
+export async function measureStart(
+  application: Application,
+  pauseSeconds: number,
+  seconds: number,
+) {
+  const { peak } = await sampleConnections(application, pauseSeconds);
+  const figures = await measureTrickle(application, 50, seconds);
+  figures.connections.peak = Math.max(figures.connections.peak, peak);
+  return figures;
 }
 
 export async function measureIdle(application: Application, seconds: number) {
@@ -56,9 +61,9 @@ export async function measureTrickle(application: Application, perSecond: number
 }
 
 /** From the commit of the whole backlog to its last acknowledgement. */
-export async function measureBacklog(application: Application, perKind: number) {
-  const count = perKind * kinds.length;
-  await application.sender('sendBacklog', perKind);
+export async function measureBacklog(application: Application, kindCount: number, perKind: number) {
+  const count = perKind * kindCount;
+  await application.sender('sendBacklog', kindCount, perKind);
   const startedAtMs = performance.now();
   const postgresBeforeMs = application.postgresMs();
   await application.ledger.settle(count);
@@ -70,8 +75,10 @@ export async function measureBacklog(application: Application, perKind: number) 
 
 /** Without the phases that were left out. */
 export interface Figures {
+  start?: Awaited<ReturnType<typeof measureStart>>;
   idle?: Awaited<ReturnType<typeof measureIdle>>;
   '5/s'?: Awaited<ReturnType<typeof measureTrickle>>;
   '50/s'?: Awaited<ReturnType<typeof measureTrickle>>;
+  'backlog-one'?: Awaited<ReturnType<typeof measureBacklog>>;
   backlog?: Awaited<ReturnType<typeof measureBacklog>>;
 }

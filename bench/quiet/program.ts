@@ -45,9 +45,9 @@ const tasks = {
     return commits;
   },
 
-  async sendBacklog(perKind: number): Promise<void> {
+  async sendBacklog(kindCount: number, perKind: number): Promise<void> {
     const payloads = () => Array.from({ length: perKind }, () => ({ id: ++lastId }));
-    await sender.sendAll(new Map(kinds.map((kind) => [kind, payloads()])));
+    await sender.sendAll(new Map(kinds.slice(0, kindCount).map((kind) => [kind, payloads()])));
   },
 
   async work(setup: Setup): Promise<void> {
