@@ -275,6 +275,58 @@ it('uses an attempt if every delete of a transactional handler conflicts', async
   expect(runs).toBe(3);
 });
 
+describe('a transaction under repeatable read commits', () => {
+  const takeSnapshot = 'set transaction isolation level repeatable read; select';
+
+  it('although another message of its FIFO group is extended', async () => {
+    const queueName = await openWithAttempts(1, { FifoQueue: true });
+    await sendToGroups(queueName, ['a', 'b'], 1);
+    const source = new DatabaseSource(trunkline, queueName);
+    const [first, message] = await trunkline.receiveMessages({ queueName, maxNumberOfMessages: 2 });
+    let runs = 0;
+    await source.deleteWith(first as Message, async (transaction) => {
+      await transaction.query(takeSnapshot);
+      runs += 1;
+      if (runs === 1) {
+        await source.changeVisibility([{ message: message as Message, visibilityTimeout: 60 }]);
+      }
+    });
+    expect(runs).toBe(2);
+    expect(await counts(queueName)).toEqual({ visible: 0, inFlight: 1 });
+  });
+
+  it('although a slow heartbeat ends only after its second snapshot', async () => {
+    const { queueName, options } = await openWith(['slow']);
+    await database.pool.query(`
+      create function hold() returns trigger language plpgsql
+        as $$ begin perform pg_advisory_xact_lock(1); return null; end $$;
+      create trigger hold after update on trunkline.messages
+        for each row when (old.body = 'slow' and old.receive_count > 0) execute function hold()`);
+    const untilWaiting = (count: number) =>
+      expect
+        .poll(async () => {
+          const waiting = `select from pg_stat_activity where datname = current_database() and wait_event_type = 'Lock'`;
+          return (await database.pool.query(waiting)).rowCount;
+        })
+        .toBe(count);
+    const [message] = (await trunkline.receiveMessages({ queueName })) as [Message];
+    const party = await openParty(database);
+    await party.begin();
+    await party.client.query('select pg_advisory_xact_lock(1)');
+    const extended = options.source.changeVisibility([{ message, visibilityTimeout: 60 }]);
+    await untilWaiting(1);
+    const handler = vi.fn(async (transaction: PoolClient) => {
+      await transaction.query(takeSnapshot);
+    });
+    const deleted = options.source.deleteWith(message, handler);
+    await untilWaiting(2);
+    await party.commit();
+    await Promise.all([extended, deleted]);
+    expect(handler).toHaveBeenCalledTimes(2);
+    expect(await counts(queueName)).toEqual({ visible: 0, inFlight: 0 });
+  });
+});
+
 it('uses an attempt at once if the commit conflicts, and not the delete', async () => {
   const { options } = await openWith(['a']);
   await database.pool.query(`
