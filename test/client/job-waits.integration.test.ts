@@ -313,32 +313,66 @@ describe('status and list', () => {
   });
 });
 
-it.for(['succeeds', 'fails'])(
-  'follows a send to its own value if the job that it replaces starts before the commit, and %s',
-  async (outcome) => {
-    const job = await declare();
-    const key = 'document';
+describe('if a worker starts the job that a send replaces before the commit', () => {
+  const key = 'document';
+
+  async function race(options: object, end: (attempt: Attempt) => unknown, isEarly: boolean) {
+    const job = await declare(options);
     const id = await job.send('first', { key });
     const sender = await openSession(database);
     // A send copies a job that has been due for half a second, and leaves the original to the workers.
     await pool.query('select pg_sleep(0.5)');
     await sender.query('begin');
     expect(await job.send('second', { key }, sender)).toBe(id);
-    const fail = await start(job);
-    await sender.query('commit');
-    await (outcome === 'fails'
-      ? fail()
-      : trunkline.deleteMessage({ queueName: job, receiptHandle: fail.receiptHandle }));
+    const attempt = { queueName: job.name, receiptHandle: (await start(job)).receiptHandle };
+    await (isEarly ? end(attempt) : sender.query('commit'));
+    await (isEarly ? sender.query('commit') : end(attempt));
+    return { job, id };
+  }
+
+  type Attempt = { queueName: string; receiptHandle: string };
+  const ends = {
+    'keeps running': () => {},
+    succeeds: (attempt: Attempt) => trunkline.deleteMessage(attempt),
+    fails: (attempt: Attempt) =>
+      trunkline.failMessage({ ...attempt, error: 'Down', retryInSeconds: 3_600 }),
+    'fails for good': (attempt: Attempt) =>
+      trunkline.deadLetterMessage({ ...attempt, reason: 'Down' }),
+  };
+
+  it.for([
+    { end: 'keeps running', isEarly: true },
+    { end: 'succeeds', isEarly: false },
+    { end: 'fails', isEarly: false },
+    { end: 'fails', isEarly: true },
+    { end: 'fails for good', isEarly: false },
+    { end: 'fails for good', isEarly: true },
+    { end: 'fails for good', isEarly: true, hasOnFailed: true },
+  ] as const)('wait and status follow the new value: %o', async ({ end, isEarly, ...options }) => {
+    const { job, id } = await race(options, ends[end], isEarly);
     expect((await job.status(id)).phase).toBe('queued');
     await expect(job.wait(id, { timeoutMs: 0 })).rejects.toMatchObject({
       reason: 'timeout',
       messageId: id,
     });
-    echo(job);
+    const handler = ({ value }: { value: unknown }) => `${value}!`;
+    work([job.withHandler({ handler, ...('hasOnFailed' in options && { onFailed() {} }) })]);
     expect(await job.wait(id)).toBe('second!');
     expect(await job.status(id)).toMatchObject({ phase: 'done', result: 'second!' });
-  },
-);
+  });
+
+  it('they stop following it once the failed job is retried', async () => {
+    const { job, id } = await race({ attempts: 1 }, ends['fails for good'], true);
+    await finishWithoutResult(job);
+    expect((await job.status(id)).phase).toBe('done');
+    await job.retry(id);
+    const fail = await start(job);
+    expect((await job.status(id)).phase).toBe('running');
+    await fail();
+    expect((await job.status(id)).phase).toBe('dead_lettered');
+    await expect(job.wait(id)).rejects.toMatchObject({ reason: 'failed' });
+  });
+});
 
 it('does not follow a send that has merged with the job, or got an ID of its own', async () => {
   const job = await declare();
