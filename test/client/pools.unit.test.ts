@@ -28,6 +28,12 @@ it('shares state between a pg Pool and the ORMs on it', () => {
   expect(stateOf(new Pool())).not.toBe(stateOf(pool));
 });
 
+it('keeps state that is added while the first value of a pool is created', () => {
+  const pool = new Pool();
+  const { inner } = perPool(pool, 'outer', () => ({ inner: stateOf(pool) }));
+  expect(stateOf(pool)).toBe(inner);
+});
+
 it('rejects a Drizzle database without its sql tag', () => {
   // @ts-expect-error The second argument is missing.
   expect(() => fromDrizzle(drizzle(new Pool()))).toThrow(
