@@ -1,5 +1,7 @@
+import { Pool } from 'pg';
 import { beforeEach, expect, it, vi } from 'vitest';
-import { Waiters } from '../../src/client/watcher/waiters.ts';
+import { DatabaseSource, Trunkline } from '../../src/client/index.ts';
+import { Waiters, waitersOf } from '../../src/client/watcher/waiters.ts';
 
 const queue = { id: '1', name: 'jobs' };
 const wake = vi.fn();
@@ -47,4 +49,19 @@ it('wakes at once for its own send', () => {
   commit(3);
   waiters.onOwnCommit(queue.name);
   expect(wake).toHaveBeenCalledTimes(4);
+});
+
+it("lets an idle check wait for the connection of a consumer's statement", async () => {
+  const pool = new Pool();
+  const connect = () => new Promise((_, reject) => setTimeout(reject, 50, new Error('Refused')));
+  const query = vi.fn(async () => ({ rows: [] }));
+  Object.assign(pool, { connect, query });
+  const source = new DatabaseSource(new Trunkline(pool), queue.name);
+  source.ping(new AbortController()).catch(() => {});
+  const leave = waitersOf(pool, { watchesCommits: false })?.idleChecks(10).add(queue.name, wake);
+  await vi.advanceTimersByTimeAsync(40);
+  expect(query).not.toHaveBeenCalled();
+  await vi.advanceTimersByTimeAsync(15);
+  expect(query).toHaveBeenCalledOnce();
+  leave?.();
 });
