@@ -142,6 +142,7 @@ end
 $$;
 
 -- Returns whether the count deltas beyond the commit horizon have added or removed more than p_messages messages.
+-- A delta that has done neither, such as that of a failure, counts as one.
 create or replace function trunkline._has_more_traffic_than(p_messages integer)
 returns boolean
 language plpgsql
@@ -152,7 +153,7 @@ set enable_seqscan = off set enable_bitmapscan = off set enable_sort = off
 as $$
 begin
   return (
-    select coalesce(sum(recent.added + recent.removed), 0) > p_messages
+    select coalesce(sum(greatest(recent.added + recent.removed, 1)), 0) > p_messages
     from (
       select delta.added, delta.removed
       from trunkline.count_deltas as delta
