@@ -18,9 +18,26 @@ set search_path = pg_catalog, pg_temp
 set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
 set enable_seqscan = off set enable_bitmapscan = off set enable_sort = off
 as $$
+declare
+  v_expired_by constant timestamptz := p_horizon_at - make_interval(secs => (p_queue).message_retention_seconds);
+  v_sent_at timestamptz;
 begin
   has_more := false;
   if not (p_queue).is_fifo then
+    select message.visible_at, message.sent_at into visible_from, v_sent_at
+    from trunkline.messages as message
+    where message.queue_id = (p_queue).id
+      and message.visible_at > '-infinity'
+      and message.visible_at >= p_visible_from
+      and message.visible_at <= p_horizon_at
+    order by message.visible_at
+    limit 1;
+    if not found or v_sent_at > v_expired_by then
+      return next;
+      return;
+    end if;
+    -- The dead rows before the first message need not be passed again.
+    p_visible_from := visible_from;
     visible_from := (
       select examined.visible_at
       from (
@@ -33,7 +50,7 @@ begin
         order by message.visible_at
         fetch first p_max_expired rows with ties
       ) as examined
-      where examined.sent_at > p_horizon_at - make_interval(secs => (p_queue).message_retention_seconds)
+      where examined.sent_at > v_expired_by
       order by examined.visible_at
       limit 1
     );

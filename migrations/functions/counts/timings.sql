@@ -25,41 +25,44 @@ language sql
 immutable
 return make_interval(secs => 2 ^ (p_bucket / 8::double precision));
 
--- Adds histograms to the stored ones of the same queue and minute or hour. The caller's advisory lock excludes others.
-create or replace function trunkline._add_timings(p_timings trunkline.timing_statistics)
+-- Adds histograms to the stored ones of the same queue and minute or hour. No two of them may belong to the same row.
+-- The caller's advisory lock excludes others.
+create or replace function trunkline._add_timings(p_timings trunkline.timing_statistics[])
 returns void
 language plpgsql
 set search_path = pg_catalog, pg_temp
 set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
 set enable_seqscan = off set enable_bitmapscan = off set enable_sort = off
 as $$
-declare
-  v_length constant interval := case when p_timings.is_hourly then '1 hour' else '1 minute' end;
-  v_start constant timestamptz := date_bin(v_length, p_timings.recorded_at, 'epoch');
 begin
-  update trunkline.timing_statistics as stored
-  set recorded_at = greatest(stored.recorded_at, p_timings.recorded_at), (buckets, waiting, processing) = (
-    select array_agg(merged.bucket), array_agg(merged.waiting), array_agg(merged.processing)
-    from (
-      select part.bucket, sum(part.waiting)::integer as waiting, sum(part.processing)::integer as processing
-      from unnest(
-        stored.buckets || p_timings.buckets,
-        stored.waiting || p_timings.waiting,
-        stored.processing || p_timings.processing
-      ) as part (bucket, waiting, processing)
-      group by part.bucket
-    ) as merged
+  with given as materialized (
+    select added.*, (
+      select ctid from trunkline.timing_statistics
+      where queue_name = added.queue_name and account_id = added.account_id and is_hourly = added.is_hourly
+        and recorded_at >= date_bin(length, added.recorded_at, 'epoch')
+        and recorded_at < date_bin(length, added.recorded_at, 'epoch') + length
+      order by recorded_at desc
+      limit 1
+    ) as tid
+    from unnest(p_timings) as added,
+      lateral (select case when added.is_hourly then interval '1 hour' else '1 minute' end as length) as period
+  ),
+  updated as (
+    update trunkline.timing_statistics as stored
+    set recorded_at = greatest(stored.recorded_at, given.recorded_at), (buckets, waiting, processing) = (
+      select array_agg(merged.bucket), array_agg(merged.waiting), array_agg(merged.processing)
+      from (
+        select part.bucket, sum(part.waiting)::integer as waiting, sum(part.processing)::integer as processing
+        from unnest(stored.buckets || given.buckets, stored.waiting || given.waiting, stored.processing || given.processing)
+          as part (bucket, waiting, processing)
+        group by part.bucket
+      ) as merged
+    )
+    from given
+    where stored.ctid = given.tid
   )
-  where stored.ctid = (
-    select ctid from trunkline.timing_statistics
-    where queue_name = p_timings.queue_name and account_id = p_timings.account_id and is_hourly = p_timings.is_hourly
-      and recorded_at >= v_start and recorded_at < v_start + v_length
-    order by recorded_at desc
-    limit 1
-  );
-  if not found then
-    insert into trunkline.timing_statistics select (p_timings).*;
-  end if;
+  insert into trunkline.timing_statistics (account_id, queue_name, recorded_at, is_hourly, buckets, waiting, processing)
+  select account_id, queue_name, recorded_at, is_hourly, buckets, waiting, processing from given where tid is null;
 end
 $$;
 
@@ -70,7 +73,9 @@ language plpgsql
 set search_path = pg_catalog, pg_temp
 as $$
 begin
-  perform trunkline._add_timings(row(queue.account_id, queue.name, p_now, false, buckets, waiting, processing))
+  perform trunkline._add_timings(
+    array_agg(row(queue.account_id, queue.name, p_now, false, buckets, waiting, processing)::trunkline.timing_statistics)
+  )
   from (
     select queue_id, array_agg(bucket) as buckets, array_agg(waiting) as waiting, array_agg(processing) as processing
     from (
@@ -88,6 +93,7 @@ begin
     ) as counted
     group by queue_id
   ) as histogram
-  cross join lateral (select account_id, name from trunkline.queues where id = histogram.queue_id limit 1) as queue;
+  cross join lateral (select account_id, name from trunkline.queues where id = histogram.queue_id limit 1) as queue
+  having count(*) > 0;
 end
 $$;

@@ -28,7 +28,7 @@ begin
   for v_row in delete from trunkline.timing_statistics where ctid = any (v_tids) returning * loop
     continue when v_row.is_hourly;
     v_row.is_hourly := true;
-    perform trunkline._add_timings(v_row);
+    perform trunkline._add_timings(array[v_row]);
   end loop;
   return cardinality(v_tids);
 end
