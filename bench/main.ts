@@ -16,6 +16,7 @@ import { formatTable } from './harness/table.ts';
 import { horizon } from './horizon/benchmark.ts';
 import { http } from './http/benchmark.ts';
 import { idle } from './idle.ts';
+import { instructions } from './instructions/benchmark.ts';
 import { latency } from './latency.ts';
 import { library } from './library/benchmark.ts';
 import { limits } from './limits.ts';
@@ -42,6 +43,7 @@ const benchmarks: Record<string, Benchmark> = {
   fifo,
   'fifo-cycle': fifoCycle,
   wal,
+  instructions,
   library,
   batches,
   budget,

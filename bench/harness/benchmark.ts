@@ -15,7 +15,7 @@ export interface Run {
   pgmq: string | undefined;
   /** The SQL that installs PgQue. */
   pgque: string | undefined;
-  /** The directory of another built checkout of Trunkline, which `quiet` adds as a contender. */
+  /** The directory of another built checkout of Trunkline, which `quiet` and `instructions` add as a contender. */
   checkout: string | undefined;
   /** Whether `http` includes moto, which is slow. */
   hasMoto: boolean;
