@@ -21,6 +21,30 @@ export interface ReceiveOptions {
   visibilityTimeoutSeconds?: number | undefined;
   inFlightLimit?: number;
   now?: Instant;
+  path?: Path;
+}
+
+/** The short path falls back on the general one where it has to. */
+export const paths = ['short', 'general'] as const;
+export type Path = (typeof paths)[number];
+
+/** Returns the call of a receive. Its arguments are SQL. */
+export function receiveCallOn(
+  path: Path,
+  limit: number | string,
+  timeoutSeconds: number | string,
+  {
+    inFlightLimit = `${inFlightQuota}`,
+    now = 'null',
+    queue = 'trunkline._require_queue($1)',
+  }: { inFlightLimit?: string; now?: string; queue?: string } = {},
+): string {
+  return path === 'short'
+    ? `trunkline._receive_messages(${queue}, ${limit}, ${timeoutSeconds}, ${inFlightLimit}, p_now => ${now})`
+    : `trunkline._receive_messages(
+        ${queue}, null, ${timeoutSeconds}, null, ${now},
+        trunkline._claim_messages(${queue}, ${limit}, ${inFlightLimit}, ${now})
+      )`;
 }
 
 /** The documented quota of a standard queue. */
@@ -132,7 +156,7 @@ export async function receive(
       sent_at as "sentAt",
       first_received_at as "firstReceivedAt",
       receive_count as "receiveCount"
-    from trunkline._receive_messages(trunkline._require_queue($1), $2, $3, $4, p_now => $5)
+    from ${receiveCallOn(options.path ?? 'short', '$2', '$3', { inFlightLimit: '$4', now: '$5' })}
     where dead_letter_queue_id is null`,
     [
       queueId,
@@ -166,7 +190,17 @@ export async function deleteMessages(
   connection: Connection,
   queueId: string,
   receiptHandles: readonly (string | null)[],
+  path: Path = 'general',
 ): Promise<string[]> {
+  if (path === 'short' && receiptHandles.length === 1) {
+    const { rows } = await connection.query<{ is_deleted: boolean }>(
+      'select trunkline._try_delete_message((trunkline._require_queue($1)).name, $2) as is_deleted',
+      [queueId, receiptHandles[0]],
+    );
+    if (rows[0]?.is_deleted) {
+      return ['deleted'];
+    }
+  }
   const { rows } = await connection.query<{ outcome: string }>(
     'select unnest(trunkline._delete_messages(trunkline._require_queue($1), $2)) as outcome',
     [queueId, receiptHandles],

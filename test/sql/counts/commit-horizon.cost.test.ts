@@ -14,8 +14,9 @@ import {
   countRows,
   createQueue,
   deleteQueue,
-  inFlightQuota,
+  paths,
   receive,
+  receiveCallOn,
   send,
 } from '../../support/standard-calls.ts';
 
@@ -133,8 +134,6 @@ describe('A rescan', () => {
 });
 
 describe('The sample of messages in flight', () => {
-  const receiveCall = `trunkline._receive_messages(trunkline._require_queue($1), 1, 600, ${inFlightQuota})`;
-
   it('does not write the sample again while it is the same', async () => {
     const queueId = await createQueue(pool);
     await send(pool, queueId, ['a', 'b', 'c']);
@@ -150,30 +149,34 @@ describe('The sample of messages in flight', () => {
     expect(await progressOf(queueId)).toMatchObject({ hidden_sample: '3' });
   });
 
-  it('saves receives the count, also in a queue that is only received from', async () => {
-    const queueId = await createQueue(pool);
-    await send(pool, queueId, Array(6_000).fill('a'));
-    await receive(pool, queueId, { limit: 5_000, visibilityTimeoutSeconds: 600 });
-    await foldCountDeltas(pool, queueId);
-    await letSamplesAge(queueId, 60);
-    const session = await openSession(database);
-    await session.query('set plan_cache_mode = force_generic_plan');
-    await pagesOf(session, receiveCall, [queueId]);
-    await advanceCommitHorizon(pool);
+  it.each(paths)(
+    'saves %s receives the count, also in a queue that is only received from',
+    async (path) => {
+      const receiveCall = receiveCallOn(path, 1, 600);
+      const queueId = await createQueue(pool);
+      await send(pool, queueId, Array(6_000).fill('a'));
+      await receive(pool, queueId, { limit: 5_000, visibilityTimeoutSeconds: 600 });
+      await foldCountDeltas(pool, queueId);
+      await letSamplesAge(queueId, 60);
+      const session = await openSession(database);
+      await session.query('set plan_cache_mode = force_generic_plan');
+      await pagesOf(session, receiveCall, [queueId]);
+      await advanceCommitHorizon(pool);
 
-    // Nobody has looked at the queue for a minute. The receive counts, and has it looked at again.
-    await letSamplesAge(queueId, 60);
-    const counted = await pagesOf(session, receiveCall, [queueId]);
-    for (let round = 1; round <= 3; round += 1) {
-      await expect
-        .poll(async () => {
-          await advanceCommitHorizon(pool);
-          return await pagesOf(session, receiveCall, [queueId]);
-        }, until)
-        .toBeLessThan(counted / 5);
-      await letSamplesAge(queueId, 3);
-    }
-  });
+      // Nobody has looked at the queue for a minute. The receive counts, and has it looked at again.
+      await letSamplesAge(queueId, 60);
+      const counted = await pagesOf(session, receiveCall, [queueId]);
+      for (let round = 1; round <= 3; round += 1) {
+        await expect
+          .poll(async () => {
+            await advanceCommitHorizon(pool);
+            return await pagesOf(session, receiveCall, [queueId]);
+          }, until)
+          .toBeLessThan(counted / 5);
+        await letSamplesAge(queueId, 3);
+      }
+    },
+  );
 });
 
 it('reads as much beside ten thousand idle queues as beside none', async () => {

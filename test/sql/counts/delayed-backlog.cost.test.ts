@@ -5,7 +5,7 @@ import { useDatabase } from '../../support/database.ts';
 import * as fifo from '../../support/fifo-calls.ts';
 import { explain, pagesIn } from '../../support/pages.ts';
 import { openSession } from '../../support/sessions.ts';
-import { createQueue, receive, send } from '../../support/standard-calls.ts';
+import { createQueue, paths, receive, receiveCallOn, send } from '../../support/standard-calls.ts';
 
 /**
  * Whether more messages may be in flight, in queues with many delayed ones: what a receive reads, in pages of the
@@ -50,8 +50,8 @@ async function sample(queueId: string, { delayed, inFlight }: Hidden): Promise<D
 }
 
 const kinds = [
-  {
-    name: 'a standard queue',
+  ...paths.map((path) => ({
+    name: `a standard queue on the ${path} path`,
     createQueue: () => createQueue(pool),
     async send(queueId: string) {
       await send(
@@ -60,9 +60,8 @@ const kinds = [
         Array.from({ length: 30 }, () => 'body'),
       );
     },
-    receiveCall:
-      'trunkline._receive_messages(trunkline._require_queue($1), 10, 30, 20000, p_now => $2)',
-  },
+    receiveCall: receiveCallOn(path, 10, 30, { inFlightLimit: '20000', now: '$2' }),
+  })),
   {
     name: 'a FIFO queue',
     createQueue: () => fifo.createFifoQueue(pool),
@@ -103,6 +102,18 @@ it.each(kinds)(
     expect(await pagesOfReceive(session, kind.receiveCall, queueId, now)).toBeLessThan(500);
   },
 );
+
+it('trusts a sample that is above half of the limit', async () => {
+  const queueId = await createQueue(pool);
+  await send(pool, queueId, Array(30).fill('body'));
+  const hidden = { delayed: 0, inFlight: 15_000 };
+  await hide(queueId, hidden);
+  const now = await sample(queueId, hidden);
+  const session = await openSession(database);
+  const call = receiveCallOn('short', 10, 30, { inFlightLimit: '20000', now: '$2' });
+  await pagesOfReceive(session, call, queueId, now);
+  expect(await pagesOfReceive(session, call, queueId, now)).toBeLessThan(250);
+});
 
 it.each(kinds)(
   'counts a part of the hidden messages in a receive from $name without a sample',

@@ -7,14 +7,21 @@ import {
 import { useDatabase } from '../../support/database.ts';
 import { pagesOf } from '../../support/pages.ts';
 import { openSession } from '../../support/sessions.ts';
-import { bodiesOf, createQueue, receive, send } from '../../support/standard-calls.ts';
+import {
+  bodiesOf,
+  createQueue,
+  paths,
+  receive,
+  receiveCallOn,
+  send,
+} from '../../support/standard-calls.ts';
 
 /** Messages past their retention that the reaper has not removed yet. Receives do not read them again and again. */
 
 const database = useDatabase();
 const { pool } = database;
 
-const receiveCall = 'trunkline._receive_messages(trunkline._require_queue($1), 10, 0, 120000)';
+const receiveCall = receiveCallOn('short', 10, 0);
 
 async function createQueueWithExpired(count: number): Promise<string> {
   const queueId = await createQueue(pool, { message_retention_seconds: 3_600 });
@@ -68,7 +75,10 @@ describe('Expired messages in front of a queue', () => {
       )
       .toBe(120_000);
     expect(marks.length).toBeGreaterThan(2);
-    expect(await pagesOf(session, receiveCall, [queueId])).toBeLessThan(before / 20);
+    for (const call of paths.map((path) => receiveCallOn(path, 10, 0))) {
+      await pagesOf(session, call, [queueId]);
+      expect(await pagesOf(session, call, [queueId])).toBeLessThan(before / 20);
+    }
     expect(await bodiesOf(receive(pool, queueId))).toEqual(['young']);
   });
 

@@ -5,8 +5,9 @@ import { openSession } from '../../support/sessions.ts';
 import {
   bodiesOf,
   createQueue,
-  inFlightQuota,
+  paths,
   receive,
+  receiveCallOn,
   receiveOne,
   send,
 } from '../../support/standard-calls.ts';
@@ -66,7 +67,7 @@ describe('The low-water mark', () => {
     await advanceHorizonUntil(queueId, sentAtMs + 10_000);
   });
 
-  it('keeps the cost of a receive the same under an old snapshot, whatever was consumed', async () => {
+  it.each(paths)('keeps the cost of a %s receive the same under an old snapshot', async (path) => {
     const queueId = await createQueue(pool);
     const reader = await openSession(database);
     await reader.query('begin isolation level repeatable read');
@@ -75,11 +76,7 @@ describe('The low-water mark', () => {
 
     async function pagesOfReceive(): Promise<number> {
       await send(pool, queueId, ['measured'], { now: now() });
-      return await pagesOf(
-        receiver,
-        `trunkline._receive_messages(trunkline._require_queue($1), 10, 30, ${inFlightQuota}, p_now => $2)`,
-        [queueId, now()],
-      );
+      return await pagesOf(receiver, receiveCallOn(path, 10, 30, { now: '$2' }), [queueId, now()]);
     }
 
     async function consume(count: number): Promise<number> {

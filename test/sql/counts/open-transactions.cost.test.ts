@@ -3,6 +3,7 @@ import { foldCountDeltas } from '../../support/background-work.ts';
 import { useDatabase } from '../../support/database.ts';
 import { pagesOf } from '../../support/pages.ts';
 import { openSession } from '../../support/sessions.ts';
+import { paths, receiveCallOn } from '../../support/standard-calls.ts';
 
 const database = useDatabase();
 const otherDatabase = useDatabase({ isMigrated: false });
@@ -38,8 +39,11 @@ describe.each([
       }
       await foldCountDeltas(session, rows[0].id);
       // The time is that of the in-flight sample, so that a slow machine does not make the receive count.
-      const call = `trunkline.${isFifo ? '_receive_fifo_messages(queue, array[1]' : '_receive_messages(queue, 1'},
-          600, 120000, p_now => greatest(progress.sampled_at, progress.visible_from))
+      const now = 'greatest(progress.sampled_at, progress.visible_from)';
+      const receives = isFifo
+        ? [`trunkline._receive_fifo_messages(queue, array[1], 600, 120000, p_now => ${now})`]
+        : paths.map((path) => receiveCallOn(path, 1, 600, { now, queue: 'queue' }));
+      const call = `${receives.join()}
         from trunkline.queues as queue
         join trunkline.queue_progress as progress on progress.queue_id = queue.id
         where queue.name = $1`;

@@ -31,6 +31,7 @@ import {
   createQueue,
   deleteMessages,
   inFlightQuota,
+  type Path,
   receive,
   send,
   setAttributes,
@@ -45,6 +46,8 @@ import { groupOf, type Settings, StandardQueueModel } from './model.ts';
 
 const clients = ['ann', 'bob', 'cid'] as const;
 type ClientName = (typeof clients)[number];
+
+const pathOf = (client: ClientName): Path => (client === 'cid' ? 'general' : 'short');
 
 const { database, other, sessions } = useModelDatabases(clients);
 
@@ -98,7 +101,11 @@ async function receiveAndJudge(
 ): Promise<void> {
   const before = new Set(await deadIn(sessions[client], real));
   const now = new Date(model.nowMs);
-  const received = await receive(sessions[client], real.queueId, { ...options, now });
+  const received = await receive(sessions[client], real.queueId, {
+    ...options,
+    now,
+    path: pathOf(client),
+  });
   const answer = received.map((message) => ({
     ...message,
     sentAtMs: message.sentAt.getTime(),
@@ -207,7 +214,12 @@ const deletes = fc.tuple(anyClient, anyHandles).map(([client, indexes]) =>
     isPossible: (model) => canUseHandles(model, client, indexes),
     async run(model, real) {
       const handles = indexes.map((index) => pickHandle(model, index));
-      const outcomes = await deleteMessages(sessions[client], real.queueId, handles);
+      const outcomes = await deleteMessages(
+        sessions[client],
+        real.queueId,
+        handles,
+        pathOf(client),
+      );
       expect(outcomes).toEqual(model.delete(client, handles));
     },
   }),

@@ -9,6 +9,7 @@ import {
   deleteMessages,
   purgeQueue,
   receive,
+  receiveCallOn,
   send,
 } from '../../support/standard-calls.ts';
 
@@ -16,6 +17,14 @@ import {
 
 const database = useDatabase();
 const { pool } = database;
+
+const nameOfQueue = '(trunkline._require_queue($1)).name';
+const receiveCalls = {
+  short: receiveCallOn('short', 10, 30),
+  general: receiveCallOn('general', 10, 30),
+  sql: `trunkline.receive_message(${nameOfQueue}, 10, 30)`,
+  poll: `trunkline._receive_messages_for_consumer(${nameOfQueue}, null, 10, 10, 30, 'single', false)`,
+};
 
 let session: Client;
 
@@ -49,7 +58,7 @@ describe('Under an old snapshot', () => {
   it('finds the totals of a queue as fast after a thousand changes of it', async () => {
     const queueId = await createQueue(pool);
     const statements = {
-      receive: 'trunkline._receive_messages(trunkline._require_queue($1), 10, 30, 120000)',
+      ...receiveCalls,
       count: 'trunkline._queue_counts($1)',
       totals: 'trunkline._queue_totals($1)',
       checkDueMessages: 'trunkline._check_due_messages(array[$1::bigint])',
@@ -95,6 +104,48 @@ describe('Under an old snapshot', () => {
     for (const [name, pages] of Object.entries(few)) {
       expect(many[name], `${name}, ${pages} pages at first`).toBeLessThan(2 * pages + 50);
     }
+  });
+
+  it('passes no message that had a priority and is gone', async () => {
+    const queueId = await createQueue(pool);
+    const urgent = (level: number, count: number) =>
+      pool.query(
+        `insert into trunkline.messages (queue_id, id, visible_at, sent_at, message_id, sender_id, body, precedence)
+        select $1, nextval('trunkline.messages_id_seq'), clock_timestamp(), now(), gen_random_uuid(), 'sender', 'body', $2
+        from generate_series(1, $3)`,
+        [queueId, level, count],
+      );
+    async function expectFlat(): Promise<void> {
+      await foldCountDeltas(pool, queueId);
+      await foldCountDeltas(pool, queueId);
+      const pagesOfReceive = async (call: string): Promise<number> => {
+        await session.query('begin');
+        const pages = await pagesOf(session, call, [queueId]);
+        await session.query('rollback');
+        return pages;
+      };
+      const pages = [];
+      for (const call of [receiveCallOn('general', 1, 30), receiveCallOn('short', 1, 30)]) {
+        await pagesOfReceive(call);
+        pages.push(await pagesOfReceive(call));
+      }
+      const [general = 0, short] = pages;
+      expect(short).toBeLessThan(general + 30);
+    }
+    const consume = () =>
+      pool.query('delete from trunkline.messages where queue_id = $1 and precedence = 1', [
+        queueId,
+      ]);
+
+    await urgent(1, 20_000);
+    await consume();
+    await expectFlat();
+
+    // A message that waits in another lane holds back only its own mark.
+    await urgent(2, 1);
+    await urgent(1, 20_000);
+    await consume();
+    await expectFlat();
   });
 
   it('removes the contents of a purged queue at the same cost to the last batch', async () => {

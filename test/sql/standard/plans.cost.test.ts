@@ -26,25 +26,35 @@ interface Kind {
 const bodies = Array.from({ length: 10 }, (_, index) => `${index}`);
 const timeouts = 'array_fill(60, array[cardinality($2::text[])])';
 
+const nameOfQueue = '(trunkline._require_queue($1)).name';
+
 const kinds: Kind[] = [
-  {
-    name: 'a standard queue',
-    createQueue: () => standard.createQueue(pool),
-    async send(session, queueId) {
-      const parameters = standard.sendParameters(queueId, bodies);
-      const pages = await pagesOf(session, standard.sendCall, parameters);
-      return { pages };
-    },
-    async receive(session, queueId) {
-      const received = await standard.receive(session, queueId);
-      return received.map(({ receiptHandle }) => receiptHandle);
-    },
-    calls: {
-      receive: 'trunkline._receive_messages(trunkline._require_queue($1), 10, 30, 120000)',
-      change: `trunkline._change_visibility(trunkline._require_queue($1), $2, ${timeouts})`,
-      delete: 'trunkline._delete_messages(trunkline._require_queue($1), $2)',
-    },
-  },
+  ...standard.paths.map(
+    (path): Kind => ({
+      name: `a standard queue on the ${path} path`,
+      createQueue: () => standard.createQueue(pool),
+      async send(session, queueId) {
+        const parameters = standard.sendParameters(queueId, bodies);
+        const pages = await pagesOf(session, standard.sendCall, parameters);
+        return { pages };
+      },
+      async receive(session, queueId) {
+        const received = await standard.receive(session, queueId, { path });
+        return received.map(({ receiptHandle }) => receiptHandle);
+      },
+      calls: {
+        receive:
+          path === 'short'
+            ? `trunkline.receive_message(${nameOfQueue}, 10, 30)`
+            : standard.receiveCallOn(path, 10, 30),
+        change: `trunkline._change_visibility(trunkline._require_queue($1), $2, ${timeouts})`,
+        delete:
+          path === 'short'
+            ? `trunkline.delete_message(${nameOfQueue}, unnest($2::text[]))`
+            : 'trunkline._delete_messages(trunkline._require_queue($1), $2)',
+      },
+    }),
+  ),
   {
     name: 'a FIFO queue',
     createQueue: () => fifo.createFifoQueue(pool),
