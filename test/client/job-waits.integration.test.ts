@@ -319,15 +319,20 @@ describe('if a worker starts the job that a send replaces before the commit', ()
   async function race(options: object, end: (attempt: Attempt) => unknown, isEarly: boolean) {
     const job = await declare(options);
     const id = await job.send('first', { key });
+    expect(await replace(job, end, isEarly)).toBe(id);
+    return { job, id };
+  }
+
+  async function replace(job: Declared, end: (attempt: Attempt) => unknown, isEarly: boolean) {
     const sender = await openSession(database);
     // A send copies a job that has been due for half a second, and leaves the original to the workers.
     await pool.query('select pg_sleep(0.5)');
     await sender.query('begin');
-    expect(await job.send('second', { key }, sender)).toBe(id);
+    const id = await job.send('second', { key }, sender);
     const attempt = { queueName: job.name, receiptHandle: (await start(job)).receiptHandle };
     await (isEarly ? end(attempt) : sender.query('commit'));
     await (isEarly ? sender.query('commit') : end(attempt));
-    return { job, id };
+    return id;
   }
 
   type Attempt = { queueName: string; receiptHandle: string };
@@ -361,11 +366,47 @@ describe('if a worker starts the job that a send replaces before the commit', ()
     expect(await job.status(id)).toMatchObject({ phase: 'done', result: 'second!' });
   });
 
-  it('they stop following it once the failed job is retried', async () => {
+  it('they follow no further than the first value that succeeds', async () => {
+    const { job, id } = await race({}, ends.succeeds, true);
+    await replace(job, ends.succeeds, true);
+    expect((await job.status(id)).phase).toBe('done');
+    await expect(job.wait(id, { timeoutMs: 0 })).rejects.toMatchObject({ reason: 'no_result' });
+  });
+
+  it('they follow past a value that fails', async () => {
+    const { job, id } = await race({}, ends.succeeds, true);
+    await replace(job, ends['fails for good'], true);
+    expect((await job.status(id)).phase).toBe('queued');
+    echo(job);
+    expect(await job.wait(id)).toBe('second!');
+  });
+
+  it.for(['keeps running', 'succeeds'] as const)(
+    'cancel removes the new value if the old one %s',
+    async (end) => {
+      const { job, id } = await race({}, ends[end], true);
+      expect(await job.cancel(id)).toBe(true);
+      expect(await job.counts()).toMatchObject({ queued: 0, running: 0 });
+      await expect(job.wait(id)).rejects.toMatchObject({ reason: 'canceled' });
+    },
+  );
+
+  it('retry runs only the new value, and discard removes both', async () => {
+    const { job, id } = await race({ attempts: 1 }, ends['fails for good'], true);
+    await failNext(job);
+    expect([await job.retry(id), await job.retry(id)]).toEqual([true, false]);
+    expect((await job.list().next()).value).toMatchObject({ value: 'second' });
+    expect(await job.counts()).toMatchObject({ queued: 1, dead_lettered: 1 });
+    await failNext(job);
+    expect(await job.discard(id)).toBe(true);
+    expect(await job.counts()).toMatchObject({ queued: 0, dead_lettered: 0 });
+  });
+
+  it('they stop following it once the failed value itself is retried', async () => {
     const { job, id } = await race({ attempts: 1 }, ends['fails for good'], true);
     await finishWithoutResult(job);
     expect((await job.status(id)).phase).toBe('done');
-    await job.retry(id);
+    await trunkline.declareJob(job.name).retry(id);
     const fail = await start(job);
     expect((await job.status(id)).phase).toBe('running');
     await fail();

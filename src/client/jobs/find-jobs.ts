@@ -1,4 +1,6 @@
+import type { TransactionLike } from '../database.ts';
 import type { MessageStatus } from '../message-status.ts';
+import type { JobContext } from './context.ts';
 
 export const findJobsStatement = `
 select coalesce(json_agg(job), '[]')::text as result
@@ -20,4 +22,22 @@ export interface FoundJob {
   successorId: string | null;
   result: string | null;
   progress: string | null;
+}
+
+export function isMessageId(value: unknown): value is string {
+  return typeof value === 'string' && /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i.test(value);
+}
+
+/** Returns the ID of the job that `status` reports instead of this one, if there is one. */
+export async function findSuccessor(
+  { callForValue, queue, schemas }: JobContext,
+  messageId: unknown,
+  executor: TransactionLike | undefined,
+): Promise<string | undefined> {
+  if (schemas.result === undefined || !isMessageId(messageId)) {
+    return undefined;
+  }
+  const values = [queue.name, messageId, false, false];
+  const [found] = await callForValue<FoundJob[]>(findJobsStatement, values, executor);
+  return found?.successorId ?? undefined;
 }
