@@ -360,8 +360,8 @@ describe('if a worker starts the job that a send replaces before the commit', ()
       reason: 'timeout',
       messageId: id,
     });
-    const handler = ({ value }: { value: unknown }) => `${value}!`;
-    work([job.withHandler({ handler, ...('hasOnFailed' in options && { onFailed() {} }) })]);
+    const hook: object = 'hasOnFailed' in options ? { onFailed() {} } : {};
+    work([job.withHandler({ handler: ({ value }) => `${value}!`, ...hook })]);
     expect(await job.wait(id)).toBe('second!');
     expect(await job.status(id)).toMatchObject({ phase: 'done', result: 'second!' });
   });
