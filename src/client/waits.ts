@@ -4,6 +4,7 @@ const firstPauseMs = 100;
 const maxPauseMs = 5_000;
 /** Node.js fires a timer with a longer delay immediately. */
 const maxTimerMs = 2 ** 31 - 1;
+const timerErrorMs = 2;
 
 /** Returns whether work ends in time. Waits no longer than that, and leaves no timer behind. */
 export async function endsWithin(
@@ -40,6 +41,16 @@ export function abortable<Result>(work: Promise<Result>, signal: AbortSignal): P
 /** Sleeps, and returns early if the signal aborts. */
 export async function pause(durationMs: number, signal: AbortSignal): Promise<void> {
   await sleep(durationMs, undefined, { signal }).catch(() => {});
+}
+
+/**
+ * Returns a pause of at most `intervalMs` that ends at a multiple of it. Waking up is most of what an idle process
+ * costs, so its periodic tasks do that together.
+ */
+export function alignedPauseMs(intervalMs: number): number {
+  const leftMs = intervalMs - (performance.now() % intervalMs);
+  // A timer can fire a little early, which must not make its task run twice.
+  return leftMs > timerErrorMs ? Math.min(Math.ceil(leftMs), intervalMs) : intervalMs;
 }
 
 /** Exponential backoff with jitter. `failures` counts the consecutive failures before this one. */

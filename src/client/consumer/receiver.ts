@@ -1,4 +1,5 @@
 import type { Message } from '../message.ts';
+import { isOverridden } from '../overrides.ts';
 import { pause, TimeoutError } from '../waits.ts';
 import type { Scope } from './scope.ts';
 import type { Exchange } from './source.ts';
@@ -12,6 +13,8 @@ export interface Receive {
   /** Present for a long poll. Aborting it ends the wait. */
   wait: AbortController | undefined;
   exchange: Exchange | undefined;
+  /** Takes note of a long poll that has found nothing, and returns true, if the same poll may go on. */
+  renew(): boolean;
   /** Gets a response that missed its deadline, because the receive has counted against its messages. */
   onLateResponse(messages: Message[]): Promise<void>;
 }
@@ -31,6 +34,7 @@ export class Receiver {
     visibilityTimeout,
     wait,
     exchange,
+    renew,
     onLateResponse,
   }: Receive): Promise<Message[]> {
     const { source, settings, calls } = this.#scope;
@@ -46,7 +50,14 @@ export class Receiver {
     };
     try {
       return await calls.run(
-        async (call) => {
+        async (call, restartDeadline) => {
+          // An application that has replaced `receive` expects it to return in time.
+          if (exchange !== undefined && wait !== undefined && !isOverridden(source.receive)) {
+            exchange.renew = () => {
+              restartDeadline();
+              return renew();
+            };
+          }
           const received = await source.receive(request, call);
           if (call.signal.aborted && !calls.isClosed) {
             await onLateResponse(received);
