@@ -1,6 +1,10 @@
 import type { Client } from 'pg';
 import { beforeEach, describe, expect, it } from 'vitest';
-import { advanceCommitHorizon, foldCountDeltas } from '../../support/background-work.ts';
+import {
+  advanceCommitHorizon,
+  foldCountDeltas,
+  timeOfFreshSample,
+} from '../../support/background-work.ts';
 import { useDatabase } from '../../support/database.ts';
 import { pagesOf } from '../../support/pages.ts';
 import { openSession } from '../../support/sessions.ts';
@@ -110,22 +114,28 @@ describe('Under an old snapshot', () => {
     const queueId = await createQueue(pool);
     const urgent = (level: number, count: number) =>
       pool.query(
-        `insert into trunkline.messages (queue_id, id, visible_at, sent_at, message_id, sender_id, body, precedence)
-        select $1, nextval('trunkline.messages_id_seq'), clock_timestamp(), now(), gen_random_uuid(), 'sender', 'body', $2
-        from generate_series(1, $3)`,
-        [queueId, level, count],
+        `select from trunkline.send_message_batch(
+          ${nameOfQueue}, array_fill('body'::text, $3), message_attributes => array_fill($2::jsonb, $3)
+        )`,
+        [
+          queueId,
+          { 'Trunkline.Priority': { DataType: 'Number', StringValue: `${level}` } },
+          [count],
+        ],
       );
     async function expectFlat(): Promise<void> {
       await foldCountDeltas(pool, queueId);
       await foldCountDeltas(pool, queueId);
+      const now = await timeOfFreshSample(pool, queueId);
       const pagesOfReceive = async (call: string): Promise<number> => {
         await session.query('begin');
-        const pages = await pagesOf(session, call, [queueId]);
+        const pages = await pagesOf(session, call, [queueId, now]);
         await session.query('rollback');
         return pages;
       };
       const pages = [];
-      for (const call of [receiveCallOn('general', 1, 30), receiveCallOn('short', 1, 30)]) {
+      for (const path of ['general', 'short'] as const) {
+        const call = receiveCallOn(path, 1, 30, { now: '$2' });
         await pagesOfReceive(call);
         pages.push(await pagesOfReceive(call));
       }
