@@ -108,6 +108,7 @@ export const examples: Step[][] = [
   [job, sent, received(), failed, received({ freeSlots: 0 }), received(), failed, received()],
   [job, keyed, { ...keyed, locked: 1 }, { kind: 'cancel' }, inSql],
   [job, keyed, inSql, keyed, expired, inSql, deleted()],
+  [job, keyed, sent, received({ limit: 2, freeSlots: 0 }), keyed, received({ limit: 2 })],
   [job, keyed, received(), failed, { ...keyed, locked: 1 }, received()],
   [job, keyed, inSql, { kind: 'cancel' }, expired, inSql],
   [
