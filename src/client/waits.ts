@@ -44,11 +44,11 @@ export async function pause(durationMs: number, signal: AbortSignal): Promise<vo
 }
 
 /**
- * Returns a pause of at most `intervalMs` that ends at a multiple of it. Waking up is most of what an idle process
- * costs, so its periodic tasks do that together.
+ * Returns a pause of at most `intervalMs` that ends `earlyMs` before a multiple of it. Waking up is most of what an
+ * idle process costs, so its periodic tasks do that together.
  */
-export function alignedPauseMs(intervalMs: number): number {
-  const leftMs = intervalMs - (performance.now() % intervalMs);
+export function alignedPauseMs(intervalMs: number, earlyMs = 0): number {
+  const leftMs = intervalMs - ((performance.now() + earlyMs) % intervalMs);
   // A timer can fire a little early, which must not make its task run twice.
   return leftMs > timerErrorMs ? Math.min(Math.ceil(leftMs), intervalMs) : intervalMs;
 }

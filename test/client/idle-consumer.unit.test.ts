@@ -88,9 +88,10 @@ it.each(['receive', 'receiveMessages', 'tracing'])(
 it.each([
   { nowMs: 1_120.5, intervalMs: 500, pauseMs: 380 },
   { nowMs: 1_120.5, intervalMs: 1_000, pauseMs: 880 },
+  { nowMs: 1_120.5, intervalMs: 1_000, earlyMs: 500, pauseMs: 380 },
   { nowMs: 1_499.5, intervalMs: 500, pauseMs: 500 },
   { nowMs: 1_500.2, intervalMs: 2.5, pauseMs: 2.5 },
-])('pauses for $pauseMs of $intervalMs ms at $nowMs', ({ nowMs, intervalMs, pauseMs }) => {
+])('pauses for $pauseMs of $intervalMs ms at $nowMs', ({ nowMs, intervalMs, earlyMs, pauseMs }) => {
   vi.spyOn(performance, 'now').mockReturnValue(nowMs);
-  expect(alignedPauseMs(intervalMs)).toBe(pauseMs);
+  expect(alignedPauseMs(intervalMs, earlyMs)).toBe(pauseMs);
 });
