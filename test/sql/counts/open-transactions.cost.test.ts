@@ -55,3 +55,38 @@ describe.each([
     expect(await pagesAfter(50)).toBeLessThanOrEqual(atFirst * 2);
   });
 });
+
+it("a Consumer's receive passes the dead entries behind an open send once, also for keys and retries", async () => {
+  const session = await openSession(database);
+  const open = await openSession(database);
+  await session.query(`select trunkline.create_queue('held'), trunkline.create_queue('other')`);
+  await open.query(`begin; select trunkline.send_message('other', 'open')`);
+  for (let batch = 1; batch <= 3; batch += 1) {
+    await session.query(`
+      select trunkline.send_message_batch('held', array_fill('body'::text, array[1000]));
+      select trunkline.delete_message_batch('held', array_agg(receipt_handle))
+      from trunkline.receive_message('held', 1000, 0)`);
+  }
+  await session.query('select trunkline.run_maintenance_step(true)');
+
+  async function pagesAfter(preparation: string): Promise<number> {
+    const receive = `count(*) from trunkline._receive_messages_for_consumer('held', '{}', 1, 1, 900, 'single', false)`;
+    let pages = 0;
+    for (const round of ['cold', 'warm']) {
+      await session.query(preparation.replace('KEY', round));
+      pages = await pagesOf(session, receive);
+    }
+    return pages;
+  }
+
+  const send = `select trunkline.send_message('held', 'body')`;
+  const plain = await pagesAfter(send);
+  const keyed = await pagesAfter(
+    `select trunkline.send_keyed_message('held', 'KEY', 'body', 'replace')`,
+  );
+  const retried = await pagesAfter(
+    `${send}; select trunkline.fail_message('held', receipt_handle, 'Down', 0) from trunkline.receive_message('held')`,
+  );
+  expect(plain).toBeGreaterThan(100);
+  expect(Math.max(keyed, retried)).toBeLessThan(plain * 1.4);
+});
