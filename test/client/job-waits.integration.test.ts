@@ -391,13 +391,24 @@ describe('if a worker starts the job that a send replaces before the commit', ()
     },
   );
 
-  it('retry runs only the new value, and discard removes both', async () => {
+  it('cancel leaves nothing that status would report as unfinished', async () => {
+    const { job, id } = await race({}, ends.succeeds, true);
+    await replace(job, ends['keeps running'], true);
+    expect([await job.cancel(id), await job.cancel(id)]).toEqual([true, false]);
+    expect((await job.status(id)).phase).toBe('canceled');
+  });
+
+  it('retry runs only the new value, and discard removes the old one first', async () => {
     const { job, id } = await race({ attempts: 1 }, ends['fails for good'], true);
     await failNext(job);
     expect([await job.retry(id), await job.retry(id)]).toEqual([true, false]);
     expect((await job.list().next()).value).toMatchObject({ value: 'second' });
     expect(await job.counts()).toMatchObject({ queued: 1, dead_lettered: 1 });
     await failNext(job);
+    expect(await job.discard(id)).toBe(true);
+    expect((await job.list({ phase: 'dead_lettered' }).next()).value).toMatchObject({
+      value: 'second',
+    });
     expect(await job.discard(id)).toBe(true);
     expect(await job.counts()).toMatchObject({ queued: 0, dead_lettered: 0 });
   });
