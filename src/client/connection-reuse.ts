@@ -33,6 +33,8 @@ export class ConnectionReuse {
   #countedAtMs = 0;
   #startedAtMs = 0;
   #finished = 0;
+  /** How often the pool has grown since a statement last ended. */
+  #growths = 0;
   #shortestMs = Number.POSITIVE_INFINITY;
   #usualMs = longestHangMs / hangFactor;
   #timer: NodeJS.Timeout | undefined;
@@ -56,6 +58,7 @@ export class ConnectionReuse {
       return result;
     } finally {
       this.#running -= 1;
+      this.#growths = 0;
       if (this.#waiting.length > 0) {
         this.#update(() => this.#resume(1));
       }
@@ -110,12 +113,15 @@ export class ConnectionReuse {
     return Math.max(nearMs / roundTripMs, connectionCostMs);
   }
 
+  /** This halves while nothing ends, or a heartbeat would wait as long again for each statement ahead of it. */
   get #hangsAfterMs(): number {
-    return Math.min(Math.max(this.#usualMs * hangFactor, connectionCostMs), longestHangMs);
+    const firstMs = Math.min(this.#usualMs * hangFactor, longestHangMs);
+    return Math.max(firstMs / 2 ** this.#growths, connectionCostMs);
   }
 
   #grow(): void {
     this.#waitedMs = 0;
+    this.#growths += 1;
     // A full pool opens nothing, and its statements may need the overflow connection.
     this.#resume(isFull(this.#pool) ? this.#waiting.length : 1);
   }

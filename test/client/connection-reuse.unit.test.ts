@@ -97,10 +97,19 @@ it.each([
     expect(started()).toBe(3);
     await vi.advanceTimersByTimeAsync(10);
     expect(started()).toBe(4);
-    await vi.advanceTimersByTimeAsync(afterMs);
+    await vi.advanceTimersByTimeAsync(Math.max(afterMs / 2, 100));
     expect(started()).toBe(5);
   },
 );
+
+it('lets a statement past six that hang on a new pool in 1.2 seconds', async () => {
+  const { run, started } = openPool();
+  for (let count = 0; count < 7; count += 1) {
+    void run(60_000);
+  }
+  await vi.advanceTimersByTimeAsync(1_200);
+  expect(started()).toBe(7);
+});
 
 it('reads the responses that arrived during a stall before it takes statements for hanging', async () => {
   const { pool, run, warmUp } = openPool();
