@@ -398,6 +398,17 @@ describe('if a worker starts the job that a send replaces before the commit', ()
     expect((await job.status(id)).phase).toBe('canceled');
   });
 
+  it('cancel does not free the group for the new value before it has removed that', async () => {
+    const limits = { maxInFlightPerGroup: 1 };
+    const { job, id } = await race({ limits }, ends['keeps running'], true);
+    const started: unknown[] = [];
+    const { copy } = observe(job, async () => {
+      started.push(...(await trunkline.receiveMessages({ queueName: job })));
+    });
+    expect(await copy.cancel(id)).toBe(true);
+    expect(started).toEqual([]);
+  });
+
   it('retry runs only the new value, and discard removes the old one first', async () => {
     const { job, id } = await race({ attempts: 1 }, ends['fails for good'], true);
     await failNext(job);
