@@ -10,7 +10,7 @@ import { jsonClient } from '../support/clients.ts';
 import { commandsFor } from '../support/command.ts';
 import { freePort } from '../support/pgbouncer-process.ts';
 import { openServer } from '../support/server.ts';
-import { readFixture, restore } from '../upgrades/format-3/fixture.ts';
+import { readFixture, restore } from '../upgrades/releases/0.3.0/fixture.ts';
 import { type CitusNode, citusBin, openSession, query, useCluster } from './cluster.ts';
 import { prepareWrites, writes } from './writes.ts';
 

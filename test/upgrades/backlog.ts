@@ -1,6 +1,6 @@
 import type { Pool } from 'pg';
 import { readShifted, restoreDump } from './fixtures.ts';
-import { creatorRole, type Fixture, fixtureFile } from './format-4-0.5.1/fixture.ts';
+import { creatorRole, type Fixture, fixtureFile } from './releases/0.5.1/fixture.ts';
 
 /** Replaces the schema with that of the fixture of 0.5.1. */
 export async function restore051(url: string, pool: Pool): Promise<void> {

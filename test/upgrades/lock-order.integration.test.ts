@@ -2,7 +2,7 @@ import { expect, it, vi } from 'vitest';
 import { migrate } from '../../src/postgres/migrate/migrate.ts';
 import { useDatabase } from '../support/database.ts';
 import { openSession } from '../support/sessions.ts';
-import { readFixture, restore } from './format-2/fixture.ts';
+import { readFixture, restore } from './releases/0.1.0/fixture.ts';
 
 const database = useDatabase({ isMigrated: false });
 

@@ -6,8 +6,8 @@ import { type EmbeddedPostgres, startEmbeddedPostgres } from '../../src/server/e
 import { temporaryDirectory } from '../server/embedded/temporary-directory.ts';
 import { query } from '../server/embedded/test-postgres.ts';
 import { describeSchema } from '../support/schema-description.ts';
-import { readFixture, restore } from './format-3/fixture.ts';
 import { makeRelease } from './made-up-release.ts';
+import { readFixture, restore } from './releases/0.3.0/fixture.ts';
 
 /** A filled database of 0.3.0 that publishes all its tables, and a subscriber in another cluster. */
 

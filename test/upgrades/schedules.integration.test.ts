@@ -4,7 +4,6 @@ import { useDatabase } from '../support/database.ts';
 import { untilStatementsWait } from '../support/locks.ts';
 import { openParty } from '../support/sessions.ts';
 import { readShifted, restoreDump } from './fixtures.ts';
-import { creatorRole, type Fixture, fixtureFile } from './format-4-0.5.1/fixture.ts';
 import {
   countErrors,
   createDatabase,
@@ -12,6 +11,7 @@ import {
   upgrade,
   useClusters,
 } from './logical-replica.ts';
+import { creatorRole, type Fixture, fixtureFile } from './releases/0.5.1/fixture.ts';
 
 const database = useDatabase({ isMigrated: false });
 const clusters = useClusters();

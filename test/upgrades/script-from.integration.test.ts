@@ -13,7 +13,7 @@ const script = await buildScript(thisRelease, '0.9.0');
 const fullScript = await buildScript();
 
 function restore(url: string, version: string): Promise<void> {
-  const fixture = new URL(`format-4-${version}/fixture.json.gz`, import.meta.url);
+  const fixture = new URL(`releases/${version}/fixture.json.gz`, import.meta.url);
   return restoreDump(url, readShifted<Recording & { dump: string }>(fixture, 60_000).dump);
 }
 

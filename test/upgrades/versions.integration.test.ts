@@ -10,8 +10,8 @@ import {
 } from '../support/compiled-server.ts';
 import { useDatabase } from '../support/database.ts';
 import { useServer } from '../support/server.ts';
-import { readFixture, restore } from './format-3/fixture.ts';
 import { makeRelease } from './made-up-release.ts';
+import { readFixture, restore } from './releases/0.3.0/fixture.ts';
 
 const database = useDatabase();
 const server = useServer(database);

@@ -6,9 +6,9 @@ import { firstObjectOf } from '../../../src/postgres/migrate/schema-repair.ts';
 import { useDatabase } from '../../support/database.ts';
 import { describeSchema } from '../../support/schema-description.ts';
 import { restore051 } from '../../upgrades/backlog.ts';
-import { restoreFormat1 } from '../../upgrades/format-1/fixture.ts';
-import { readFixture, restore } from '../../upgrades/format-2/fixture.ts';
 import { makeRelease } from '../../upgrades/made-up-release.ts';
+import { readFixture, restore } from '../../upgrades/releases/0.1.0/fixture.ts';
+import { restoreFormat1 } from '../../upgrades/releases/before-0.1.0/fixture.ts';
 
 /** These tests produce the state that a restore leaves directly, because the embedded PostgreSQL has no pg_dump. */
 

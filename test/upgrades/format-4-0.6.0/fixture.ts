@@ -1,3 +1,0 @@
-export { type Fixture, readState } from '../format-4-0.5.1/fixture.ts';
-
-export const fixtureFile: URL = new URL('fixture.json.gz', import.meta.url);

@@ -1,0 +1,8 @@
+import type { Recording } from '../../fixtures.ts';
+
+export interface Fixture extends Recording {
+  dump: string;
+  jobIds: Record<'failed' | 'discarded' | 'retrying' | 'superseded' | 'successor', string>;
+}
+
+export const fixtureFile: URL = new URL('fixture.json.gz', import.meta.url);
