@@ -16,7 +16,9 @@ select
     when dead_letter_source_arn is not null then coalesce(dead_lettered_at, least(received_at, visible_at))
   end as dead_lettered_at,
   case when receipt_nonce is null and received_at is not null then visible_at end as retry_at,
-  message_key, last_error_attempt, earlier_errors
+  message_key, last_error_attempt, earlier_errors,
+  coalesce(original_sent_at, sent_at) as first_sent_at,
+  coalesce(earlier_attempts, 0) + receive_count as total_attempts
 from trunkline.messages;
 
 create or replace view trunkline.queue_messages as
@@ -53,7 +55,9 @@ select
   case when message.retry_at > statement_timestamp() then message.retry_at end as retry_at,
   message.message_key,
   trunkline._error_history(message.earlier_errors, message.last_error, message.last_error_at, message.last_error_attempt)
-    as errors
+    as errors,
+  message.first_sent_at,
+  message.total_attempts
 from trunkline._peekable_queues as queue
 cross join lateral (
   select *
@@ -105,6 +109,8 @@ comment on column trunkline.queue_messages.reason is 'First line of the error, w
 comment on column trunkline.queue_messages.retry_at is 'When a retrying message is due. Null for all others.';
 comment on column trunkline.queue_messages.message_key is 'The key it was sent with, if any.';
 comment on column trunkline.queue_messages.errors is 'The last five errors, oldest first, with their times and attempts.';
+comment on column trunkline.queue_messages.first_sent_at is 'Time of the first send under this message ID.';
+comment on column trunkline.queue_messages.total_attempts is 'Deliveries under this message ID, even before a retry.';
 
 comment on view trunkline.dead_letter_reasons is 'The dead letters in queue_messages, grouped by source and reason.';
 comment on column trunkline.dead_letter_reasons.account_id is 'Owning account.';

@@ -20,7 +20,12 @@ select
   -- Without a server, maintenance may run only once a minute.
   coalesce(attempt_at < statement_timestamp() - interval '2 minutes', false) as is_overdue,
   coalesce(skipped_runs, 0) as skipped_runs,
-  last_skipped_at
+  last_skipped_at,
+  -- Each queue's copy of a published message has an ID of its own.
+  case when queue_name is not null then last_message_id end as last_run_message_id,
+  trunkline._report_run_phase(account_id, queue_name, last_message_id) as last_run_phase,
+  trunkline._report_failed_run(account_id, queue_name, earlier_message_ids || previous_message_id || last_message_id)
+    as failed_run_message_id
 from trunkline.schedules;
 
 comment on view trunkline.schedule_overview is 'One row per schedule.';
@@ -43,3 +48,8 @@ comment on column trunkline.schedule_overview.created_at is 'Creation time.';
 comment on column trunkline.schedule_overview.is_overdue is 'Whether the next attempt is over two minutes late.';
 comment on column trunkline.schedule_overview.skipped_runs is 'Runs omitted by missed_runs or behind a job''s waiting run, at most 100 per outage.';
 comment on column trunkline.schedule_overview.last_skipped_at is 'Due time last omitted.';
+comment on column trunkline.schedule_overview.last_run_message_id is 'The latest run. Null for a topic.';
+comment on column trunkline.schedule_overview.last_run_phase is
+  'Its phase: queued, running, retrying, done, dead_lettered, canceled or unknown.';
+comment on column trunkline.schedule_overview.failed_run_message_id is
+  'The latest run that has failed an attempt. Null once it or a later run has succeeded.';

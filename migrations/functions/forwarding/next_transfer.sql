@@ -62,6 +62,7 @@ begin
       taken.receive_count_on_arrival, taken.sender_id, taken.group_id, taken.deduplication_id, taken.trace_header,
       taken.dead_letter_source_arn, taken.attributes, taken.body, taken.last_error, taken.last_error_at,
       taken.last_error_attempt, taken.earlier_errors, taken.dead_lettered_at, taken.earlier_sources,
+      taken.original_sent_at, taken.earlier_attempts,
       -- A time at which the message was in this queue. A dead letter was sent before it got here.
       coalesce(
         taken.received_at, case when taken.dead_letter_source_arn is null then taken.sent_at else taken.visible_at end

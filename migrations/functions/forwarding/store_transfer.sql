@@ -101,7 +101,8 @@ begin
     insert into trunkline.messages (
       queue_id, id, visible_at, sent_at, first_received_at, receive_count, receive_count_on_arrival, message_id,
       sender_id, group_id, deduplication_id, trace_header, dead_letter_source_arn, attributes, is_preferred, body,
-      last_error, last_error_at, last_error_attempt, earlier_errors, dead_lettered_at, earlier_sources, precedence, slot
+      last_error, last_error_at, last_error_attempt, earlier_errors, dead_lettered_at, earlier_sources, precedence, slot,
+      original_sent_at, earlier_attempts
     )
     select
       (p_queue).id,
@@ -132,7 +133,9 @@ begin
       given.dead_lettered_at,
       given.earlier_sources,
       case when not (p_queue).is_fifo then trunkline._precedence(given.attributes) end,
-      trunkline._first_slot((p_queue).max_in_flight_per_group)
+      trunkline._first_slot((p_queue).max_in_flight_per_group),
+      given.original_sent_at,
+      given.earlier_attempts
     from (
       select listed.*, v_ids[row_number() over (order by listed.id)] as new_id
       from json_populate_recordset(null::trunkline.messages, p_messages) as listed

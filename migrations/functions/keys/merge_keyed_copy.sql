@@ -49,11 +49,13 @@ begin
   delete from trunkline.messages as message
   where message.ctid = v_original_tid and message.queue_id + 0 = p_key.queue_id
   returning message.message_id, message.visible_at, message.sent_at, message.is_preferred, message.slot,
-    message.inherited_due_at,
+    message.inherited_due_at, message.original_sent_at, message.earlier_attempts,
     trunkline._changes_lane(message, v_copy.precedence, v_copy.group_id) as changes_lane
   into v_original;
   update trunkline.messages as message
   set message_id = v_original.message_id,
+      original_sent_at = coalesce(v_original.original_sent_at, v_original.sent_at),
+      earlier_attempts = v_original.earlier_attempts,
       slot = coalesce(message.slot, v_original.slot),
       inherited_due_at = trunkline._inherited_due_at(
         least(message.inherited_due_at, v_original.inherited_due_at), message.visible_at,

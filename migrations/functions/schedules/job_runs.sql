@@ -80,8 +80,8 @@ begin
 end
 $$;
 
--- Records the message that a locked schedule has just sent, which is null for an omitted run. Returns the row's present
--- TID. It leaves a plain schedule as it is.
+-- Updates the earlier runs of a locked schedule that has just sent this message, which is null for an omitted run.
+-- Returns the row's present TID. It leaves a plain schedule as it is. The caller then sets last_message_id.
 create or replace function trunkline._note_job_run(p_tid tid, p_message_id uuid)
 returns tid
 language plpgsql
@@ -106,7 +106,7 @@ begin
   end if;
   p_message_id := coalesce(p_message_id, v_schedule.last_message_id);
   update trunkline.schedules
-  set last_message_id = p_message_id, earlier_message_ids = nullif(array_remove(v_ids, p_message_id), '{}')
+  set earlier_message_ids = nullif(array_remove(v_ids, p_message_id), '{}')
   where ctid = p_tid
   returning ctid into p_tid;
   return p_tid;

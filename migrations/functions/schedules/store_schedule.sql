@@ -157,6 +157,10 @@ begin
     (created_by, is_indirect) = (p_new.created_by, p_new.is_indirect),
     -- An edit by an operator, or a deploy of an older library, leaves it the schedule of its job.
     is_job = case when p_new.queue_name = queue_name and p_new.cron is not null then coalesce(p_new.is_job, is_job) end,
+    -- The runs are looked up in the target, so they say nothing about another one.
+    (last_message_id, previous_message_id, earlier_message_ids) = (
+      select last_message_id, previous_message_id, earlier_message_ids where p_new.queue_name = queue_name
+    ),
     attempt_at = case when paused_at is null then p_new.due_at end,
     -- A failed run stays failed until it is sent, so that it is not skipped as a missed one.
     (failing_since, last_error, is_blocked) = (
