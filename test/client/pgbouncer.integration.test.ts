@@ -1,6 +1,7 @@
+import { execFileSync } from 'node:child_process';
 import { Pool } from 'pg';
 import postgres from 'postgres';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { DatabaseSource, fromPostgresJs, Trunkline } from '../../src/client/index.ts';
 import { migrate } from '../../src/postgres/migrate/migrate.ts';
 import { jsonClient } from '../support/clients.ts';
@@ -137,5 +138,32 @@ describe.skipIf(!hasPgBouncer)('Behind PgBouncer in transaction mode', () => {
     });
     expect(received).toHaveLength(20);
     await sql.end();
+  });
+
+  // The manual warns of this. The lock only makes sure that the second response arrives after the first.
+  it('loses the response to a query with parameters that postgres.js pipelines behind one without', async (test) => {
+    const version = execFileSync(program, ['--version'], { encoding: 'utf8' });
+    test.skip(!version.startsWith('PgBouncer 1.18.'), 'The warning is about PgBouncer 1.18.');
+    const sql = postgres(bouncer.url, { max: 1, prepare: false });
+    onTestFinished(() => sql.end({ timeout: 0 }));
+    await sql`create table slow_to_parse (id integer)`;
+    const holder = await database.pool.connect();
+    onTestFinished(() => holder.release(true));
+    await holder.query('begin; lock table slow_to_parse');
+
+    const first = sql`select pg_backend_pid() as pid`.execute();
+    const onSettled = vi.fn();
+    sql`select from slow_to_parse where id = ${1}`.then(onSettled, onSettled);
+    const pid = (await first)[0]?.['pid'];
+    const readSession = async (): Promise<unknown[]> =>
+      (await database.pool.query('select wait_event from pg_stat_activity where pid = $1', [pid]))
+        .rows;
+    await expect.poll(readSession).toEqual([{ wait_event: 'relation' }]);
+    await holder.query('commit');
+
+    // PgBouncer has already taken the session from its client, and closes it when the response arrives.
+    await expect.poll(readSession).toEqual([]);
+    await pool.query('select');
+    expect(onSettled).not.toHaveBeenCalled();
   });
 });

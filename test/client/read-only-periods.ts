@@ -41,7 +41,7 @@ function closing<Resource>(
 /** It has no 'error' listeners, so a session that is closed carelessly fails the test run. */
 const openPool = (connectionString: string) =>
   closing(new Pool({ connectionString, max, idleTimeoutMillis: 0 }), (pool) => pool.end());
-/** PgBouncer 1.18 never responds to a query that postgres.js pipelines behind another, and `end` would wait for it. */
+/** PgBouncer 1.18 can lose the response to a query that postgres.js pipelines, and `end` would wait for it. */
 const openPostgresJs = (url: string) =>
   closing(postgres(url, { max, prepare: false }), (each) => each.end({ timeout: 1 }));
 
