@@ -1,6 +1,7 @@
-import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:http';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
+import type { FastifyReply } from 'fastify';
 
 /** A request, whichever framework has received it. */
 export interface MountedRequest {
@@ -11,6 +12,8 @@ export interface MountedRequest {
   body(): Promise<Readable | Buffer | string | undefined>;
   /** Aborts when the client hangs up. */
   signal: AbortSignal;
+  /** The framework's response or reply, unless it expects the handler to return one. */
+  response?: unknown;
 }
 
 export interface MountedResponse {
@@ -24,10 +27,18 @@ type Respond = (request: MountedRequest) => Promise<MountedResponse>;
 
 /** Express extends the objects of Node.js, and Fastify wraps them in `raw`. */
 type NodeRequest = IncomingMessage & { raw?: NodeRequest; originalUrl?: string; body?: unknown };
-type NodeResponse = ServerResponse & { raw?: ServerResponse; hijack?(): void };
+type NodeResponse = (ServerResponse & { raw?: undefined }) | FastifyReply;
 
-/** Hono's context wraps a Request in `req.raw`. */
-type WebRequest = Request & { req?: { raw: Request; arrayBuffer(): Promise<ArrayBuffer> } };
+/** Hono's context wraps a Request, and collects the headers that middleware sets. */
+interface HonoContext {
+  req: { raw: Request; arrayBuffer(): Promise<ArrayBuffer> };
+  res: Response;
+  finalized: boolean;
+  header(name: string, value: string): void;
+}
+
+/** The headers that protect the console, as opposed to those that describe a body. */
+const securityHeader = /^(cache-control|content-security-policy|referrer-policy|cross-origin-|x-)/;
 
 /** Answers a request in the way that the arguments of its handler call for. */
 export async function serve(
@@ -37,7 +48,7 @@ export async function serve(
 ): Promise<Response | undefined> {
   const reply = response as NodeResponse | undefined;
   if (typeof (reply?.raw ?? reply)?.writeHead !== 'function') {
-    return await serveWeb(request as WebRequest, respond);
+    return await serveWeb(request as Request | HonoContext, respond);
   }
   await serveNode(request as NodeRequest, response as NodeResponse, respond);
   return undefined;
@@ -51,7 +62,7 @@ async function serveNode(given: NodeRequest, reply: NodeResponse, respond: Respo
   if (response.destroyed) {
     hangUp.abort();
   }
-  const { status, headers, body } = await respond({
+  const answer = await respond({
     method: request.method ?? 'GET',
     // Express removes the mount path from `url`.
     url: request.originalUrl ?? request.url ?? '/',
@@ -61,15 +72,56 @@ async function serveNode(given: NodeRequest, reply: NodeResponse, respond: Respo
       )?.toString(),
     body: async () => (request.readableEnded ? unparse(given.body) : request),
     signal: hangUp.signal,
+    response: reply,
   });
-  reply.hijack?.();
+  // Fastify writes a redirect from `authorize` only after its `onSend` hooks.
+  if (reply.raw !== undefined && reply.statusCode >= 300 && reply.hasHeader('location')) {
+    await reply;
+  }
   // The application may have responded meanwhile, as with a redirect in `authorize` or after a timeout.
   if (response.headersSent || hangUp.signal.aborted) {
-    body.destroy();
+    answer.body.destroy();
+    if (reply.raw !== undefined) {
+      reply.hijack();
+    }
+    return;
+  }
+  const { status, body } = answer;
+  const headers = keepVary(answer.headers, reply.getHeader('vary'));
+  if (reply.raw !== undefined) {
+    await sendWithFastify(reply, { status, headers, body });
     return;
   }
   // This fails if the client hangs up or a download breaks off, and then destroys both streams.
-  await pipeline(body, response.writeHead(status, headers)).catch(() => {});
+  await pipeline(body, reply.writeHead(status, headers)).catch(() => {});
+}
+
+/** Cookie and session plugins write their headers in `onSend` hooks, which only `reply.send` runs. */
+async function sendWithFastify(
+  reply: FastifyReply,
+  { status, headers, body }: MountedResponse,
+): Promise<void> {
+  const { raw } = reply;
+  // Such a hook might also replace the security headers, so they are set again at the last moment.
+  const enforced = Object.entries(headers).filter(([name]) => securityHeader.test(name));
+  const writeHead = raw.writeHead.bind(raw);
+  raw.writeHead = ((code: number, given?: OutgoingHttpHeaders) =>
+    writeHead(code, { ...given, ...Object.fromEntries(enforced) })) as typeof raw.writeHead;
+  // Fastify listens to the body only after the hooks, and never if one of them fails or replaces it.
+  body.on('error', () => {});
+  raw.once('close', () => body.destroy());
+  reply.code(status).headers(headers);
+  // If the handler returned before the response ends, Fastify would send a second one.
+  await reply.send(hasBody(status) ? body : undefined);
+}
+
+/** The console's headers replace the application's, except that both may name what a response depends on. */
+function keepVary(headers: Record<string, string>, own: unknown): Record<string, string> {
+  return own && headers['vary'] ? { ...headers, vary: `${own}, ${headers['vary']}` } : headers;
+}
+
+function hasBody(status: number): boolean {
+  return status !== 204 && status !== 304;
 }
 
 /** Restores a body that a parser has read. Its content type is unchanged, so a form cannot pass as JSON. */
@@ -77,8 +129,9 @@ function unparse(body: unknown): Buffer | string | undefined {
   return typeof body === 'string' || Buffer.isBuffer(body) ? body : JSON.stringify(body);
 }
 
-async function serveWeb(given: WebRequest, respond: Respond): Promise<Response> {
-  const request = given.req?.raw ?? given;
+async function serveWeb(given: Request | HonoContext, respond: Respond): Promise<Response> {
+  const context = (given as HonoContext).req?.raw ? (given as HonoContext) : undefined;
+  const request = context?.req.raw ?? (given as Request);
   const { host, pathname, search } = new URL(request.url);
   const { status, headers, body } = await respond({
     method: request.method,
@@ -87,18 +140,32 @@ async function serveWeb(given: WebRequest, respond: Respond): Promise<Response> 
     async body() {
       // Hono keeps a body that a middleware has read.
       if (request.bodyUsed) {
-        return Buffer.from(await (given.req ?? request).arrayBuffer());
+        return Buffer.from(await (context?.req ?? request).arrayBuffer());
       }
       return request.body === null ? undefined : Readable.from(request.body, { objectMode: false });
     },
     signal: request.signal,
   });
-  // A body that nobody reads would keep its file open.
-  if (request.signal.aborted || request.method === 'HEAD' || status === 204 || status === 304) {
+  // The application has responded meanwhile, as with a redirect in `authorize`.
+  if (context?.finalized) {
     body.destroy();
-    return new Response(null, { status, headers });
+    return context.res;
   }
-  return new Response(toWebStream(body), { status, headers });
+  const init = { status, headers: context ? mergeHeaders(context, headers) : headers };
+  // A body that nobody reads would keep its file open.
+  if (request.signal.aborted || request.method === 'HEAD' || !hasBody(status)) {
+    body.destroy();
+    return new Response(null, init);
+  }
+  return new Response(toWebStream(body), init);
+}
+
+/** Merges them in the context, because Hono lets the context's headers replace those of a handler's response. */
+function mergeHeaders(context: HonoContext, headers: Record<string, string>): Headers {
+  for (const [name, value] of Object.entries(keepVary(headers, context.res.headers.get('vary')))) {
+    context.header(name, value);
+  }
+  return context.res.headers;
 }
 
 /** On Node.js 20, `Readable.toWeb` throws an uncaught exception when a download is canceled. */

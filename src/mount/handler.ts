@@ -1,15 +1,16 @@
 import type { IncomingMessage } from 'node:http';
-import { Readable } from 'node:stream';
 import { inspect } from 'node:util';
 import fastify, { type FastifyInstance, type InjectOptions } from 'fastify';
 import { inject } from 'light-my-request';
 import { type Access, FullAccess } from '../access/access.ts';
 import { Console } from '../admin/console/console.ts';
+import { setPublicOrigin } from '../admin/console/cross-site.ts';
 import { QuietLogController } from '../api/http/log-controller.ts';
 import { describeError } from '../api/http/request-errors.ts';
 import type { GivenConfig } from '../config/config.ts';
 import { checkDatabase } from './check-database.ts';
 import { type MountedRequest, type MountedResponse, serve } from './frameworks.ts';
+import { internalFailure, refuse, signedOut } from './refusals.ts';
 import type { ConsoleHandler, ConsoleOptions, ConsoleUser } from './types.ts';
 
 /** The application's credentials stay out. So does `accept-encoding`, because Next.js garbles a compressed response. */
@@ -18,7 +19,7 @@ const passedHeaders = ['content-type', 'host', 'if-none-match', 'origin', 'sec-f
 /** Runs the console's routes in a Fastify application without a port, and injects each authorized request into it. */
 export function createHandler<Given>(
   config: GivenConfig,
-  { databaseUrl, path, authorize }: ConsoleOptions<Given>,
+  { databaseUrl, path, origin, authorize }: ConsoleOptions<Given>,
 ): ConsoleHandler<Given> {
   const prefix = path.replace(/\/$/, '');
   const users = new WeakMap<IncomingMessage, ConsoleUser>();
@@ -40,21 +41,18 @@ export function createHandler<Given>(
     logController: new QuietLogController(),
   });
   if (prefix !== '') {
-    const message = `The option path of createConsole says that the console is at ${prefix}/.`;
+    const message = `The option path of createConsole says that the console is at ${prefix}/. Behind a proxy that strips a prefix, leave that prefix out of the option.`;
     app.setNotFoundHandler((_, reply) => reply.status(404).send({ code: 'NotFound', message }));
   }
+  setPublicOrigin(app, origin);
   pages.addTo(app);
   pages.connect({ databaseUrl, url: 'http://localhost' });
 
   async function respond(given: Given, request: MountedRequest): Promise<MountedResponse> {
     try {
-      const verdict = await authorize(given);
+      const verdict = await authorize(given, request.response);
       if (!verdict) {
-        return refusal(
-          401,
-          'SignedOut',
-          'Sign in as a user who may see the console, and reload this page.',
-        );
+        return refuse(request, prefix, signedOut);
       }
       const user = requireUser(verdict);
       return await forward(app, request, (injected) => users.set(injected, user));
@@ -64,7 +62,7 @@ export function createHandler<Given>(
         const err = error instanceof Error ? error : new Error(inspect(error));
         app.log.error({ err }, 'The console could not answer a request.');
       }
-      return refusal(500, 'InternalFailure', "The application's log has the details.");
+      return refuse(request, prefix, internalFailure);
     }
   }
 
@@ -119,13 +117,5 @@ async function forward(
     headers: headers as MountedResponse['headers'],
     // Otherwise the file or the download behind an abandoned response would stay open.
     body: response.stream().once('close', () => response.raw.res.destroy()),
-  };
-}
-
-function refusal(status: number, code: string, message: string): MountedResponse {
-  return {
-    status,
-    headers: { 'content-type': 'application/json; charset=utf-8', 'cache-control': 'no-store' },
-    body: Readable.from([Buffer.from(JSON.stringify({ code, message }))]),
   };
 }

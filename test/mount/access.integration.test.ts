@@ -122,7 +122,31 @@ it('keeps the cross-site check and the content security policy', async () => {
   for (const address of ['', '/', '/index.html', '/queues/created']) {
     const response = await fetch(url + address, { redirect: 'manual' });
     expect(response.headers.get('content-security-policy')).toContain("default-src 'self'");
-    expect(await response.text()).toContain(`src="${path}/assets/`);
+    const [, script = ''] = /src="(.+?)"/.exec(await response.text()) ?? [];
+    expect(new URL(script, response.url).href).toContain(`${url}/assets/`);
+  }
+});
+
+it('accepts changes from the option origin, and from no other site', async () => {
+  muteLog();
+  const origin = 'http://jobs.example';
+  const { url, call } = await startApplication(database.url, undefined, {
+    origin: 'http://Jobs.example:80/',
+  });
+  const create = (headers: Record<string, string>): Promise<Response> =>
+    call('actions/CreateQueue', { QueueName: 'created' }, { headers });
+  expect((await create({ origin })).status).toBe(200);
+  expect((await create({ origin: new URL(url).origin })).status).toBe(200);
+  for (const headers of [
+    { origin, 'sec-fetch-site': 'cross-site' },
+    { origin, 'sec-fetch-site': 'same-site' },
+    { origin: 'null' },
+    { origin: `${origin}:8080` },
+    { origin: `${origin}.pages.example` },
+    { origin: 'https://jobs.example' },
+    { origin: 'http://pages.example', 'x-forwarded-host': 'pages.example' },
+  ]) {
+    expect((await create(headers)).status, JSON.stringify(headers)).toBe(403);
   }
 });
 
@@ -140,6 +164,12 @@ it.each<[string, unknown]>([
   ['path', 'jobs'],
   ['path', '/:tenant/jobs'],
   ['path', '/"><b>'],
+  ['origin', 'example.com'],
+  ['origin', 'localhost:3000'],
+  ['origin', 'http://example.com/admin'],
+  ['origin', 'http://*.example.com'],
+  ['origin', 'http://ann:secret@example.com'],
+  ['origin', ['http://example.com']],
   ['databaseUrl', undefined],
   ['databaseUrl', 'mysql://ann:secret@localhost/app'],
 ])('refuses the option %s as %j', (name, value) => {

@@ -21,20 +21,21 @@ export interface Application {
 export async function startApplication(
   databaseUrl: string,
   authorize: ConsoleOptions<IncomingMessage>['authorize'] = () => admin,
+  options: Partial<ConsoleOptions<IncomingMessage>> = {},
 ): Promise<Application> {
-  const handler = createConsole({ databaseUrl, path, authorize });
+  const handler = createConsole({ databaseUrl, path, authorize, ...options });
   const server = createServer(handler);
   await once(server.listen(0, '127.0.0.1'), 'listening');
   onTestFinished(async () => {
     server.close().closeAllConnections();
     await handler.close();
   });
-  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}${path}`;
-  const call: Application['call'] = (route, body, options) =>
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}${options.path ?? path}`;
+  const call: Application['call'] = (route, body, request) =>
     fetch(`${url}/api/${route}`, {
       ...(body && { method: 'POST', body: JSON.stringify(body) }),
-      ...options,
-      headers: { ...(body && { 'content-type': 'application/json' }), ...options?.headers },
+      ...request,
+      headers: { ...(body && { 'content-type': 'application/json' }), ...request?.headers },
     });
   return { server, url, call };
 }

@@ -54,7 +54,7 @@ for (const [framework, server] of Object.entries(servers)) {
 
   assert.equal((await fetch(origin + path)).status, 401);
   const [, script] = /src="(.+?)"/.exec(await (await get(path)).text());
-  assert.match(await (await get(script)).text(), /trunkline-root/);
+  assert.match(await (await get(new URL(script, origin + path).pathname)).text(), /trunkline-root/);
 
   const queue = `${name}-${framework.replaceAll(' ', '-')}`;
   assert.equal((await post('actions/CreateQueue', `{"QueueName":"${queue}"}`)).status, 200);

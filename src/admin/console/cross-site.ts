@@ -1,9 +1,17 @@
 import { isIP } from 'node:net';
-import type { FastifyRequest } from 'fastify';
+import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { isCrossSite } from '../../api/http/browsers.ts';
+import { header } from '../../api/http/request-parts.ts';
 import type { GivenConfig } from '../../config/config.ts';
 import { isLoopback } from '../../config/setting-values.ts';
 import { SqsError } from '../../sqs/errors.ts';
+
+const publicOrigin = 'consolePublicOrigin';
+
+/** Gives a mounted console its option `origin`. The server's console has no such option. */
+export function setPublicOrigin(app: FastifyInstance, origin: string | undefined): void {
+  app.decorate(publicOrigin, origin ?? null);
+}
 
 /**
  * Keeps pages of other sites from using the console of whoever looks at them.
@@ -11,9 +19,27 @@ import { SqsError } from '../../sqs/errors.ts';
  * @throws {SqsError} AccessDenied
  */
 export function requireSameSite(request: FastifyRequest): void {
-  if (isCrossSite(request)) {
-    throw new SqsError('AccessDenied', 'Cross-site requests are not allowed.');
+  if (!isCrossSite(request)) {
+    return;
   }
+  const refusal = 'Cross-site requests are not allowed.';
+  // No option overrules the browser's own verdict. It gives none over plain HTTP, except to localhost.
+  if (header(request, 'sec-fetch-site') !== undefined) {
+    throw new SqsError('AccessDenied', refusal);
+  }
+  const { server, host } = request;
+  const origin = header(request, 'origin');
+  const isMounted = server.hasDecorator(publicOrigin);
+  if (isMounted && origin === server.getDecorator(publicOrigin)) {
+    return;
+  }
+  const option = isMounted
+    ? ", or set the option origin of createConsole to the console's public origin"
+    : '';
+  throw new SqsError(
+    'AccessDenied',
+    `${refusal} The request comes from ${origin}, but the Host header is ${host}. Behind a proxy, pass on the browser's Host header${option}.`,
+  );
 }
 
 /**
