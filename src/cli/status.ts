@@ -64,6 +64,8 @@ function describeStatus(status: MessageStatus, { result, progress }: JobReport):
     State: status.retryAt ? 'retrying' : status.state.replace('_', ' '),
     'Dead-letter queue': status.deadLetterQueueName,
     Receives: status.receiveCount,
+    'Total attempts': unlessSame(status.totalAttempts, status.receiveCount),
+    'First sent': unlessSame(status.firstSentAt?.toISOString(), status.sentAt?.toISOString()),
     Sent: status.sentAt?.toISOString(),
     'Visible from': status.state === 'delayed' ? status.visibleAt?.toISOString() : undefined,
     'First received': status.firstReceivedAt?.toISOString(),
@@ -90,4 +92,9 @@ function describeStatus(status: MessageStatus, { result, progress }: JobReport):
     status.stackTrace &&
     `Stack trace of the last error:\n${status.stackTrace.replace(/^/gm, '  ')}`;
   return [lines.join('\n'), details, stackTrace].filter(Boolean).join('\n\n');
+}
+
+/** A total is worth a line only if a retry has made it differ from the present figure. */
+function unlessSame<Value>(total: Value, present: Value): Value | undefined {
+  return total === present ? undefined : total;
 }

@@ -74,3 +74,14 @@ it('shows the progress of a running job and the result of a done one', async () 
   expect(json).not.toMatch(/[\u009b\u202e]|progress/);
   expect(JSON.parse(json).result).toBe(result);
 });
+
+it('shows the totals of a job that was retried', async () => {
+  const job = await deploy({ attempts: 1 });
+  const id = await job.send('a');
+  await pool.query(`update trunkline.messages set sent_at = sent_at - interval '1 minute'`);
+  await (await start(job))();
+  await job.retry(id);
+  expect((await runCli(['status', job.name, id], { DATABASE_URL: url })).output).toMatch(
+    /\nReceives: 0\nTotal attempts: 1\nFirst sent: \S+Z\nSent: /,
+  );
+});

@@ -74,12 +74,14 @@ function recordStart(model: Model, id: string): ModeledJob {
   must(`With ${limit}: 1, no job starts beside another`, !rival, `${job} beside ${rival}`);
   job.promise('A job that is running finishes its attempt', { phase: ['running'] });
   job.last = 'started';
+  job.totalAttempts += 1;
   return job;
 }
 
 function recordOutcome(model: Model, job: ModeledJob, outcome: Outcome): void {
   const dueAt = [model.now + backoff];
   const orCanceled = job.isSurplus ? (['canceled'] as const) : [];
+  job.totalAttempts -= Number(outcome === 'postpone' && !job.supersededBy);
   if (outcome === 'succeed') {
     model.end(job, 'done', 'A job is done when its handler returns');
   } else if (job.supersededBy) {

@@ -8,6 +8,7 @@ import { type Facts, type ModeledJob, must } from './modeled-job.ts';
 /** Compares what a user can see after a step with what the steps so far have promised. */
 export async function checkInvariants(model: Model, [name, given]: Step): Promise<void> {
   await checkJobs(model);
+  await checkTotals(model);
   await checkCounts(model);
   await checkKey(model, given);
   checkSchedules(model);
@@ -45,6 +46,30 @@ async function checkJobs(model: Model): Promise<void> {
   if (members.length > 0) {
     const found = await application.list({ group: spacedKey });
     must("A job's methods find the group of a key", found.length === members.length, members);
+  }
+}
+
+async function checkTotals(model: Model): Promise<void> {
+  const { rows } = await model.application.database.pool.query(
+    `select message_id, first_sent_at, total_attempts from trunkline.queue_messages
+    union all select message_id, first_sent_at, total_attempts from trunkline.archive_timings`,
+  );
+  for (const row of rows) {
+    const job = model.find(row.message_id);
+    if (job) {
+      const firstSentAtMs = row.first_sent_at.getTime() + model.now * 3_600_000;
+      job.firstSentAtMs ??= firstSentAtMs;
+      must(
+        'The first send survives a failure and a retry',
+        job.firstSentAtMs === firstSentAtMs,
+        job,
+      );
+      must(
+        'The total attempts survive a failure and a retry',
+        row.total_attempts === job.totalAttempts,
+        `${job} has ${row.total_attempts}, not ${job.totalAttempts}`,
+      );
+    }
   }
 }
 

@@ -32,6 +32,10 @@ export class ModeledJob {
   /** The last thing that has happened to it. */
   last: 'sent' | 'started' | 'postponed' | 'failed' | 'crashed' | 'revived' = 'sent';
   usedAttempts = 0;
+  /** Its starts, except those that it has given back. */
+  totalAttempts = 0;
+  /** Its first send as it was first seen, on a clock that includes the skipped time. */
+  firstSentAtMs: number | undefined;
   /** `retry` has brought it back after it had failed for good. */
   wasRevived = false;
   /** What has left it to finish its attempt. */

@@ -271,11 +271,18 @@ describe.each([false, true])('with isFifo %s', (isFifo) => {
     await failNext(pool, queue, 'a');
     await failNext(pool, queue, 'b');
     const { errors } = await statusOf(pool, queue, id);
+    await pool.query(
+      'update trunkline.messages set original_sent_at = $2, earlier_attempts = 3 where message_id = $1',
+      [id, new Date(0)],
+    );
     await forward('other');
     await transferAll(pool, other.pool, from);
     await reapLocations(other.pool);
     expect(await stateOf(queue, id)).toBe('other_database');
     expect(await statusOf(other.pool, queue, id)).toMatchObject({ state: 'visible', errors });
+    expect(
+      await new Trunkline(other.pool).messageStatus({ queueName: queue, messageId: id }),
+    ).toMatchObject({ firstSentAt: new Date(0), totalAttempts: 5 });
 
     // This is what an upgrade finds after a transfer from a database that was upgraded earlier.
     await other.pool.query(`
@@ -295,6 +302,8 @@ it('reports delayed, retrying and expired messages', async () => {
   expect(await new Trunkline(pool).messageStatus({ queueName: queue, messageId: id })).toEqual({
     phase: 'retrying',
     state: 'in_flight',
+    firstSentAt: expect.any(Date),
+    totalAttempts: 1,
     receiveCount: 1,
     sentAt: expect.any(Date),
     visibleAt: expect.any(Date),
