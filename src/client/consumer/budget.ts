@@ -14,10 +14,12 @@ interface Permits {
 
 /** The `concurrency` of a Worker: one permit for each handler that may run, of whichever kind of job. */
 export class Budget {
+  readonly size: number;
   readonly #permits: Permits;
 
   constructor(size: number) {
-    this.#permits = { free: Math.floor(size), line: new Set() };
+    this.size = Math.floor(size);
+    this.#permits = { free: this.size, line: new Set() };
   }
 
   /** @param onGranted is called when the share has got a permit that it was waiting for */

@@ -45,6 +45,7 @@ export class HandlerCall implements Gate {
   /** Whether the handler has started and not ended. */
   isRunning = false;
   hasStarted = false;
+  startedAtMs = 0;
   mustRollBack = false;
   abortReason: AbortReason | undefined;
   /** The messages whose uncommitted cancel has made the transaction roll back. */
@@ -241,6 +242,7 @@ export class HandlerCall implements Gate {
   async #call(handler: () => Promise<unknown>): Promise<void> {
     this.pass();
     this.hasStarted = true;
+    this.startedAtMs = performance.now();
     this.#setRunning(true);
     this.#startTimer();
     this.#onStart?.();

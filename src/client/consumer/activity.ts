@@ -1,0 +1,14 @@
+/** What a consumer is doing at one moment. */
+export interface Activity {
+  queueName: string;
+  concurrency: number;
+  isStopping: boolean;
+  /** The times are those of `performance.now()`. */
+  running: { messageId: string; startedAtMs: number }[];
+}
+
+/** Samples the consumers of a Worker, so that they do no work for it as they handle messages. */
+export interface Roster {
+  /** Returns the function with which the consumer leaves. It never rejects, and resolves within a second. */
+  join(sample: () => Activity): () => Promise<void>;
+}
