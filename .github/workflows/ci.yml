@@ -9,7 +9,7 @@ on:
   workflow_dispatch:
     inputs:
       full:
-        description: Also run npm run test:full
+        description: Run the whole matrix, and also npm run test:full
         type: boolean
         default: true
   workflow_call:
@@ -36,9 +36,18 @@ jobs:
     timeout-minutes: ${{ (github.event_name == 'schedule' || inputs.full) && 120 || 60 }}
     strategy:
       fail-fast: false
-      matrix:
-        postgres: [15, 16, 17, 18, 19]
-        node: [20, 22, 24]
+      # A full run takes every combination. Any other takes five, which include every version of both programs.
+      matrix: >-
+        ${{ fromJSON((github.event_name == 'schedule' || inputs.full)
+          && '{"postgres": [15, 16, 17, 18, 19], "node": [20, 22, 24]}'
+          || '{"include": [
+            {"postgres": 15, "node": 20},
+            {"postgres": 16, "node": 22},
+            {"postgres": 17, "node": 20},
+            {"postgres": 18, "node": 22},
+            {"postgres": 19, "node": 24}
+          ]}') }}
+    # Prepared transactions disable the bell, so their tests need a second cluster.
     services:
       postgres:
         image: postgres:${{ matrix.postgres }}
@@ -51,8 +60,20 @@ jobs:
           --health-interval 2s
           --health-timeout 5s
           --health-retries 20
+      prepared:
+        image: postgres:${{ matrix.postgres }}
+        env:
+          POSTGRES_PASSWORD: postgres
+        ports:
+          - 5433:5432
+        options: >-
+          --health-cmd "pg_isready --username postgres --host localhost"
+          --health-interval 2s
+          --health-timeout 5s
+          --health-retries 20
     env:
       TEST_DATABASE_URL: postgresql://postgres:postgres@localhost:5432/postgres
+      TEST_PREPARED_DATABASE_URL: postgresql://postgres:postgres@localhost:5433/postgres
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
@@ -66,21 +87,27 @@ jobs:
       # A service takes no arguments. The settings are those of test/support/postgres.ts.
       - name: Set PostgreSQL up for tests
         env:
-          CONTAINER: ${{ job.services.postgres.id }}
+          MAIN: ${{ job.services.postgres.id }}
+          PREPARED: ${{ job.services.prepared.id }}
         run: |
-          docker exec "$CONTAINER" psql --username postgres --quiet \
-            --command 'alter system set max_connections = 300' \
-            --command 'alter system set fsync = off' \
-            --command 'alter system set synchronous_commit = off' \
-            --command 'alter system set full_page_writes = off'
-          docker restart "$CONTAINER"
-          timeout 60 sh -c 'until docker exec "$CONTAINER" pg_isready --username postgres --host localhost; do sleep 1; done'
-      - run: .ci/run $LEVEL
+          docker exec "$PREPARED" psql --username postgres --quiet \
+            --command 'alter system set max_prepared_transactions = 10'
+          for container in "$MAIN" "$PREPARED"; do
+            docker exec "$container" psql --username postgres --quiet \
+              --command 'alter system set max_connections = 300' \
+              --command 'alter system set fsync = off' \
+              --command 'alter system set synchronous_commit = off' \
+              --command 'alter system set full_page_writes = off'
+            docker restart "$container"
+            timeout 60 sh -c "until docker exec $container pg_isready --username postgres --host localhost; do sleep 1; done"
+          done
+      - run: .ci/run "$LEVEL"
 
   testcontainers:
     name: PostgreSQL from Testcontainers
+    if: github.event_name == 'schedule' || inputs.full
     runs-on: ubuntu-24.04
-    timeout-minutes: ${{ (github.event_name == 'schedule' || inputs.full) && 120 || 60 }}
+    timeout-minutes: 120
     env:
       # Fails instead of falling back to the embedded PostgreSQL.
       REQUIRE_CONTAINER: "true"
@@ -94,4 +121,4 @@ jobs:
         with:
           node-version: 24
           cache: npm
-      - run: .ci/run $LEVEL
+      - run: .ci/run "$LEVEL"

@@ -89,12 +89,14 @@ async function startEmbedded(settings: Settings): Promise<Postgres> {
   };
 }
 
-async function startPostgres(settings: Settings): Promise<Postgres> {
-  const given = process.env.TEST_DATABASE_URL;
-  if (given) {
-    return { description: 'TEST_DATABASE_URL', url: given, stop: async () => {} };
-  }
-  return (await startContainer(settings)) ?? (await startEmbedded(settings));
+/** Returns the server that the environment names for a project, if any. */
+function findGivenPostgres(projectName: string): Postgres | undefined {
+  const variable =
+    projectName === 'prepared' && process.env.TEST_PREPARED_DATABASE_URL
+      ? 'TEST_PREPARED_DATABASE_URL'
+      : 'TEST_DATABASE_URL';
+  const url = process.env[variable];
+  return url ? { description: variable, url, stop: async () => {} } : undefined;
 }
 
 /** Comes close to `costSettings` on a server whose settings are not ours to change. */
@@ -111,11 +113,13 @@ async function excludeFromAutovacuum(connectionString: string): Promise<void> {
 }
 
 export default async function setup(project: TestProject): Promise<() => Promise<void>> {
-  const postgres = await startPostgres({
+  const settings = {
     ...commonSettings,
     ...(project.name === 'costs' && costSettings),
     ...(project.name === 'prepared' && preparedSettings),
-  });
+  };
+  const given = findGivenPostgres(project.name);
+  const postgres = given ?? (await startContainer(settings)) ?? (await startEmbedded(settings));
   // A signal ends vitest at once, without what is returned below, and a container would outlive it.
   for (const signal of ['SIGINT', 'SIGTERM'] as const) {
     process.once(signal, () => void postgres.stop());
@@ -126,7 +130,7 @@ export default async function setup(project: TestProject): Promise<() => Promise
   const { rows } = await administration.query('show server_version');
   process.stdout.write(`Tests run on ${postgres.description}, ${rows[0].server_version}.\n`);
 
-  if (!process.env.TEST_DATABASE_URL) {
+  if (!given) {
     // Hashing the password 4,096 times takes as long as the rest of a connection's startup.
     const password = decodeURIComponent(new URL(postgres.url).password);
     await administration.query(
@@ -141,7 +145,7 @@ export default async function setup(project: TestProject): Promise<() => Promise
   const templateUrl = new URL(postgres.url);
   templateUrl.pathname = `/${templateName}`;
   await migrate(templateUrl.href);
-  if (project.name === 'costs' && process.env.TEST_DATABASE_URL) {
+  if (project.name === 'costs' && given) {
     await excludeFromAutovacuum(templateUrl.href);
   }
   project.provide('administrationUrl', postgres.url);
