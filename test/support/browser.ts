@@ -3,8 +3,11 @@ import { type Browser, chromium, type Page } from 'playwright-core';
 import { afterAll, beforeAll, onTestFinished } from 'vitest';
 import { prerequisite } from './prerequisites.ts';
 
+/** The whole browser also renders its own toolbar for every page, which takes twice the CPU time. */
+const headlessShell = '/usr/bin/chromium-headless-shell';
+
 /** Debian's. Tests that need it are skipped where it is missing. */
-const executablePath = '/usr/bin/chromium';
+const executablePath = existsSync(headlessShell) ? headlessShell : '/usr/bin/chromium';
 
 export const hasBrowser = prerequisite(executablePath, existsSync(executablePath));
 
