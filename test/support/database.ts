@@ -78,7 +78,8 @@ export function useDatabase({ isMigrated = true } = {}): TestDatabase {
     await administrate(async (client) => {
       const origin = isMigrated ? template : `template0 encoding 'UTF8' locale 'C'`;
       for (const one of names) {
-        await client.query(`create database ${one} template ${origin}`);
+        // The default strategy would pass every page through the buffer cache and the write-ahead log.
+        await client.query(`create database ${one} template ${origin} strategy file_copy`);
         await addExtension(one);
       }
     });
