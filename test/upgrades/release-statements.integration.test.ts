@@ -5,6 +5,7 @@ import { Client } from 'pg';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { QueueMetrics } from '../../src/admin/metrics/queue-metrics.ts';
 import { Trunkline } from '../../src/client/index.ts';
+import { createMetrics } from '../../src/mount/metrics.ts';
 import { migrate } from '../../src/postgres/migrate/migrate.ts';
 import { thisRelease } from '../../src/postgres/migrate/release.ts';
 import { StatementRunner } from '../../src/postgres/statements/statement.ts';
@@ -71,6 +72,9 @@ beforeAll(async () => {
   await exerciseForwarding(database.pool);
   // Said only where somebody asks for metrics.
   await new QueueMetrics(statements, 1).collect();
+  const metrics = createMetrics({ databaseUrl: database.url });
+  await metrics.text();
+  await metrics.close();
   // Some of these run only while there is work.
   for (const service of await everyService(database.pool)) {
     await service.runOnce();

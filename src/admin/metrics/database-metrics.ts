@@ -2,6 +2,11 @@ import type { Pool } from 'pg';
 import { Gauge, Registry } from 'prom-client';
 import type { Metric } from './metric.ts';
 
+export const commitHorizonLag = {
+  name: 'trunkline_commit_horizon_lag_seconds',
+  help: 'How long an open transaction that wrote to Trunkline has held back the commit horizon.',
+};
+
 /** What a server process measures of its connections to a database. */
 export class DatabaseMetrics {
   readonly #registry = new Registry();
@@ -33,8 +38,7 @@ export class DatabaseMetrics {
       },
     });
     new Gauge({
-      name: 'trunkline_commit_horizon_lag_seconds',
-      help: 'How long an open transaction that wrote to Trunkline has held back the commit horizon.',
+      ...commitHorizonLag,
       registers,
       collect() {
         this.set(commitHorizonLagSeconds());

@@ -1,16 +1,36 @@
 import { Gauge, Registry } from 'prom-client';
-import type { StatementRunner } from '../../postgres/statements/statement.ts';
-import { readProblems } from '../queue-problems.ts';
+import { type QueueProblem, readProblems } from '../queue-problems.ts';
 import { type Timings, timingColumns } from '../queue-timings.ts';
-import type { Metric } from './metric.ts';
+import type { Metric, MetricStatements } from './metric.ts';
 import { sharedQuery } from './shared-query.ts';
 
-/** Problems and timings cost more than the other metrics, and their samples are taken only once a minute. */
-const sharedForMs = 60_000;
+/**
+ * Problems and timings cost more than the other metrics, and their samples are taken only once a minute. Thousands of
+ * late queues take many seconds, and every replica reads them, so a slow reading is shared for longer.
+ */
+function sharedForMs(durationMs: number): number {
+  return Math.min(Math.max(60_000, 10 * durationMs), 300_000);
+}
+
+interface Health {
+  problems: QueueProblem[];
+  timings: (Timings & { account: string; queue: string })[];
+}
+
+async function readHealth(statements: MetricStatements, maxQueues: number): Promise<Health> {
+  return {
+    problems: (await readProblems(statements.typed)).slice(0, maxQueues),
+    timings: await statements.run(
+      `select account_id as account, queue_name as queue, ${timingColumns}
+      from trunkline._report_timing_metrics($1)`,
+      [maxQueues],
+    ),
+  };
+}
 
 /** Returns a collector for the problems and timings of queues. */
 export function healthMetrics(
-  statements: StatementRunner,
+  statements: MetricStatements,
   maxQueues: number,
 ): () => Promise<Metric[]> {
   const registry = new Registry();
@@ -34,21 +54,20 @@ export function healthMetrics(
       'percentile',
     ),
   };
-  const read = sharedQuery(
-    async () => ({
-      problems: (await readProblems(statements.typed)).slice(0, maxQueues),
-      timings: await statements.run<Timings & { account: string; queue: string }>(
-        `select account_id as account, queue_name as queue, ${timingColumns}
-        from trunkline._metrics_of_queues($1),
-          trunkline._queue_timings(account_id, queue_name, now() - interval '5 minutes', null)`,
-        [maxQueues],
-      ),
-    }),
-    sharedForMs,
-  );
+  let latest: Health | undefined;
+  const read = sharedQuery(async () => {
+    try {
+      latest = await readHealth(statements, maxQueues);
+      return latest;
+    } catch (error) {
+      latest = undefined;
+      throw error;
+    }
+  }, sharedForMs);
 
   return async () => {
-    const { problems = [], timings = [] } = (await read()) ?? {};
+    // With many queues a reading can outlast a scrape, and a gap once a minute would restart the alerts.
+    const { problems = [], timings = [] } = (await read()) ?? latest ?? {};
     registry.resetMetrics();
     for (const { accountId: account, name: queue, problem, severity } of problems) {
       problemGauge.set({ account, queue, problem, severity }, 1);

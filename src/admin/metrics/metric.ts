@@ -4,9 +4,13 @@ import {
   type MetricValue,
   Registry,
 } from 'prom-client';
+import type { StatementRunner } from '../../postgres/statements/statement.ts';
 
 /** A metric with its values, as it goes from one process to another. */
 export type Metric = MetricObjectWithValues<MetricValue<string>>;
+
+/** What a collector reads the database with. Its role may have no more than the privileges of `trunkline_report`. */
+export type MetricStatements = Pick<StatementRunner, 'run' | 'typed'>;
 
 export const contentType = Registry.PROMETHEUS_CONTENT_TYPE;
 

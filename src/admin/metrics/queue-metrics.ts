@@ -1,18 +1,13 @@
-import { type NotNull, sql } from 'kysely';
 import { Counter, Gauge, Registry } from 'prom-client';
-import type { StatementRunner } from '../../postgres/statements/statement.ts';
-import { countDeadLetters, type DeadLetterQueue } from '../dead-letter-counter.ts';
-import type { Metric } from './metric.ts';
+import type { Metric, MetricStatements } from './metric.ts';
 import { sharedQuery } from './shared-query.ts';
 
-interface DatabaseFigures {
-  dead_rows: number;
-  oldest_snapshot_seconds: number;
-}
-
-interface QueueStats {
+interface QueueName {
   account_id: string;
   queue_name: string;
+}
+
+interface QueueStats extends QueueName {
   visible: number;
   in_flight: number;
   delayed: number;
@@ -30,119 +25,43 @@ interface QueueStats {
   oldest_message_seconds: number;
 }
 
-/** A row for each queue, and one without a queue when there is none. */
-type Row = DatabaseFigures & (QueueStats | { account_id: null });
-
-type QueueName = Pick<QueueStats, 'account_id' | 'queue_name'>;
-
-/**
- * Returns which of the reported queues are the target of a redrive policy. Forwarding queues are included, because a
- * dead-letter queue in another database knows nothing of the policies in this one.
- */
-function findDeadLetterQueues(
-  statements: StatementRunner,
-  rows: Row[],
-  maxQueues: number,
-): Promise<QueueName[]> {
-  const queues = rows.filter((row) => row.account_id !== null);
-  const reported = sql<QueueName>`unnest(
-    ${queues.map((queue) => queue.account_id)}::text[], ${queues.map((queue) => queue.queue_name)}::text[]
-  )`.as<'reported'>(sql`reported (account_id, queue_name)`);
-  const forwarding = statements.typed
-    .selectFrom('trunkline.queues')
-    .select(['account_id', 'name as queue_name'])
-    .where('forwards_to', 'is not', null)
-    .limit(maxQueues);
-  const targets = statements.typed
-    .selectFrom(reported)
-    .select(['account_id', 'queue_name'])
-    .union(({ parens }) => parens(forwarding));
-  return statements.typed
-    .selectFrom(targets.as('target'))
-    .crossJoinLateral(({ selectFrom }) =>
-      selectFrom('trunkline.queues as source')
-        .select('source.name')
-        .whereRef('source.account_id', '=', 'target.account_id')
-        .where('source.dead_letter_target_arn', 'is not', null)
-        .whereRef(sql`split_part(source.dead_letter_target_arn, ':', 6)`, '=', 'target.queue_name')
-        // Keeps the planner on the index queues_dead_letter_target.
-        .orderBy('source.name', (order) => order.collate('C'))
-        .limit(sql.lit(1))
-        .as('first_source'),
-    )
-    .select(['account_id', 'queue_name'])
-    .execute();
-}
-
+type PausedQueue = QueueName & { paused_at_seconds: number; paused_by: string };
+type LimitedQueue = QueueName & { limits: Record<string, number>; reached: string | null };
 type TaggedQueue = QueueName & { finish_within: string };
+type DeadLetterQueue = QueueName & { size: number; by_source: Record<string, number> };
 
-/** Returns which of these queues have a valid tag `trunkline:finish-within`. */
-function findTaggedQueues(
-  statements: StatementRunner,
-  queues: QueueName[],
-): Promise<TaggedQueue[]> {
-  return statements.run<TaggedQueue>(
-    `select account_id, queue_name, tags ->> 'trunkline:finish-within' as finish_within
-    from unnest($1::text[], $2::text[]) as given (account_id, queue_name)
-    cross join lateral (
-      select tags from trunkline.queues where account_id = given.account_id and name = given.queue_name limit 1
-    ) as queue
-    where trunkline._finish_within_seconds(tags) is not null`,
-    [queues.map((queue) => queue.account_id), queues.map((queue) => queue.queue_name)],
-  );
+/** The result of `_report_queue_metrics`. */
+interface Report {
+  /** Null on a standby. */
+  dead_rows: number | null;
+  oldest_snapshot_seconds: number;
+  queues: QueueStats[];
+  paused_queues: PausedQueue[];
+  limited_queues: LimitedQueue[];
+  tagged_queues: TaggedQueue[];
+  dead_letter_queues: DeadLetterQueue[];
 }
 
-type PausedQueue = QueueName & { paused_at: Date; paused_by: string };
-
-/** Includes queues that have too few messages for the other metrics. */
-function findPausedQueues(statements: StatementRunner, maxQueues: number): Promise<PausedQueue[]> {
-  return statements.typed
-    .selectFrom('trunkline.queues')
-    .select(['account_id', 'name as queue_name', 'paused_at', 'paused_by'])
-    .where('paused_at', 'is not', null)
-    .orderBy('paused_at')
-    .limit(maxQueues)
-    .$narrowType<{ paused_at: NotNull; paused_by: NotNull }>()
-    .execute();
+async function readReport(statements: MetricStatements, maxQueues: number): Promise<Report> {
+  type Row = { report: Report; snapshot_seconds: number };
+  // The report covers the sessions that the schema's owner may see. This role may see others, as with pg_monitor.
+  const [{ report, snapshot_seconds }] = (await statements.run<Row>(
+    'select trunkline._report_queue_metrics($1) as report, trunkline._report_snapshot_metric() as snapshot_seconds',
+    [maxQueues],
+  )) as [Row];
+  return {
+    ...report,
+    oldest_snapshot_seconds: Math.max(report.oldest_snapshot_seconds, snapshot_seconds),
+  };
 }
-
-/** Includes queues that have too few messages for the other metrics. */
-function findLimitedQueues(statements: StatementRunner, maxQueues: number) {
-  return statements.typed
-    .selectFrom('trunkline.queues as queue')
-    .select([
-      'account_id',
-      'name as queue_name',
-      'max_in_flight',
-      'max_per_second',
-      'max_in_flight_per_group',
-    ])
-    .select(
-      sql<string | null>`case
-        when paused_at is null
-          and trunkline._oldest_message(id, trunkline._message_low_water_mark(queue), statement_timestamp()) is not null
-        then trunkline._report_reached_limit(id, statement_timestamp())
-      end`.as('reached'),
-    )
-    .where((eb) =>
-      eb('max_in_flight', 'is not', null)
-        .or('max_per_second', 'is not', null)
-        .or('max_in_flight_per_group', 'is not', null),
-    )
-    .orderBy('id')
-    .limit(maxQueues)
-    .execute();
-}
-
-type LimitedQueue = Awaited<ReturnType<typeof findLimitedQueues>>[number];
 
 /** Returns the largest counts. The source is empty for messages that were sent directly. */
 function countsBySource(queues: readonly DeadLetterQueue[], limit: number) {
   return queues
-    .flatMap(({ accountId: account, name: queue, contents }) => {
-      const counts = new Map(contents?.bySource);
+    .flatMap(({ account_id: account, queue_name: queue, size, by_source }) => {
+      const counts = new Map(Object.entries(by_source));
       const fromSources = [...counts.values()].reduce((sum, count) => sum + count, 0);
-      counts.set('', (contents?.size ?? 0) - fromSources);
+      counts.set('', size - fromSources);
       return [...counts].map(([source, count]) => ({ labels: { account, queue, source }, count }));
     })
     .filter(({ count }) => count > 0)
@@ -154,17 +73,8 @@ const queueLabels = ['account', 'queue'] as const;
 
 /** The figures of the queues with most messages. They are in the database, so all servers have the same. */
 export class QueueMetrics {
-  readonly #read: () => Promise<
-    | {
-        rows: Row[];
-        deadLetterQueues: QueueName[];
-        pausedQueues: PausedQueue[];
-        taggedQueues: TaggedQueue[];
-        limitedQueues: LimitedQueue[];
-        deadLetters: ReturnType<typeof countsBySource>;
-      }
-    | undefined
-  >;
+  readonly #read: () => Promise<Report | undefined>;
+  readonly #maxQueues: number;
   readonly #registry = new Registry();
   readonly #databaseUp = this.#gauge(
     'trunkline_database_up',
@@ -259,50 +169,9 @@ export class QueueMetrics {
     'direction',
   ]);
 
-  constructor(statements: StatementRunner, maxQueues: number) {
-    this.#read = sharedQuery(async () => {
-      const rows = await statements.run<Row>(
-        `select account_id, queue_name, visible::double precision, in_flight::double precision,
-            delayed::double precision, sent::double precision, deleted::double precision, expired::double precision,
-            failed::double precision, dead_lettered::double precision, discarded::double precision,
-            moved_in::double precision, moved_out::double precision, timed_out::double precision,
-            coalesce(extract(epoch from oldest_message_age), 0)::double precision as oldest_message_seconds,
-            coalesce(extract(epoch from oldest_visible_age), 0)::double precision as oldest_visible_seconds,
-            case
-              when in_flight > 0 then least(trunkline._sampled_retrying(account_id, queue_name), in_flight) else 0
-            end::double precision as retrying,
-            dead_rows, oldest_snapshot_seconds
-          from (
-            select coalesce(sum(n_dead_tup), 0)::double precision as dead_rows
-            from pg_stat_user_tables
-            where schemaname = 'trunkline' and relname = 'messages'
-          ) as vacuum
-          cross join (
-            select
-              coalesce(extract(epoch from clock_timestamp() - min(xact_start)), 0)::double precision
-                as oldest_snapshot_seconds
-            from pg_stat_activity
-            where backend_xmin is not null and pid <> pg_backend_pid() and backend_type <> 'autovacuum worker'
-          ) as snapshots
-          left join trunkline._metrics_of_queues($1) on true`,
-        [maxQueues],
-      );
-      const deadLetterQueues = await findDeadLetterQueues(statements, rows, maxQueues);
-      const addresses = deadLetterQueues.map((row) => ({
-        accountId: row.account_id,
-        name: row.queue_name,
-      }));
-      const pausedQueues = await findPausedQueues(statements, maxQueues);
-      const reported = [...rows.filter((row) => row.account_id !== null), ...pausedQueues];
-      return {
-        rows,
-        deadLetterQueues,
-        deadLetters: countsBySource(await countDeadLetters(statements, addresses), maxQueues),
-        pausedQueues,
-        taggedQueues: await findTaggedQueues(statements, reported),
-        limitedQueues: await findLimitedQueues(statements, maxQueues),
-      };
-    });
+  constructor(statements: MetricStatements, maxQueues: number) {
+    this.#read = sharedQuery(() => readReport(statements, maxQueues));
+    this.#maxQueues = maxQueues;
   }
 
   /** Leaves queues out when the database does not answer. */
@@ -313,26 +182,32 @@ export class QueueMetrics {
     // Gauges without labels are 0 after a reset, which would end an alert.
     this.#deadRows.remove();
     this.#oldestSnapshot.remove();
-    for (const row of found?.rows ?? []) {
-      this.#deadRows.set(row.dead_rows);
-      this.#oldestSnapshot.set(row.oldest_snapshot_seconds);
-      if (row.account_id !== null) {
-        this.#setQueue(row);
-      }
+    if (found !== undefined) {
+      this.#setReport(found);
     }
-    for (const { account_id: account, queue_name: queue } of found?.deadLetterQueues ?? []) {
+    return await this.#registry.getMetricsAsJSON();
+  }
+
+  #setReport(report: Report): void {
+    if (report.dead_rows !== null) {
+      this.#deadRows.set(report.dead_rows);
+    }
+    this.#oldestSnapshot.set(report.oldest_snapshot_seconds);
+    for (const queue of report.queues) {
+      this.#setQueue(queue);
+    }
+    for (const { account_id: account, queue_name: queue } of report.dead_letter_queues) {
       this.#deadLetterInfo.set({ account, queue }, 1);
     }
-    for (const { labels, count } of found?.deadLetters ?? []) {
+    for (const { labels, count } of countsBySource(report.dead_letter_queues, this.#maxQueues)) {
       this.#deadLetters.set(labels, count);
     }
-    for (const paused of found?.pausedQueues ?? []) {
-      const { account_id: account, queue_name: queue, paused_at, paused_by } = paused;
-      this.#pausedAt.set({ account, queue, paused_by }, paused_at.getTime() / 1_000);
+    for (const paused of report.paused_queues) {
+      const { account_id: account, queue_name: queue, paused_at_seconds, paused_by } = paused;
+      this.#pausedAt.set({ account, queue, paused_by }, paused_at_seconds);
     }
-    this.#setTags(found?.taggedQueues ?? []);
-    this.#setLimits(found?.limitedQueues ?? []);
-    return await this.#registry.getMetricsAsJSON();
+    this.#setTags(report.tagged_queues);
+    this.#setLimits(report.limited_queues);
   }
 
   #setTags(queues: readonly TaggedQueue[]): void {
@@ -342,12 +217,10 @@ export class QueueMetrics {
   }
 
   #setLimits(queues: readonly LimitedQueue[]): void {
-    for (const { account_id: account, queue_name: queue, reached, ...values } of queues) {
-      for (const [limit, value] of Object.entries(values)) {
-        if (value !== null) {
-          this.#limit.set({ account, queue, limit }, value);
-          this.#limited.set({ account, queue, limit }, Number(reached === limit));
-        }
+    for (const { account_id: account, queue_name: queue, reached, limits } of queues) {
+      for (const [limit, value] of Object.entries(limits)) {
+        this.#limit.set({ account, queue, limit }, value);
+        this.#limited.set({ account, queue, limit }, Number(reached === limit));
       }
     }
   }

@@ -1,12 +1,11 @@
-import { sql } from 'kysely';
+import { type NotNull, sql } from 'kysely';
 import { Gauge, Registry } from 'prom-client';
-import type { StatementRunner } from '../../postgres/statements/statement.ts';
-import type { Metric } from '../metrics/metric.ts';
+import type { Metric, MetricStatements } from '../metrics/metric.ts';
 import { sharedQuery } from '../metrics/shared-query.ts';
 
 /** Returns a collector. It reads the database's log of failures, so that SQL publishes are included. */
 export function topicMetrics(
-  statements: StatementRunner,
+  statements: MetricStatements,
   maxSeries: number,
 ): () => Promise<Metric[]> {
   const registry = new Registry();
@@ -18,7 +17,7 @@ export function topicMetrics(
   });
   const readFailures = sharedQuery(() =>
     statements.typed
-      .selectFrom('trunkline.delivery_failures')
+      .selectFrom('trunkline.failed_deliveries')
       .select(({ fn }) => [
         'account_id as account',
         'topic_name as topic',
@@ -34,6 +33,7 @@ export function topicMetrics(
       .orderBy('outcome', 'desc')
       .orderBy('count', 'desc')
       .limit(Math.max(maxSeries, 1))
+      .$narrowType<{ account: NotNull; topic: NotNull; reason: NotNull }>()
       .execute(),
   );
   return async () => {
