@@ -64,6 +64,55 @@ describe.runIf(hasPromtool)('The alerts about servers', () => {
     await expectAlerts('TrunklineServerIsDown', series, 1);
   });
 
+  const replica = (instance: string, values: string): Record<string, string> => ({
+    [`trunkline_build_info{job="app",instance="${instance}",component="library"}`]: values,
+  });
+  const server = (values: string): Record<string, string> => ({
+    'trunkline_build_info{job="pods",instance="s"}': values,
+  });
+
+  it.each([
+    {
+      situation: 'only applications run',
+      alerts: 0,
+      series: { ...replica('a', '1x30'), ...replica('b', '1x5 stale') },
+    },
+    {
+      situation: 'all applications are gone',
+      alerts: 1,
+      series: { ...replica('a', '1x5 stale'), ...replica('b', '1x5 stale') },
+    },
+    {
+      situation: 'the servers are gone, but no application',
+      alerts: 1,
+      series: { ...replica('a', '1x30'), ...server('1x5 stale') },
+    },
+    {
+      situation: 'the applications are gone, but no server',
+      alerts: 0,
+      series: { ...replica('a', '1x5 stale'), ...server('1x30') },
+    },
+  ])('TrunklineIsDown fires $alerts times when $situation', async ({ alerts, series }) => {
+    await expectAlerts('TrunklineIsDown', series, alerts);
+  });
+
+  it("does not take an application's replica for a server", async () => {
+    const series = { 'up{job="app",instance="a"}': '1x5 0x25', ...replica('a', '1x5 stale') };
+    await expectAlerts('TrunklineServerIsDown', series, 0);
+  });
+
+  it('reports a lost database for each server, and once for all applications', async () => {
+    const series = {
+      ...replica('a', '1x30'),
+      ...replica('b', '1x30'),
+      ...server('1x30'),
+      'trunkline_database_up{job="app",instance="a"}': '1x5 0x25',
+      'trunkline_database_up{job="app",instance="b"}': '1x5 0x25',
+      'trunkline_database_up{job="pods",instance="s"}': '1x5 0x25',
+    };
+    await expectAlerts('TrunklineHasNoDatabase', series, 2);
+  });
+
   it('reports a pool that stays too small, but not the first sample of a server', async () => {
     const series = {
       'trunkline_pool_waiting_statements{instance="new"}': '3 0x30',
