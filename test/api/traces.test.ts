@@ -1,4 +1,5 @@
-import { context, propagation, SpanKind, SpanStatusCode, trace } from '@opentelemetry/api';
+import { context, metrics, propagation, SpanKind, SpanStatusCode, trace } from '@opentelemetry/api';
+import { MeterProvider, MetricReader } from '@opentelemetry/sdk-metrics';
 import {
   InMemorySpanExporter,
   NodeTracerProvider,
@@ -13,9 +14,11 @@ import {
   type MessageSource,
   SqsSource,
   Trunkline,
+  Worker,
 } from '../../src/client/index.ts';
 import { openTelemetry as tracing } from '../../src/client/opentelemetry.ts';
 import plugin from '../../src/plugin/fastify.ts';
+import { applyQueues } from '../../src/setup/migrate.ts';
 import { jsonClient } from '../support/clients.ts';
 import { startConsumer } from '../support/consuming.ts';
 import { useDatabase } from '../support/database.ts';
@@ -111,6 +114,7 @@ it.each(sources)(
       'messaging.operation.type': 'process',
       'messaging.destination.name': queueName,
       'messaging.message.id': messageId,
+      'messaging.trunkline.message.attempt': 1,
     });
   },
 );
@@ -217,6 +221,124 @@ it('Errors are in the spans', async () => {
   expect(refused.attributes['error.type']).toBe('QueueDoesNotExist');
   // It is the client's error, so the server has done its work.
   expect(refused.status.code).toBe(SpanStatusCode.UNSET);
+});
+
+it('Spans have the group and the attempt, and those of a mixed batch have them in their links', async () => {
+  const queueName = 'tenants';
+  const [group, attempt] = ['group_id', 'attempt'].map(
+    (name) => `messaging.trunkline.message.${name}`,
+  ) as [string, string];
+  await trunkline.createQueue({ queueName });
+  await trunkline.sendMessage({ queueName, messageBody: 'x', messageGroupId: 'acme' });
+  expect((await ended('send tenants')).attributes[group]).toBe('acme');
+  await trunkline.receiveMessages({ queueName, visibilityTimeout: 0 });
+  expect((await ended('receive tenants')).attributes).toMatchObject({
+    [group]: 'acme',
+    [attempt]: 1,
+  });
+
+  await trunkline.sendMessage({ queueName, messageBody: 'x', messageGroupId: 'globex' });
+  exporter.reset();
+  const messages = await trunkline.receiveMessages({ queueName, maxNumberOfMessages: 2 });
+  const { attributes, links } = await ended('receive tenants');
+  expect([attributes[group], attributes[attempt]]).toEqual([undefined, undefined]);
+  expect(
+    links.map((link) => `${link.attributes?.[group]} ${link.attributes?.[attempt]}`).sort(),
+  ).toEqual(['acme 2', 'globex 1']);
+
+  const retried = requireDefined(messages.find(({ receiveCount }) => receiveCount === 2));
+  await tracing.handle(queueName, retried, async () => {});
+  expect((await ended('process tenants')).attributes).toMatchObject({
+    [group]: 'acme',
+    [attempt]: 2,
+  });
+});
+
+class Reader extends MetricReader {
+  protected async onForceFlush(): Promise<void> {}
+  protected async onShutdown(): Promise<void> {}
+}
+
+/** Registers an SDK, after earlier tests have run without one. Returns a function that reads the counts of a queue. */
+function measure(queueName: string): () => Promise<Record<string, number>> {
+  const reader = new Reader();
+  metrics.setGlobalMeterProvider(new MeterProvider({ readers: [reader] }));
+  onTestFinished(() => metrics.disable());
+  return async () => {
+    const { resourceMetrics } = await reader.collect();
+    const counts: Record<string, number> = {};
+    for (const { descriptor, dataPoints } of resourceMetrics.scopeMetrics.flatMap(
+      (scope) => scope.metrics,
+    )) {
+      for (const { attributes, value } of dataPoints) {
+        expect(Object.keys(attributes).join()).not.toMatch(/\.message\./);
+        if (attributes['messaging.destination.name'] === queueName) {
+          const { name, unit } = descriptor;
+          const words = [
+            name,
+            unit,
+            attributes['messaging.operation.name'],
+            attributes['error.type'],
+          ];
+          counts[words.join(' ').trim()] = typeof value === 'number' ? value : value.count;
+        }
+      }
+    }
+    return counts;
+  };
+}
+
+it.each([
+  { name: 'traced', client: trunkline, countedAt: 'receive' },
+  { name: 'plain', client: new Trunkline(database.pool), countedAt: 'process' },
+])(
+  'The metrics count each delivery to a worker once, with a $name client',
+  async ({ name, client, countedAt }) => {
+    const read = measure(name);
+    const job = client.defineJob<boolean>(name, {
+      attempts: 1,
+      handler: ({ value }) => (value ? undefined : Promise.reject(new RangeError('too far'))),
+    });
+    await applyQueues(database.url, { jobs: [job] });
+    await trunkline.sendMessageBatch({
+      queueName: name,
+      entries: ['true', 'true', 'false'].map((messageBody) => ({
+        messageBody,
+        messageGroupId: 'acme',
+      })),
+    });
+    const worker = new Worker([job], { tracing });
+    onTestFinished(() => worker.stop());
+    worker.start();
+    await expect.poll(read, { timeout: 30_000 }).toEqual({
+      'messaging.client.sent.messages {message} send': 3,
+      'messaging.client.operation.duration s send': 1,
+      ...(client === trunkline && {
+        'messaging.client.operation.duration s receive': expect.any(Number),
+      }),
+      [`messaging.client.consumed.messages {message} ${countedAt}`]: 3,
+      'messaging.process.duration s process': 2,
+      'messaging.process.duration s process RangeError': 1,
+    });
+  },
+);
+
+it('The metrics count failed sends and plain receives, but no empty receive', async () => {
+  const queueName = 'measured';
+  const read = measure(queueName);
+  await expect(trunkline.sendMessage({ queueName, messageBody: 'x' })).rejects.toThrow();
+  await trunkline.createQueue({ queueName });
+  await trunkline.receiveMessages({ queueName });
+  await trunkline.sendMessage({ queueName, messageBody: 'x' });
+  await trunkline.receiveMessages({ queueName });
+  expect(await read()).toEqual({
+    'messaging.client.sent.messages {message} send': 1,
+    'messaging.client.sent.messages {message} send QueueDoesNotExist': 1,
+    'messaging.client.operation.duration s send': 1,
+    'messaging.client.operation.duration s send QueueDoesNotExist': 1,
+    'messaging.client.operation.duration s receive': 1,
+    'messaging.client.consumed.messages {message} receive': 1,
+  });
 });
 
 it('An application with the Fastify plugin has the spans of both', async () => {
