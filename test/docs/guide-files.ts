@@ -43,7 +43,10 @@ export function useGuideFiles(pages: readonly string[], healthPort: number): Gui
         /^```\w+\n(?:\/\/|--) (\S+)\n(.*?)^```$/gms,
       )) {
         files.set(name, code);
-        const onLoopback = code.replace('listen(8080)', `listen(${healthPort}, '127.0.0.1')`);
+        const onLoopback = code.replace(
+          /listen\((8080|9464)\)/,
+          `listen(${healthPort}, '127.0.0.1')`,
+        );
         // Loading tsx would cost each process a second.
         const saved = name.endsWith('.mts')
           ? (await transform(onLoopback, { loader: 'ts' })).code
