@@ -4,6 +4,7 @@ import { ApiError, call, changed } from './api.ts';
 /** The latest answers, so that a page that was open before shows its figures at once. */
 const latest = new Map<string, unknown>();
 const latestLimit = 50;
+const keptPrefix = 'kept ';
 
 function remember(key: string, answer: unknown): void {
   latest.delete(key);
@@ -13,6 +14,24 @@ function remember(key: string, answer: unknown): void {
     latest.delete(oldest);
   }
 }
+
+/** Keeps the result of something that is not repeated, for a page to which the user may come back. */
+export function keep(key: string, answer: unknown): void {
+  remember(keptPrefix + key, answer);
+}
+
+export function findKept<Answer>(key: string): Answer | undefined {
+  return latest.get(keptPrefix + key) as Answer | undefined;
+}
+
+// After a change, such a result would show states that are no longer true.
+addEventListener(changed, () => {
+  for (const key of latest.keys()) {
+    if (key.startsWith(keptPrefix)) {
+      latest.delete(key);
+    }
+  }
+});
 
 /** For whoever signs in next, who may not see what others have seen. */
 export function forgetAnswers(): void {

@@ -1,7 +1,8 @@
-import { useEffect, useState } from 'preact/hooks';
-import { queueAddress } from '../addresses.ts';
+import { useEffect, useMemo, useState } from 'preact/hooks';
+import { messageAddress, queueAddress } from '../addresses.ts';
 import { ApiError } from '../api.ts';
 import { formatCount, formatTime, plural } from '../format.ts';
+import { findKept, keep } from '../live.ts';
 import { phaseOf, sourceOf } from '../phases.ts';
 import {
   maxExamined,
@@ -24,14 +25,27 @@ interface Search {
   start(): void;
 }
 
-/** A search reads many messages, so it waits to be started, and ends when the text changes. */
-export function useTextSearch(text: string): Search {
+interface Run {
+  query: string;
+  kept?: SearchProgress | undefined;
+}
+
+/**
+ * A search reads many messages, so it waits to be started, and ends when the text changes.
+ *
+ * @param isStarted whether the address names the search, as after Back. Its last results are then shown again.
+ */
+export function useTextSearch(text: string, isStarted = false): Search {
   const query = text.trim();
-  const [run, setRun] = useState<{ query: string }>();
+  const [run, setRun] = useState<Run>();
+  const resumed = useMemo(
+    (): Run | undefined => (isStarted ? { query, kept: findKept(query) } : undefined),
+    [isStarted, query],
+  );
   const [result, setResult] = useState<{ progress: SearchProgress; error?: ApiError }>();
-  const current = run?.query === query && query !== '' ? run : undefined;
+  const current = query === '' ? undefined : run?.query === query ? run : resumed;
   useEffect(() => {
-    if (current === undefined) {
+    if (current === undefined || current.kept) {
       return;
     }
     const stopping = new AbortController();
@@ -42,6 +56,7 @@ export function useTextSearch(text: string): Search {
           stopping.signal.throwIfAborted();
           setResult({ progress });
         }
+        keep(query, progress);
       } catch (error) {
         if (error instanceof ApiError) {
           setResult({ progress, error });
@@ -58,14 +73,20 @@ export function useTextSearch(text: string): Search {
   }, [current]);
   return {
     query,
-    progress: current && (result?.progress ?? noProgress),
+    progress: current && (current.kept ?? result?.progress ?? noProgress),
     error: current && result?.error,
     start: () => setRun({ query }),
   };
 }
 
 /** Offers to search all queues and archives for a text, and shows what that finds. */
-export function TextSearch({ search, onOpen }: { search: Search; onOpen?(): void }) {
+export function TextSearch({
+  search,
+  onOpen,
+}: {
+  search: Search;
+  onOpen?(event: MouseEvent): void;
+}) {
   const { query, progress, error, start } = search;
   if (progress === undefined) {
     return query === '' ? null : (
@@ -109,7 +130,7 @@ export function TextSearch({ search, onOpen }: { search: Search; onOpen?(): void
       <ul>
         {sentLast.map(({ name, tab, message }) => (
           <li key={`${name} ${tab} ${message.id}`}>
-            <a href={queueAddress(name, tab, { id: message.id })} onClick={onOpen} data-row>
+            <a href={messageAddress(name, message.messageId)} onClick={onOpen} data-row>
               <State message={message} phase={phaseOf(message, name)} />
               <b>{sourceOf(message) ?? name}</b>{' '}
               <span class="muted">{formatTime(message.sentAt)}</span>

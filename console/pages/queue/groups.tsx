@@ -152,7 +152,7 @@ function Blockage({ group, queueName }: { group: MessageGroup; queueName: string
     );
   }
   const message = (
-    <a href={queueAddress(queueName, 'messages', { id: firstMessageId })}>its first message</a>
+    <a href={queueAddress(queueName, 'messages', { message: firstMessageId })}>its first message</a>
   );
   return (
     <span class={(firstReceiveCount ?? 0) > 2 ? 'dead' : 'in-flight'}>

@@ -1,8 +1,7 @@
 import { useEffect, useState } from 'preact/hooks';
 import type { ArchiveStatus, Message, Messages } from '../../../src/admin/console/shapes.ts';
-import { ownDeadLetters, queueAddress, useFilters } from '../../addresses.ts';
+import { isMessageId, ownDeadLetters, queueAddress, useFilters } from '../../addresses.ts';
 import { apiPath, withQuery } from '../../api.ts';
-import { useLive } from '../../live.ts';
 import { SearchProgress } from '../../parts/search.tsx';
 import { useRowKeys, useShortcut } from '../../parts/shortcuts.tsx';
 import { Empty, Failure, Loading } from '../../parts/states.tsx';
@@ -10,10 +9,9 @@ import { filterOf, useSteps } from '../../search.ts';
 import { deadLetterPermissions, mayPeek, useCan } from '../../session.ts';
 import { MatchingActions, ReplayButton } from './matching-actions.tsx';
 import { SelectionBar } from './message-actions.tsx';
-import { MessageDetails } from './message-details.tsx';
 import { MessageFilters } from './message-filters.tsx';
 import { MessageList } from './message-list.tsx';
-import { OpenMessage, OpenOldest } from './open-message.tsx';
+import { OpenMessage, OpenOldest, OpenRow } from './open-message.tsx';
 import { ReceiveMessages } from './receive-messages.tsx';
 import type { TabProps } from './tab.ts';
 
@@ -56,15 +54,10 @@ export function MessagesTab({ queue, archive }: TabProps & { archive?: ArchiveSt
     setSelected((before) => new Set([...before].filter((one) => known.has(one))));
   }, [steps]);
 
-  const listed =
-    messages.find((message) => message.id === openId) ??
-    (id && messages.length === 1 ? messages[0] : undefined);
-  // A link may name a message that the list does not reach.
-  const isElsewhere = status !== 'running' && listed === undefined && openId !== undefined;
-  const found = useLive<Messages>(
-    isElsewhere ? withQuery(messagesPath, { id: openId, state: scope }) : undefined,
-  );
-  const open = listed ?? found.data?.messages[0];
+  const isFirstWanted = filters['open'] === 'first' || (id && messages.length === 1);
+  const firstId = isFirstWanted ? messages[0]?.messageId : undefined;
+  // A message ID also finds a message that has left this queue.
+  const wantedId = id && isMessageId(id) ? id.toLowerCase() : firstId;
   const isFiltered = Object.values(conditions).some(Boolean);
   const inAnyState = { ...conditions, state: undefined };
   const isSearch = archive ? isFiltered : Object.values(inAnyState).some(Boolean);
@@ -103,7 +96,8 @@ export function MessagesTab({ queue, archive }: TabProps & { archive?: ArchiveSt
         )}
       </MessageFilters>
       {filters['open'] === 'oldest' && <OpenOldest queue={queue} />}
-      {filters['open'] === 'first' && messages[0] && <OpenMessage id={messages[0].id} />}
+      {openId && <OpenRow queue={queue} id={openId} scope={scope} />}
+      {!openId && wantedId && <OpenMessage queue={queue} messageId={wantedId} />}
       {error && <Failure error={error} />}
       {status === 'running' && !isSearch && <Loading data={steps[0]} />}
       {isSearch && (
@@ -147,27 +141,17 @@ export function MessagesTab({ queue, archive }: TabProps & { archive?: ArchiveSt
         </Empty>
       )}
       {messages.length > 0 && (
-        <div class={open ? 'split open' : 'split'}>
-          <div>
-            <MessageList
-              messages={messages}
-              queue={queue}
-              openId={open?.id}
-              selected={selected}
-              onSelect={can('DeleteMessage') && !archive ? setSelected : undefined}
-            />
-            {messages.length >= Number(limit) && Number(limit) < highestLimit && (
-              <button type="button" onClick={() => setFilters({ limit: String(highestLimit) })}>
-                Show up to {highestLimit}
-              </button>
-            )}
-          </div>
-          {open && (
-            <MessageDetails
-              queue={queue}
-              message={open}
-              onClose={() => setFilters({ message: undefined, id: undefined })}
-            />
+        <div>
+          <MessageList
+            messages={messages}
+            queue={queue}
+            selected={selected}
+            onSelect={can('DeleteMessage') && !archive ? setSelected : undefined}
+          />
+          {messages.length >= Number(limit) && Number(limit) < highestLimit && (
+            <button type="button" onClick={() => setFilters({ limit: String(highestLimit) })}>
+              Show up to {highestLimit}
+            </button>
           )}
         </div>
       )}

@@ -40,8 +40,8 @@ export async function readMessages(
   };
 
   // A search of all queues would otherwise leave an error in PostgreSQL's log for each that has no archive.
-  if (filter.state === 'archived' && cursor === 'start') {
-    await requireArchive(statements, queue);
+  if (filter.state === 'archived' && cursor === 'start' && !(await hasArchive(statements, queue))) {
+    throw new SqsError('InvalidParameterValue', `The queue ${queue.name} has no archive.`);
   }
   if (!byAge && !isSearch(filter)) {
     const ids = 'trunkline._peek_ids(queue, $3, $4, $5, statement_timestamp())';
@@ -68,9 +68,7 @@ export async function readMessages(
   return { messages, wasSearchedWhole: true, examined, cursor: null };
 }
 
-async function requireArchive(statements: StatementRunner, { id, name }: Queue): Promise<void> {
+export async function hasArchive(statements: StatementRunner, { id }: Queue): Promise<boolean> {
   const lacking = 'select from trunkline.queues where id = $1 and archive_id is null';
-  if ((await statements.run(lacking, [id])).length > 0) {
-    throw new SqsError('InvalidParameterValue', `The queue ${name} has no archive.`);
-  }
+  return (await statements.run(lacking, [id])).length === 0;
 }

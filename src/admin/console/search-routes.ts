@@ -3,12 +3,14 @@ import { HangUpSignals } from '../../api/http/disconnects.ts';
 import { isSearch } from '../../client/search-steps.ts';
 import { allowedOnQueue } from './allowed-actions.ts';
 import { type ConsoleApp, type ConsoleRouteOptions, logChange, withQueue } from './console-app.ts';
+import { followMessage } from './follow-message.ts';
 import { locateMessage } from './locate-message.ts';
 import { readMessages } from './messages.ts';
 import { queuePath } from './queue-routes.ts';
 import {
   type DeadLetterReasons,
   deadLetterReasons,
+  followedMessage,
   type JobReport,
   jobReport,
   type MessageStackTrace,
@@ -49,6 +51,31 @@ export function addSearchRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): vo
         engine.databases,
         calls.accessOf(request),
         request.params.messageId,
+      );
+    },
+  );
+
+  app.get(
+    '/messages/:messageId/details',
+    {
+      schema: {
+        summary: 'Read a message by its ID, in whichever queue or archive it is now',
+        params: Type.Object({ messageId: Type.String({ format: 'uuid' }) }),
+        querystring: Type.Object({
+          queue: Type.Optional(
+            Type.String({ description: 'A queue to search if the ID alone does not find it.' }),
+          ),
+        }),
+        response: { 200: followedMessage },
+      },
+    },
+    async (request) => {
+      const { engine } = await calls.database();
+      return await followMessage(
+        engine.databases,
+        calls.accessOf(request),
+        { messageId: request.params.messageId, lastQueueName: request.query.queue },
+        hangUps.of(request.socket),
       );
     },
   );

@@ -211,6 +211,51 @@ describe.skipIf(!hasBrowser)('The console for someone with jobs', () => {
     await expectNoBarriers(page);
   });
 
+  it('gives a job a page that follows it, and returns to the search results', async () => {
+    const job = await deploy({ attempts: 1 });
+    const id = await job.send('parcel 4711');
+    const url = await consoleUrl(database);
+    const page = await browser.open(`${url}schedules`);
+    const state = page.getByRole('article').locator('.state');
+    const match = page.getByRole('link', { name: 'parcel 4711' });
+    await page.getByRole('button', { name: 'Find a queue or message' }).click();
+    await page.getByRole('combobox').fill('4711');
+    await page.keyboard.press('Enter');
+    await match.click();
+    await page.getByRole('heading', { level: 1, name: job.name }).waitFor();
+    await failNext(job, 'No address');
+    await state.getByText('Failed').waitFor();
+    await expectNoBarriers(page);
+    await page.goBack();
+    await match.waitFor();
+
+    const list = `${url}queues/failed-jobs/messages?text=4711`;
+    const { messages } = await (await fetch(list.replace(url, `${url}api/`))).json();
+    await page.goto(list);
+    await match.click();
+    await state.waitFor();
+    const link = page.url();
+    await press(page, 'Back');
+    await match.waitFor();
+    expect(page.url()).toBe(list);
+    await page.goto(`${list}&message=${messages[0].id}`);
+    await page.waitForURL(link);
+    await press(page, 'Retry');
+    await press(page, 'Retry 1 message');
+    await state.getByText('Queued').waitFor();
+
+    await trunkline.deleteMessage({
+      queueName: job,
+      receiptHandle: (await start(job)).receiptHandle,
+    });
+    for (const address of [link, `${url}queues/failed-jobs/messages?id=${id}`]) {
+      await page.goto(address);
+      await state.getByText('Done').waitFor();
+    }
+    await page.goto(link.replace(id, crypto.randomUUID()));
+    await page.getByText('No queue or archive that you may view has this message.').waitFor();
+  });
+
   it('finds what happened to an order, and names what it did not finish', async () => {
     const [charge, ship] = [await deploy(), await deploy({ attempts: 1 })];
     await charge.send({ orderId: 100123 });
@@ -252,7 +297,9 @@ describe.skipIf(!hasBrowser)('The console for someone with jobs', () => {
     await results.getByRole('link', { name: 'Royal Mail' }).click();
     await page.getByRole('article').getByText(`It failed in ${ship.name}.`).waitFor();
     await page.getByRole('article').getByText('jobs.integration.test.ts').waitFor();
-    await press(page, 'Close the message');
+    await page.goBack();
+    await results.getByRole('link', { name: 'Royal Mail' }).waitFor();
+    await page.goto(`${url}queues/failed-jobs/messages?source=${ship.name}`);
     const body = page.getByRole('link', { name: 'Royal Mail' });
     const overflow = await body.evaluate((link) => [
       link.getBoundingClientRect().right > 375,

@@ -86,4 +86,9 @@ it('finds a message only for a key that may receive from its queue', async () =>
   expect(await find(id, '*', { accountId: otherAccount })).toEqual(missing);
   expect(await find('%00', '*')).toMatchObject({ code: 'InvalidParameterValue' });
   expect((await call(`messages/${id}`)).status).toBe(401);
+
+  const details = `${id}/details?queue=orders`;
+  expect((await find(details, 'sqs:ReceiveMessage')).stored.message.body).toBe('secret');
+  expect(await find(details, 'sqs:GetQueueAttributes')).toEqual({ ...missing, stored: null });
+  expect((await find(details, '*', { accountId: otherAccount })).stored).toBeNull();
 });

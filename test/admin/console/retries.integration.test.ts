@@ -45,6 +45,7 @@ describe.skipIf(!hasBrowser)('The console in a browser', () => {
     await message.getByRole('button', { name: 'Retry now' }).click();
     await page.getByRole('button', { name: 'Retry 1 message' }).click();
     await page.getByText('1 message expedited.').waitFor();
+    await page.goBack();
     await page.getByRole('button', { name: 'Cancel all matches' }).click();
     await page.getByRole('button', { name: 'Cancel 14 messages' }).click();
     await page.getByText('14 messages canceled.').waitFor();

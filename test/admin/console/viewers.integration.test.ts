@@ -38,6 +38,7 @@ const pages = {
   'queues/failed/messages?text=dead&open=first': 'It failed in',
   'queues/mail': 'Timeout',
   'queues/mail/messages?id=2': 'user-7',
+  'queues/mail/messages?text=welcome': 'Timeout',
   'queues/mail/groups': 'acme',
   'queues/mail/dead-letters': 'Bounced',
   'queues/mail/archive': 'The archive has no messages',

@@ -1,0 +1,63 @@
+import { useEffect, useState } from 'preact/hooks';
+import { useRoute } from 'preact-iso';
+import type { FollowedMessage, QueueDetails } from '../../src/admin/console/shapes.ts';
+import { queueAddress, root } from '../addresses.ts';
+import { withQuery } from '../api.ts';
+import { useLive } from '../live.ts';
+import { describeLocation } from '../parts/message-lookup.tsx';
+import { Empty, Failure, Loading } from '../parts/states.tsx';
+import { useTitle } from '../parts/title.ts';
+import { sourceOf } from '../phases.ts';
+import { MessageDetails } from './queue/message-details.tsx';
+
+const pauseMs = 2000;
+/** Looking for a message that is gone can take a scan. */
+const endedPauseMs = 15_000;
+
+/** Shows one job or message, and follows it through retries, dead-letter queues and the archive. */
+export function MessagePage() {
+  const { name = '', messageId = '' } = useRoute().params;
+  const [hasEnded, setHasEnded] = useState(false);
+  const { data, error } = useLive<FollowedMessage>(
+    withQuery(`messages/${encodeURIComponent(messageId)}/details`, { queue: name }),
+    hasEnded ? endedPauseMs : pauseMs,
+  );
+  const stored = data?.stored ?? undefined;
+  const isArchived = Boolean(stored?.message.archivedAt);
+  useEffect(() => setHasEnded(data?.stored === null || isArchived), [data]);
+  const holder = stored?.queueName ?? name;
+  const queue = useLive<QueueDetails>(stored && `queues/${encodeURIComponent(holder)}`);
+  const jobName = (stored && sourceOf(stored.message)) ?? holder;
+  const failure = error ?? queue.error;
+  useTitle(`${jobName} ${messageId.slice(0, 8)}`);
+  return (
+    <>
+      <div class="head">
+        <p class="path">
+          <a href={root}>Queues</a> / <a href={queueAddress(holder)}>{holder}</a> /{' '}
+          <a href={queueAddress(holder, isArchived ? 'archive' : 'messages')}>
+            {isArchived ? 'Archive' : 'Messages'}
+          </a>
+        </p>
+        <h1>{jobName}</h1>
+        {history.length > 1 && (
+          <button type="button" onClick={() => history.back()}>
+            Back
+          </button>
+        )}
+      </div>
+      {failure && <Failure error={failure} />}
+      {data?.stored === null ? (
+        <Empty title="The message cannot be shown">
+          <code>{messageId}</code>
+          <p>{describeLocation(data)}</p>
+        </Empty>
+      ) : (
+        <Loading data={queue.data} error={failure} />
+      )}
+      {stored && queue.data && (
+        <MessageDetails key={messageId} queue={queue.data} message={stored.message} />
+      )}
+    </>
+  );
+}

@@ -1,0 +1,57 @@
+import type { Access } from '../../access/access.ts';
+import type { Databases } from '../../engine/routing/databases.ts';
+import { isPossible } from '../../sqs/queue-address.ts';
+import { isAllowed } from './console-app.ts';
+import { locateMessage } from './locate-message.ts';
+import { hasArchive, readMessages } from './messages.ts';
+import type { FollowedMessage } from './shapes.ts';
+
+interface Place {
+  queueName: string;
+  isArchived: boolean;
+}
+
+/** A message can move between finding and reading it. */
+const maxTries = 3;
+
+/**
+ * Returns a message from whichever queue or archive has it now.
+ *
+ * @param lastQueueName is searched if the ID alone does not lead to the message, as with one from before 0.8.0
+ */
+export async function followMessage(
+  databases: Databases,
+  access: Access,
+  { messageId, lastQueueName }: { messageId: string; lastQueueName: string | undefined },
+  signal: AbortSignal,
+): Promise<FollowedMessage> {
+  const read = async ({ queueName, isArchived }: Place): Promise<FollowedMessage['stored']> => {
+    const address = { accountId: access.accountId, name: queueName };
+    const queue = isPossible(address) ? await databases.findQueue(address) : undefined;
+    if (queue === undefined || !isAllowed(access, 'ReceiveMessage', queue)) {
+      return null;
+    }
+    const { statements } = queue.home;
+    if (isArchived && !(await hasArchive(statements, queue))) {
+      return null;
+    }
+    const filter = { id: messageId, ...(isArchived && { state: 'archived' as const }) };
+    const query = { ...filter, newest: true, byAge: true, running: false, limit: 1 };
+    const [message] = (await readMessages(statements, queue, query, signal)).messages;
+    return message ? { queueName, message } : null;
+  };
+
+  for (let tries = 1; ; tries += 1) {
+    const location = await locateMessage(databases, access, messageId);
+    const place = location.found?.otherDatabase === null ? location.found : undefined;
+    let stored = place ? await read(place) : null;
+    if (place === undefined && lastQueueName !== undefined) {
+      stored =
+        (await read({ queueName: lastQueueName, isArchived: false })) ??
+        (await read({ queueName: lastQueueName, isArchived: true }));
+    }
+    if (stored !== null || place === undefined || tries === maxTries) {
+      return { ...location, stored };
+    }
+  }
+}
