@@ -104,3 +104,12 @@ export function plural(count: number, noun: string): string {
 export function times(count: number): string {
   return ['never', 'once', 'twice'][count] ?? `${whole.format(count)} times`;
 }
+
+const maxNames = 20;
+
+/** @param total also counts names that the caller does not have */
+export function formatNames(names: readonly string[], total: number = names.length): string {
+  const shown = names.slice(0, maxNames);
+  const rest = total - shown.length;
+  return shown.join(', ') + (rest > 0 ? ` and ${whole.format(rest)} more` : '');
+}

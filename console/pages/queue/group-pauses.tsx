@@ -1,6 +1,7 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type { PausedGroups } from '../../../src/admin/console/shapes.ts';
+import { groupPauseActions } from '../../../src/admin/console/tenant-rules.ts';
 import { change } from '../../api.ts';
 import { formatTime } from '../../format.ts';
 import { useLive } from '../../live.ts';
@@ -28,7 +29,12 @@ interface GroupPauses {
 }
 
 const pauseMs = 3000;
-const durations = { 300: '5 minutes', 3600: '1 hour', 86400: '1 day', '': 'Until it is resumed' };
+export const pauseDurations = {
+  300: '5 minutes',
+  3600: '1 hour',
+  86400: '1 day',
+  '': 'Until it is resumed',
+};
 
 /** Returns the paused groups of a queue, and the parts of a table with which to pause and resume them. */
 export function useGroupPauses({ queue }: TabProps): GroupPauses {
@@ -36,7 +42,7 @@ export function useGroupPauses({ queue }: TabProps): GroupPauses {
     `queues/${encodeURIComponent(queue.name)}/paused-groups`,
     pauseMs,
   );
-  const mayPause = useCan(queue)('ReceiveMessage', 'ChangeMessageVisibility');
+  const mayPause = useCan(queue)(...groupPauseActions);
   const [chosen, setChosen] = useState<Chosen>();
   const pauses = new Map(data?.groups.map((pause) => [pause.messageGroupId, pause]));
   return {
@@ -98,7 +104,7 @@ function GroupDialog({
             Consumers will receive no messages of this group, but can finish those they have. Sends
             still work. {retentionWarning(queue)}
           </p>
-          <Choice label="Duration" name="seconds" options={durations} initial="" />
+          <Choice label="Duration" name="seconds" options={pauseDurations} initial="" />
         </>
       )}
     </FormDialog>

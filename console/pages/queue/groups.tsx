@@ -1,7 +1,8 @@
 import type { ComponentChildren } from 'preact';
 import { useRef } from 'preact/hooks';
 import type { MessageGroup, MessageGroups } from '../../../src/admin/console/shapes.ts';
-import { queueAddress, useFilters } from '../../addresses.ts';
+import { groupPauseActions } from '../../../src/admin/console/tenant-rules.ts';
+import { queueAddress, tenantsAddress, useFilters } from '../../addresses.ts';
 import { withQuery } from '../../api.ts';
 import {
   formatCount,
@@ -15,6 +16,7 @@ import { useLive } from '../../live.ts';
 import { useRowKeys, useShortcut } from '../../parts/shortcuts.tsx';
 import { Empty, Failure, Loading } from '../../parts/states.tsx';
 import { Switch } from '../../parts/switch.tsx';
+import { useCan } from '../../session.ts';
 import { describePause, type Pause, useGroupPauses } from './group-pauses.tsx';
 import { LargestGroups } from './largest-groups.tsx';
 import type { TabProps } from './tab.ts';
@@ -23,7 +25,17 @@ const pauseMs = 3000;
 const limit = 100;
 
 export function GroupsTab({ queue }: TabProps) {
-  return queue.type === 'fifo' ? <FifoGroups queue={queue} /> : <LargestGroups queue={queue} />;
+  const mayPause = useCan(queue)(...groupPauseActions);
+  return (
+    <>
+      {queue.type === 'fifo' ? <FifoGroups queue={queue} /> : <LargestGroups queue={queue} />}
+      {mayPause && (
+        <p class="footnote">
+          <a href={tenantsAddress(queue.name)}>Pause a tenant by its name</a>
+        </p>
+      )}
+    </>
+  );
 }
 
 function FifoGroups({ queue }: TabProps) {

@@ -104,7 +104,7 @@ export function SchedulesPage() {
       <Loading data={data} error={error} />
       {data && data.schedules.length > 0 && (
         <div class="scroll">
-          <table class="groups schedules">
+          <table class="groups cards">
             <thead>
               <tr>
                 {[...columns, ...(canChange ? ['Actions'] : [])].map((column) => (

@@ -1,10 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { encryptionKey, policyOf, rootKey, TestKeys } from '../../access/access-keys.ts';
+import { jobHarness } from '../../client/job-harness.ts';
 import { PausableQueue } from '../../sql/lanes/pausable-queue.ts';
 import { hasBrowser, useBrowser } from '../../support/browser.ts';
 import { useDatabase } from '../../support/database.ts';
 import { openConsole } from './console-port.ts';
-import { consoleUrl, expectNoBarriers } from './pages.ts';
+import { consoleUrl, createQueue, expectNoBarriers } from './pages.ts';
 
 const database = useDatabase();
 const browser = useBrowser();
@@ -33,6 +34,71 @@ describe.skipIf(!hasBrowser)('The console in a browser', () => {
       expect(await queue.bodies()).toEqual(['held']);
     },
   );
+
+  it('pauses a tenant by its name in all jobs, and resumes it', async () => {
+    const { deploy, trunkline } = jobHarness(database);
+    const name = 'Acme <b>Ltd</b> (for now)';
+    const limited = await deploy({ limits: { maxInFlightPerGroup: 5 }, onFailed() {} });
+    const [serial, plain] = [await deploy({ limits: { maxInFlightPerGroup: 1 } }), await deploy()];
+    await trunkline.setQueueAttributes({
+      queueName: limited,
+      attributes: { MessageRetentionPeriod: 7_200 },
+    });
+    const receiveAll = async (): Promise<string[]> => {
+      const received = [limited, serial].map((queueName) =>
+        trunkline.receiveMessages({ queueName, maxNumberOfMessages: 10 }),
+      );
+      return (await Promise.all(received)).flat().map(({ body }) => JSON.parse(body));
+    };
+
+    const page = await browser.open(`${await consoleUrl(database)}tenants`);
+    const form = page.getByRole('form', { name: 'Pause a tenant' });
+    const warning = form.getByText(`can expire held messages in ${limited.name} (2 h).`);
+    await form.getByLabel('Tenant').fill(`${name} `);
+    await form.getByText(`It will not be paused in ${plain.name}.`).waitFor();
+    await warning.waitFor();
+    await form.getByLabel('Duration').selectOption('1 hour');
+    await warning.waitFor({ state: 'detached' });
+    await form.getByLabel('Duration').selectOption('1 day');
+    await form.getByRole('button', { name: 'Pause in 2 jobs' }).click();
+    const row = page.getByRole('row', { name });
+    await row.getByRole('link', { name: serial.name }).waitFor();
+    await row.getByText(`can expire held messages in ${limited.name} (2 h).`).waitFor();
+    await row.getByText('by console', { exact: true }).waitFor();
+    await expectNoBarriers(page);
+
+    for (const job of [limited, serial]) {
+      await job.send('held', { key: name });
+      await job.send('free', { key: 'Globex Inc' });
+    }
+    expect(await receiveAll()).toEqual(['free', 'free']);
+    await row.getByRole('button', { name: 'Resume' }).click();
+    await page.getByRole('button', { name: 'Resume in 2 queues' }).click();
+    await row.waitFor({ state: 'detached' });
+    expect(await receiveAll()).toEqual(['held', 'held']);
+
+    await limited.pauseGroup('Initech Corp');
+    await page.getByLabel('Search paused tenants').fill('Initech Corp');
+    await page.getByRole('rowheader', { name: 'Initech Corp' }).waitFor();
+  });
+
+  it('names the queues in which a pause has failed, and tries them again', async () => {
+    await database.pool.query(
+      `select trunkline.create_queue('shard-' || number) from generate_series(1, 60) as number`,
+    );
+    const page = await browser.open(`${await consoleUrl(database)}tenants`);
+    await page.getByLabel('Tenant', { exact: true }).fill('hooli');
+    await page.getByLabel('Pause it in').selectOption('Chosen queues');
+    await page.getByLabel('Filter the queues').fill('shard-');
+    await page.getByLabel('All 60').check();
+    await database.pool.query(`select trunkline.delete_queue('shard-2')`);
+    await page.getByRole('button', { name: 'Pause in 60 queues' }).click();
+    await page.getByText('hooli was paused in 59 queues, but not in 1.').waitFor();
+    await page.getByText('shard-2: The specified queue does not exist.').waitFor();
+    await createQueue(database.pool, 'shard-2');
+    await page.getByRole('button', { name: 'Try these again' }).click();
+    await page.getByRole('row', { name: /^hooli.*and 40 more/ }).waitFor();
+  });
 });
 
 it('explains bad input', async () => {
@@ -77,4 +143,35 @@ it('lets no viewer pause a group, and names groups only to those who may receive
     200,
     200,
   ]);
+});
+
+it('shows and changes a tenant only in the queues that a key allows', async () => {
+  const access = { rootKey, encryptionKeys: [encryptionKey] as const, isOpenWithoutKeys: false };
+  const call = await openConsole(database, { access });
+  const queueNames = ['team-own', 'team-viewed', 'hidden'];
+  for (const name of queueNames) {
+    await createQueue(database.pool, name);
+    await database.pool.query(`select trunkline.pause_group($1, 'umbrella')`, [name]);
+  }
+  const key = await new TestKeys(database).issue(
+    policyOf(
+      { Action: 'sqs:ReceiveMessage', Resource: 'arn:aws:sqs:*:*:team-*' },
+      { Action: 'sqs:ChangeMessageVisibility', Resource: 'arn:aws:sqs:*:*:team-own' },
+    ),
+  );
+  const headers = { authorization: `Basic ${btoa(`${key.accessKeyId}:${key.secretAccessKey}`)}` };
+  const listed = async () => (await call('tenants/paused', { headers })).body.tenants;
+  expect(await listed()).toMatchObject([{ name: 'umbrella', queueCount: 2, mayResume: true }]);
+  expect((await call('tenants/queues', { headers })).body.queues).toMatchObject([
+    { name: 'team-own' },
+  ]);
+  const body = { name: 'umbrella', queueNames };
+  for (const action of ['pause', 'resume']) {
+    expect((await call(`tenants/${action}`, { headers, body })).body).toMatchObject({
+      done: ['team-own'],
+      failed: [{ code: 'AccessDenied' }, { code: 'AccessDenied' }],
+    });
+    expect((await call(`tenants/${action}`, { body })).status).toBe(401);
+  }
+  expect(await listed()).toMatchObject([{ queues: [{ name: 'team-viewed' }], mayResume: false }]);
 });

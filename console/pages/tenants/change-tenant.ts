@@ -1,0 +1,40 @@
+import { maxQueuesPerChange } from '../../../src/admin/console/tenant-rules.ts';
+import type { TenantOutcome } from '../../../src/admin/console/tenant-shapes.ts';
+import { ApiError, call, changed } from '../../api.ts';
+
+export interface TenantChange {
+  action: 'pause' | 'resume';
+  name: string;
+  queueNames: readonly string[];
+  seconds?: number | undefined;
+}
+
+/** Changes a tenant in any number of queues. If a request fails, its queues and the remaining ones count as failed. */
+export async function changeTenant(
+  { action, queueNames, ...fields }: TenantChange,
+  onProgress: (count: number) => void,
+): Promise<TenantOutcome> {
+  const total: TenantOutcome = { done: [], failed: [] };
+  for (let start = 0; start < queueNames.length; start += maxQueuesPerChange) {
+    onProgress(start);
+    try {
+      const { done, failed } = await call<TenantOutcome>('POST', `tenants/${action}`, {
+        ...fields,
+        queueNames: queueNames.slice(start, start + maxQueuesPerChange),
+      });
+      total.done.push(...done);
+      total.failed.push(...failed);
+    } catch (error) {
+      if (!(error instanceof ApiError)) {
+        throw error;
+      }
+      const { code, message } = error;
+      total.failed.push(
+        ...queueNames.slice(start).map((queueName) => ({ queueName, code, message })),
+      );
+      break;
+    }
+  }
+  dispatchEvent(new Event(changed));
+  return total;
+}

@@ -1,0 +1,73 @@
+import { useState } from 'preact/hooks';
+import type { TenantOutcome } from '../../../src/admin/console/tenant-shapes.ts';
+import { formatCount, formatNames, plural } from '../../format.ts';
+import { say } from '../../parts/notices.tsx';
+import { changeTenant, type TenantChange } from './change-tenant.ts';
+
+interface State extends TenantChange {
+  /** Counts the finished queues while the change runs. */
+  handled?: number;
+  outcome?: TenantOutcome;
+}
+
+export interface TenantTask {
+  state: State | undefined;
+  isRunning: boolean;
+  run(change: TenantChange): Promise<void>;
+}
+
+export function useTenantTask(): TenantTask {
+  const [state, setState] = useState<State>();
+  return {
+    state,
+    isRunning: state?.handled !== undefined,
+    async run(change) {
+      const outcome = await changeTenant(change, (handled) => setState({ ...change, handled }));
+      setState({ ...change, outcome });
+      if (outcome.failed.length === 0) {
+        const verb = change.action === 'pause' ? 'Paused' : 'Resumed';
+        say(`${verb} ${change.name} in ${plural(outcome.done.length, 'queue')}.`);
+      }
+    },
+  };
+}
+
+/** Shows the progress of a change, and afterward the queues in which it has failed. */
+export function Outcome({ task: { state, run } }: { task: TenantTask }) {
+  if (state === undefined) {
+    return null;
+  }
+  const { action, name, seconds, queueNames, handled, outcome } = state;
+  if (outcome === undefined) {
+    return (
+      <p class="notice" role="status">
+        Done in {formatCount(handled ?? 0)} of {plural(queueNames.length, 'queue')}. Keep this page
+        open.
+      </p>
+    );
+  }
+  const { done, failed } = outcome;
+  const namesOf = (some: typeof failed): string[] => some.map(({ queueName }) => queueName).sort();
+  return failed.length === 0 ? null : (
+    <div class="notice problem tenant-failures" role="alert">
+      <p>
+        <b>{name}</b> was {action}d in {plural(done.length, 'queue')}, but not in{' '}
+        {formatCount(failed.length)}.
+      </p>
+      {[...new Set(failed.map(({ code }) => code))].map((code) => {
+        const alike = failed.filter((one) => one.code === code);
+        return (
+          <p key={code}>
+            {formatNames(namesOf(alike))}: {alike[0]?.message}
+          </p>
+        );
+      })}
+      <button
+        type="button"
+        onClick={() => void run({ action, name, seconds, queueNames: namesOf(failed) })}
+      >
+        Try these again
+      </button>
+    </div>
+  );
+}

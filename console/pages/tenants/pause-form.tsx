@@ -1,0 +1,102 @@
+import { useState } from 'preact/hooks';
+import { longestPauseSeconds } from '../../../src/admin/console/tenant-rules.ts';
+import type { TenantQueue } from '../../../src/admin/console/tenant-shapes.ts';
+import { isMessageIdentifier } from '../../../src/sqs/text.ts';
+import { useFilters } from '../../addresses.ts';
+import { formatDuration, formatNames, plural } from '../../format.ts';
+import { Choice, Field } from '../../parts/field.tsx';
+import { pauseDurations } from '../queue/group-pauses.tsx';
+import type { TenantTask } from './outcome.tsx';
+import { QueueChoice } from './queue-choice.tsx';
+
+export function describeRetention(queue: Pick<TenantQueue, 'name' | 'retentionSeconds'>): string {
+  return `${queue.name} (${formatDuration(queue.retentionSeconds)})`;
+}
+
+export function PauseForm({ queues, task }: { queues: readonly TenantQueue[]; task: TenantTask }) {
+  const { queue: linked } = useFilters().filters;
+  const jobs = queues.filter(({ isJob }) => isJob);
+  const [text, setText] = useState('');
+  const [scope, setScope] = useState(jobs.length > 0 && !linked ? 'jobs' : 'chosen');
+  const [chosen, setChosen] = useState<ReadonlySet<string>>(new Set(linked ? [linked] : []));
+  const [duration, setDuration] = useState('');
+
+  const name = text.trim();
+  const seconds = Number(duration) || undefined;
+  const wanted = scope === 'jobs' ? jobs : queues.filter((queue) => chosen.has(queue.name));
+  const canHaveGroup = ({ hasKeyGroups }: TenantQueue): boolean =>
+    hasKeyGroups || name === '' || isMessageIdentifier(name);
+  const targets = wanted.filter(canHaveGroup);
+  const omitted = wanted.filter((queue) => !canHaveGroup(queue));
+  const expiring = targets.filter(
+    ({ secondsToExpiry }) => secondsToExpiry <= (seconds ?? longestPauseSeconds),
+  );
+  return (
+    <form
+      class="pause-tenant"
+      aria-labelledby="pause-tenant"
+      onSubmit={(event) => {
+        event.preventDefault();
+        const queueNames = targets.map((queue) => queue.name);
+        void task.run({ action: 'pause', name, queueNames, seconds });
+      }}
+    >
+      <h2 id="pause-tenant">Pause a tenant</h2>
+      <div class="columns">
+        <Field
+          label="Tenant"
+          placeholder="Its message group or job key"
+          required
+          maxLength={256}
+          autocapitalize="off"
+          value={text}
+          onInput={(event) => setText(event.currentTarget.value)}
+        />
+        <Choice
+          label="Pause it in"
+          options={{ ...(jobs.length > 0 && { jobs: 'All jobs' }), chosen: 'Chosen queues' }}
+          value={scope}
+          onChange={(event) => setScope(event.currentTarget.value)}
+        />
+        <Choice
+          label="Duration"
+          options={pauseDurations}
+          value={duration}
+          onChange={(event) => setDuration(event.currentTarget.value)}
+        />
+      </div>
+      {scope === 'chosen' && (
+        <QueueChoice
+          names={queues.map((queue) => queue.name)}
+          chosen={chosen}
+          onChange={setChosen}
+        />
+      )}
+      <p class="muted">
+        Only messages of this group are held, so the name must match exactly. Messages that were
+        sent without a group, or with another one, keep running. Sends still work, and running jobs
+        can finish.
+      </p>
+      {omitted.length > 0 && (
+        <p class="notice warning">
+          It will not be paused in {formatNames(omitted.map((queue) => queue.name))}. This name is
+          not a valid group ID, so it can only be a key, and keys are groups only in FIFO queues and
+          under a limit per group.
+        </p>
+      )}
+      {expiring.length > 0 && (
+        <p class="notice warning">
+          Retention keeps running, and can expire held messages in{' '}
+          {formatNames(expiring.map(describeRetention))}.
+        </p>
+      )}
+      <button
+        type="submit"
+        class="primary"
+        disabled={task.isRunning || name === '' || targets.length === 0}
+      >
+        Pause in {plural(targets.length, scope === 'jobs' ? 'job' : 'queue')}
+      </button>
+    </form>
+  );
+}

@@ -1,0 +1,161 @@
+import type { FastifyRequest } from 'fastify';
+import Type from 'typebox';
+import type { RequestErrors } from '../../api/http/request-errors.ts';
+import type { LocatedQueue } from '../../engine/queue-database.ts';
+import { SqsError } from '../../sqs/errors.ts';
+import { isMessageIdentifier } from '../../sqs/text.ts';
+import {
+  type ConsoleApp,
+  type ConsoleRouteOptions,
+  consoleActor,
+  logChange,
+  withQueue,
+} from './console-app.ts';
+import { userNameOf } from './session-routes.ts';
+import { groupPauseActions, longestPauseSeconds } from './tenant-rules.ts';
+import {
+  pausedTenants,
+  pausedTenantsQuery,
+  type TenantOutcome,
+  tenantChange,
+  tenantOutcome,
+  tenantQueues,
+  tenantQueuesQuery,
+} from './tenant-shapes.ts';
+import { listPausedTenants, listTenantQueues, signPause } from './tenants.ts';
+
+/** Adds the calls about one message group in many queues. */
+export function addTenantRoutes(
+  app: ConsoleApp,
+  calls: ConsoleRouteOptions,
+  errors: RequestErrors,
+): void {
+  const { database, accessOf } = calls;
+
+  async function changeEach(
+    request: FastifyRequest,
+    queueNames: readonly string[],
+    change: (queue: LocatedQueue) => Promise<void>,
+  ): Promise<TenantOutcome> {
+    const outcome: TenantOutcome = { done: [], failed: [] };
+    // A locked queue must not hold up the others.
+    await Promise.all(
+      [...new Set(queueNames)].map(async (name) => {
+        try {
+          await withQueue(calls, request, { name, actions: groupPauseActions }, change);
+          outcome.done.push(name);
+        } catch (thrown) {
+          const { errorName: code, message } = errors.toSqsError(thrown, request);
+          outcome.failed.push({ queueName: name, code, message });
+        }
+      }),
+    );
+    return outcome;
+  }
+
+  app.get(
+    '/tenants/paused',
+    {
+      schema: {
+        summary: 'The paused message groups of all queues',
+        querystring: pausedTenantsQuery,
+        response: { 200: pausedTenants },
+      },
+    },
+    async (request) => {
+      const access = accessOf(request);
+      return await listPausedTenants((await database()).engine.databases, access, request.query);
+    },
+  );
+
+  app.get(
+    '/tenants/queues',
+    {
+      schema: {
+        summary: 'The queues in which the caller may pause or resume a tenant',
+        querystring: tenantQueuesQuery,
+        response: { 200: tenantQueues },
+      },
+    },
+    async (request) => {
+      const access = accessOf(request);
+      const { databases } = (await database()).engine;
+      return await listTenantQueues(databases, access, request.query.paused);
+    },
+  );
+
+  app.post(
+    '/tenants/pause',
+    {
+      schema: {
+        summary: 'Pause a tenant in several queues, for some seconds or until it is resumed',
+        body: Type.Object({
+          ...tenantChange.properties,
+          seconds: Type.Optional(Type.Integer({ minimum: 1, maximum: longestPauseSeconds })),
+        }),
+        response: { 200: tenantOutcome },
+      },
+    },
+    async (request) => {
+      const { name, queueNames, seconds = null } = request.body;
+      const user =
+        userNameOf(accessOf(request), calls.config.access.rootKey?.accessKeyId) ?? 'console';
+      return await changeEach(request, queueNames, async (queue) => {
+        const { groupId, isPossible } = await findGroup(queue, name);
+        if (!isPossible) {
+          throw new SqsError(
+            'InvalidParameterValue',
+            'This name is not a valid message group ID, and the queue derives no groups from keys.',
+          );
+        }
+        const pause = {
+          groupId,
+          seconds,
+          pausedBy: groupId === name ? user : signPause(user, name),
+        };
+        await queue.home.store.pauseGroup(queue.id, pause, consoleActor(request, calls));
+        logChange(request, calls, queue, { seconds }, 'A message group was paused.');
+      });
+    },
+  );
+
+  app.post(
+    '/tenants/resume',
+    {
+      schema: {
+        summary: 'Resume a tenant in several queues',
+        body: tenantChange,
+        response: { 200: tenantOutcome },
+      },
+    },
+    async (request) => {
+      const { name, queueNames } = request.body;
+      return await changeEach(request, queueNames, async (queue) => {
+        const { groupId } = await findGroup(queue, name);
+        const actor = consoleActor(request, calls);
+        const isChanged = await queue.home.store.resumeGroup(queue.id, groupId, actor);
+        logChange(request, calls, queue, { isChanged }, 'A message group was resumed.');
+      });
+    },
+  );
+}
+
+interface Group {
+  groupId: string;
+  /** Whether new messages of the queue can get this group. */
+  isPossible: boolean;
+}
+
+/** Resolves a name as a job's `pauseGroup` does. */
+async function findGroup({ id, home }: LocatedQueue, name: string): Promise<Group> {
+  if (isMessageIdentifier(name)) {
+    return { groupId: name, isPossible: true };
+  }
+  const [group] = await home.statements.run<Group>(
+    `select
+      trunkline._key_as_group_id($2) as "groupId",
+      trunkline._group_of_key(trunkline._require_queue($1), $2) is not null as "isPossible"`,
+    [id, name],
+  );
+  return group ?? { groupId: name, isPossible: false };
+}

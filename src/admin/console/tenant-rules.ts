@@ -1,0 +1,10 @@
+/** What the server and the console's pages must agree on about pausing a tenant. It imports no server code. */
+
+/** `ReceiveMessage` alone is what viewers have, who must not be able to stop a tenant. */
+export const groupPauseActions = ['ReceiveMessage', 'ChangeMessageVisibility'];
+
+/** A pause without an end is assumed to last as long, when the console warns about retention. */
+export const longestPauseSeconds = 365 * 86_400;
+
+/** Keeps a request short even if every queue is locked. */
+export const maxQueuesPerChange = 50;

@@ -1,0 +1,99 @@
+import Type, { type Static } from 'typebox';
+import { storable } from '../topics/shapes.ts';
+import { maxQueuesPerChange } from './tenant-rules.ts';
+
+const time = Type.String({ format: 'date-time' });
+const nullableTime = Type.Union([time, Type.Null()]);
+
+const tenantName = Type.String({
+  description: 'A message group ID, or the key from which jobs derive theirs.',
+  pattern: storable,
+  minLength: 1,
+  maxLength: 256,
+});
+
+const tenantQueue = Type.Object({
+  name: Type.String(),
+  /** False for the queue of an `onFailed`, which a job's `pauseGroup` leaves running too. */
+  isJob: Type.Boolean(),
+  /** Whether a job's key is its default group. */
+  hasKeyGroups: Type.Boolean(),
+  retentionSeconds: Type.Integer(),
+  /** How long the oldest message of any group, or else a new one, has until it expires. */
+  secondsToExpiry: Type.Number(),
+});
+
+export const tenantQueuesQuery = Type.Object({
+  paused: Type.Optional(
+    Type.String({ ...tenantName, description: 'Only the queues in which this tenant is paused.' }),
+  ),
+});
+
+export const tenantQueues = Type.Object({
+  queues: Type.Array(tenantQueue),
+  /** False if a database is down. */
+  isComplete: Type.Boolean(),
+});
+
+export const pausedTenantsQuery = Type.Object({
+  search: Type.String({
+    description: 'A part of the name, or a whole key.',
+    pattern: storable,
+    maxLength: 256,
+    default: '',
+  }),
+  offset: Type.Integer({ minimum: 0, maximum: 10_000, default: 0 }),
+  limit: Type.Integer({ minimum: 1, maximum: 1_000, default: 200 }),
+});
+
+const pausedTenant = Type.Object({
+  messageGroupId: Type.String(),
+  /** The key from which the group was derived if that is known, or else the group's ID. */
+  name: Type.String(),
+  /** When its first pause began. */
+  pausedAt: time,
+  /** When its last pause ends. Null means when it is resumed. */
+  pausedUntil: nullableTime,
+  /** Who asked for the pause that ends last. */
+  pausedBy: Type.String(),
+  queueCount: Type.Integer(),
+  /** How many of those queues can expire messages before their pause ends. */
+  expiringCount: Type.Integer(),
+  /** Up to 20, the expiring ones first. */
+  queues: Type.Array(
+    Type.Object({
+      name: Type.String(),
+      retentionSeconds: Type.Integer(),
+      isExpiring: Type.Boolean(),
+    }),
+  ),
+  /** Whether the caller's policies allow it in any of the queues. A read-only console refuses it. */
+  mayResume: Type.Boolean(),
+});
+
+export const pausedTenants = Type.Object({
+  tenants: Type.Array(pausedTenant),
+  hasMore: Type.Boolean(),
+  /** False if a database is down. */
+  isComplete: Type.Boolean(),
+});
+
+export const tenantChange = Type.Object({
+  name: tenantName,
+  queueNames: Type.Array(Type.String(), { minItems: 1, maxItems: maxQueuesPerChange }),
+});
+
+/** Each queue is changed in a transaction of its own, so some can fail while the others succeed. */
+export const tenantOutcome = Type.Object({
+  done: Type.Array(Type.String()),
+  failed: Type.Array(
+    Type.Object({ queueName: Type.String(), code: Type.String(), message: Type.String() }),
+  ),
+});
+
+export type TenantQueue = Static<typeof tenantQueue>;
+export type TenantQueues = Static<typeof tenantQueues>;
+export type PausedTenantsQuery = Static<typeof pausedTenantsQuery>;
+export type PausedTenant = Static<typeof pausedTenant>;
+export type PausedTenants = Static<typeof pausedTenants>;
+export type TenantOutcome = Static<typeof tenantOutcome>;
