@@ -9,6 +9,8 @@ export interface Series {
   /** The name of a colour in tokens.css. */
   colour: string;
   isFilled?: boolean;
+  /** Marks each value and joins it to the next, since a value between two gaps would draw no line. */
+  isSparse?: boolean;
   values: readonly (number | null)[];
 }
 
@@ -77,12 +79,13 @@ function draw(
           value: (_plot: uPlot, time: number | null) =>
             time === null ? '' : (isWithinDay(times) ? hours : clock).format(time * 1000),
         },
-        ...series.map(({ label, colour: name, isFilled }) => ({
+        ...series.map(({ label, colour: name, isFilled, isSparse = false }) => ({
           label,
           stroke: colour(name),
           width: 1.5,
           ...(isFilled && { fill: colour(`${name}-faint`) }),
-          points: { show: false },
+          spanGaps: isSparse,
+          points: { show: isSparse, size: 3 },
           value: (_plot: uPlot, value: number | null) => (value === null ? '–' : format(value)),
         })),
       ],

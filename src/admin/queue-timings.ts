@@ -7,7 +7,8 @@ export interface Timings {
   processingSeconds: Percentiles | null;
 }
 
-function percentilesOf(phase: 'waiting' | 'processing'): string {
+/** Selects one member of {@link Timings} from the result of `_queue_timings`. */
+export function percentilesOf(phase: 'waiting' | 'processing'): string {
   const pairs = ['p50', 'p95', 'p99'].map(
     (name) => `'${name}', date_part('epoch', ${phase}_${name})`,
   );

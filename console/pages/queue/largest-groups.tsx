@@ -12,7 +12,7 @@ type Group = GroupBacklog['groups'][number];
 
 const pauseMs = 5000;
 const limit = 100;
-const columns = ['Queued', 'In flight', 'Scheduled', 'Longest wait'];
+const columns = ['Queued', 'Running or retrying', 'Scheduled', 'Longest wait'];
 
 /** The tenants of a standard queue. */
 export function LargestGroups({ queue }: TabProps) {

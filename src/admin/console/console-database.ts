@@ -17,6 +17,7 @@ import { AccessKeyStore } from '../../postgres/stores/access-key-store.ts';
 import { resolveConfig } from '../../postgres/stores/resolve-config.ts';
 import type { Outcomes } from '../outcomes.ts';
 import { DeadLetterShares } from './dead-letter-shares.ts';
+import type { Duration } from './durations.ts';
 import { type QueueStats, QueueStatsReader } from './queue-stats.ts';
 
 /** Connections that open when they are needed, and close after a minute without use. */
@@ -107,6 +108,10 @@ export class ConsoleDatabase {
 
   readLastHourOutcomes(queues: readonly QueueStats[]): Promise<Map<QueueStats, Outcomes>> {
     return this.#readInHomes(queues, (reader, some) => reader.lastHourOutcomes(some));
+  }
+
+  readLastHourDurations(queues: readonly QueueStats[]): Promise<Map<QueueStats, Duration>> {
+    return this.#readInHomes(queues, (reader, some) => reader.lastHourDurations(some));
   }
 
   async #readInHomes<Value>(

@@ -1,5 +1,6 @@
 import type { StatementRunner } from '../../postgres/statements/statement.ts';
 import { type Timings, timingColumns } from '../queue-timings.ts';
+import { readDurationSteps } from './durations.ts';
 import { fillSteps } from './fill-steps.ts';
 import type { QueueStats } from './queue-stats.ts';
 import { readOutcomesOf } from './recent-outcomes.ts';
@@ -54,6 +55,7 @@ export async function readHistory(
   // The present step is not over yet. The last point has the present figures in its place.
   const first = Math.floor(now.getTime() / stepMs) - count;
   const steps = await readSteps(statements, queue, first, stepMinutes * 60);
+  const durations = await readDurationSteps(statements, queue, first, stepMinutes * 60);
 
   const points = fillSteps(steps, { first, count }).flatMap((latest, index): Point[] => {
     if (latest === undefined) {
@@ -74,6 +76,7 @@ export async function readHistory(
             ? null
             : Math.max(0, (seenAt - visibleFrom.getTime()) / 1_000),
         ...ratesOf(latest, latest.step !== first + index, stepMinutes),
+        processingSeconds: durations.get(first + index) ?? null,
       },
     ];
   });
@@ -90,6 +93,7 @@ export async function readHistory(
     delayed,
     oldestVisibleSeconds,
     ...ratesOf(latest, latest !== undefined && latest.step < lastMinute, 1),
+    processingSeconds: durations.get(first + count) ?? durations.get(first + count - 1) ?? null,
   });
   const [timings] = await statements.run<Timings>(
     `select ${timingColumns} from trunkline._queue_timings($1, $2, now() - make_interval(hours => $3), null)`,

@@ -7,9 +7,11 @@ import { allowedOnQueue } from './allowed-actions.ts';
 import { type ConsoleApp, type ConsoleRouteOptions, isAllowed, withQueue } from './console-app.ts';
 import type { ConsoleDatabase } from './console-database.ts';
 import type { DeadLetterShare } from './dead-letter-shares.ts';
+import type { Duration } from './durations.ts';
 import { listLargestGroups, listMessageGroups } from './message-groups.ts';
 import { readHistory } from './queue-history.ts';
 import {
+  isIdleHook,
   type Selection,
   type SortKey,
   selections,
@@ -53,6 +55,10 @@ export function addQueueRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): voi
             description: 'Figures begin with the highest.',
             default: 'messages',
           }),
+          idleHooks: Type.Boolean({
+            description: "Include the empty, healthy queues of jobs' `onFailed`.",
+            default: true,
+          }),
           reversed: Type.Boolean({ default: false }),
           offset: Type.Integer({ default: 0, minimum: 0 }),
           limit: Type.Integer({ default: maxListed, minimum: 1, maximum: maxListed }),
@@ -61,7 +67,7 @@ export function addQueueRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): voi
       },
     },
     async (request): Promise<QueueList> => {
-      const { search, show, sort, reversed, offset, limit } = request.query;
+      const { search, show, sort, idleHooks, reversed, offset, limit } = request.query;
       const access = accessOf(request);
       const opened = await database();
       const seen = await keepAllowed(await opened.listFigures(access.accountId, search), (queue) =>
@@ -74,22 +80,36 @@ export function addQueueRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): voi
       const allOutcomes = [show, sort].includes('failures')
         ? await opened.readLastHourOutcomes(seen)
         : undefined;
+      const allDurations =
+        sort === 'duration' ? await opened.readLastHourDurations(seen) : undefined;
+      const decidingShares =
+        allShares ??
+        (idleHooks
+          ? undefined
+          : await findShares(
+              opened,
+              access,
+              seen.filter(({ isHook }) => isHook),
+            ));
       const url = baseUrl(request);
       const targets = await opened.deadLetterShares.targetNames(access.accountId);
       const sources = new Map(
         seen.map((queue) => [
           summarize(
             queue,
-            allShares?.get(queue.name),
+            decidingShares?.get(queue.name),
             targets,
             access,
             url,
             allOutcomes?.get(queue),
+            allDurations?.get(queue),
           ),
           queue,
         ]),
       );
-      const matching = [...sources.keys()].filter(selections[show]);
+      const matching = [...sources.keys()].filter(
+        (queue) => selections[show](queue) && (idleHooks || !isIdleHook(queue)),
+      );
       const take = (summaries: QueueSummary[], from: number, count: number): QueueStats[] =>
         summaries.slice(from, from + count).flatMap((summary) => sources.get(summary) ?? []);
       const page = take(sortQueues(matching, sort, reversed), offset, limit);
@@ -101,6 +121,7 @@ export function addQueueRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): voi
       const shown = [...new Set([...page, ...urgent])];
       const shares = allShares ?? (await findShares(opened, access, shown));
       const outcomes = allOutcomes ?? (await opened.readLastHourOutcomes(shown));
+      const durations = allDurations ?? (await opened.readLastHourDurations(shown));
       const lastHours = await opened.readLastHours(shown);
       const complete = (queue: QueueStats): QueueSummary =>
         summarize(
@@ -110,6 +131,7 @@ export function addQueueRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): voi
           access,
           url,
           outcomes.get(queue),
+          durations.get(queue),
           lastHours.get(queue),
         );
       return {
@@ -160,6 +182,7 @@ export function addQueueRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): voi
             access,
             baseUrl(request),
             await readOutcomesOf(queue.home.statements, queue, 60),
+            (await opened.readLastHourDurations([found])).get(found),
             (await opened.readLastHours([found])).get(found),
           ),
           // These are exact, and those of the list may be some seconds old.
@@ -291,6 +314,7 @@ function summarize(
   access: Access,
   baseUrl: string,
   outcomes: Outcomes = noOutcomes,
+  processingSeconds: Duration = null,
   lastHour: number[] = [],
 ): QueueSummary {
   return {
@@ -309,6 +333,8 @@ function summarize(
     outPerMinute: queue.outPerMinute,
     lastHourOutcomes: outcomes,
     failureRate: failureRate(outcomes),
+    processingSeconds,
+    isHook: queue.isHook,
     deadLetterQueue: queue.deadLetterQueue?.name ?? null,
     isDeadLetterQueue: deadLetterTargets.has(queue.name),
     deadLettersWaiting: share?.waiting ?? null,

@@ -5,6 +5,7 @@ import { queueDoesNotExist } from '../../sqs/errors.ts';
 import type { QueueAddress } from '../../sqs/queue-address.ts';
 import type { Outcomes } from '../outcomes.ts';
 import { type QueueProblem, readProblems } from '../queue-problems.ts';
+import { type Duration, readLastHourDurations } from './durations.ts';
 import { fillSteps } from './fill-steps.ts';
 import { readOutcomes } from './recent-outcomes.ts';
 
@@ -13,6 +14,7 @@ export interface QueueStats extends Resource {
   /** Null when there is only one. */
   database: string | null;
   isFifo: boolean;
+  isHook: boolean;
   visible: number;
   inFlight: number;
   retrying: number;
@@ -72,7 +74,11 @@ export class QueueStatsReader {
     fetchMethod: (_key, _stale, { context }) => this.#read(context),
   });
   readonly #lastHours = new LRUCache<string, number[]>({ max: 10_000, ttl: lastHourForMs });
-  readonly #outcomes = new LRUCache<string, Outcomes>({ max: 50_000, ttl: sharedForMs });
+  readonly #outcomes = new LRUCache<string, { value: Outcomes }>({ max: 50_000, ttl: sharedForMs });
+  readonly #durations = new LRUCache<string, { value: Duration }>({
+    max: 50_000,
+    ttl: sharedForMs,
+  });
   readonly #problems = new LRUCache<string, QueueProblem[]>({
     max: 100,
     ttl: sharedForMs,
@@ -123,10 +129,27 @@ export class QueueStatsReader {
   }
 
   /** Returns the outcomes of the last hour for queues of one account. */
-  async lastHourOutcomes(queues: readonly QueueStats[]): Promise<[QueueStats, Outcomes][]> {
+  lastHourOutcomes(queues: readonly QueueStats[]): Promise<[QueueStats, Outcomes][]> {
+    return this.#readSums(this.#outcomes, queues, (accountId, names) =>
+      readOutcomes(this.#statements, accountId, names, 60),
+    );
+  }
+
+  /** Returns the processing times of the last hour for queues of one account. */
+  lastHourDurations(queues: readonly QueueStats[]): Promise<[QueueStats, Duration][]> {
+    return this.#readSums(this.#durations, queues, (accountId, names) =>
+      readLastHourDurations(this.#statements, accountId, names),
+    );
+  }
+
+  async #readSums<Value>(
+    cache: LRUCache<string, { value: Value }>,
+    queues: readonly QueueStats[],
+    read: (accountId: string, names: string[]) => Promise<Map<string, Value>>,
+  ): Promise<[QueueStats, Value][]> {
     const accountId = queues[0]?.accountId ?? '';
     const keyOf = (name: string): string => `${accountId}/${name}`;
-    const known = new Map(queues.map(({ name }) => [name, this.#outcomes.get(keyOf(name))]));
+    const known = new Map(queues.map(({ name }) => [name, cache.get(keyOf(name))]));
     const unknown = [...known.keys()].filter((name) => known.get(name) === undefined);
     const ttl = Math.min(
       Math.max(queues.length * outcomesForMsPerQueue, sharedForMs),
@@ -134,14 +157,14 @@ export class QueueStatsReader {
     );
     for (let start = 0; start < unknown.length; start += outcomesPerStatement) {
       const names = unknown.slice(start, start + outcomesPerStatement);
-      for (const [name, outcomes] of await readOutcomes(this.#statements, accountId, names, 60)) {
-        this.#outcomes.set(keyOf(name), outcomes, { ttl });
-        known.set(name, outcomes);
+      for (const [name, value] of await read(accountId, names)) {
+        cache.set(keyOf(name), { value }, { ttl });
+        known.set(name, { value });
       }
     }
-    return queues.flatMap((queue) => {
-      const outcomes = known.get(queue.name);
-      return outcomes ? [[queue, outcomes]] : [];
+    return queues.flatMap((queue): [QueueStats, Value][] => {
+      const found = known.get(queue.name);
+      return found ? [[queue, found.value]] : [];
     });
   }
 
@@ -167,6 +190,7 @@ export class QueueStatsReader {
             then trunkline._report_reached_limit(own.id, statement_timestamp())
         end as "limitedBy",
         is_fifo as "isFifo",
+        own.is_hook as "isHook",
         visible::double precision,
         in_flight::double precision as "inFlight",
         case when in_flight > 0 then least(trunkline._sampled_retrying($1, queue_name), in_flight) else 0 end::double precision
@@ -192,8 +216,9 @@ export class QueueStatsReader {
         left_to_move::double precision as "leftToMove"
       from trunkline._list_queue_figures($1, $2, $3, null)
       cross join lateral (
-        select id, tags, paused_at, paused_by, max_in_flight, max_per_second, max_in_flight_per_group
-        from trunkline.queues where account_id = $1 and name = queue_name limit 1
+        select id, tags, paused_at, paused_by, max_in_flight, max_per_second, max_in_flight_per_group,
+          trunkline._is_job(queue) and trunkline._is_hook(queue) as is_hook
+        from trunkline.queues as queue where account_id = $1 and name = queue_name limit 1
       ) as own`,
       [accountId, search, name],
     );

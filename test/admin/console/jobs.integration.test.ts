@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import type { Page } from 'playwright-core';
 import { describe, expect, it } from 'vitest';
+import type { History } from '../../../src/admin/console/shapes.ts';
 import { jobHarness } from '../../client/job-harness.ts';
 import { foldAllCountDeltas } from '../../support/background-work.ts';
 import { hasBrowser, useBrowser } from '../../support/browser.ts';
@@ -43,7 +44,7 @@ describe.skipIf(!hasBrowser)('The console for someone with jobs', () => {
     expect(await page.locator('.totals').textContent()).toMatch(/0 queued.*6 failed/);
     const holder = page.getByRole('row', { name: /^failed-jobs/ });
     const cells = await holder.getByRole('cell').allTextContents();
-    expect({ queued: cells[1], failed: cells[8] }).toEqual({ queued: '–', failed: '6' });
+    expect({ queued: cells[1], failed: cells[10] }).toEqual({ queued: '–', failed: '6' });
     await expectNoBarriers(page);
 
     await failures.first().getByRole('button', { name: 'Retry' }).click();
@@ -209,6 +210,47 @@ describe.skipIf(!hasBrowser)('The console for someone with jobs', () => {
     expect(await textOf('Progress').count()).toBe(0);
     expect(await textOf('Result').evaluate((pre) => pre.scrollWidth > pre.clientWidth)).toBe(false);
     await expectNoBarriers(page);
+  });
+
+  it('lists running and retrying jobs and their duration, but no idle hook', async () => {
+    const job = await deploy({ attempts: 2, onFailed() {} });
+    await createQueue(pool, `${job.name}-by-hand-on-failed`);
+    await job.sendBatch(['slow', 'retrying', 'running', 'running']);
+    const { receiptHandle } = await start(job);
+    await pool.query(
+      `update trunkline.messages set received_at = received_at - interval '1 hour'
+      where queue_id = (select id from trunkline.queues where name = $1) and received_at is not null`,
+      [job.name],
+    );
+    await trunkline.deleteMessage({ queueName: job, receiptHandle });
+    await failNext(job);
+    const [fail] = [await start(job), await start(job)];
+    await foldAllCountDeltas(pool);
+    await pool.query('select trunkline._sample_statistics()');
+
+    const url = await consoleUrl(database);
+    const page = await browser.open(`${url}?search=${job.name}&sort=duration`);
+    const names = page.locator('tbody [data-row]');
+    const cells = page.locator('tbody tr').first().getByRole('cell');
+    await names.first().waitFor();
+    expect(await names.allTextContents()).toEqual([job.name, `${job.name}-by-hand-on-failed`]);
+    const [, , running, retrying, , , duration] = await cells.allTextContents();
+    expect([running, retrying, duration]).toEqual(['2', '1', expect.stringMatching(/h|min/)]);
+    const { queues } = await (await fetch(`${url}api/queues?search=${job.name}`)).json();
+    expect(queues).toHaveLength(3);
+    const { points } = await (await fetch(`${url}api/queues/${job.name}/history`)).json();
+    const medians = points.map((point: History['points'][number]) => point.processingSeconds?.p50);
+    expect(medians.findLast(Boolean)).toBeGreaterThan(2_000);
+
+    await trunkline.deadLetterMessage({ queueName: job, receiptHandle: fail.receiptHandle });
+    await foldAllCountDeltas(pool);
+    await pool.query('select trunkline._sample_statistics()');
+    await page.getByRole('link', { name: `${job.name}-on-failed` }).waitFor();
+
+    await pool.query(`select trunkline.create_queue('row-' || n) from generate_series(1, 80) as n`);
+    await page.goto(`${url}?search=row-`);
+    await page.getByRole('link', { name: 'row-80' }).waitFor({ state: 'attached' });
+    await pool.query(`select trunkline.delete_queue('row-' || n) from generate_series(1, 80) as n`);
   });
 
   it('gives a job a page that follows it, and returns to the search results', async () => {
