@@ -28,9 +28,7 @@ export function HealthPage() {
     <>
       <div class="head">
         <h1>Health</h1>
-        <p class="muted">
-          What <code>trunkline doctor</code> finds in the database.
-        </p>
+        <p class="muted">Checks of the database, its queues and its schedules.</p>
       </div>
       {error && <Failure error={error} />}
       <Loading data={data} error={error} />

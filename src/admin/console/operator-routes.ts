@@ -5,6 +5,7 @@ import { originOf } from '../../api/http/request-parts.ts';
 import { SqsError } from '../../sqs/errors.ts';
 import type { Finding } from '../doctor/finding.ts';
 import { examineOne, joinFindings } from '../doctor/several-databases.ts';
+import { adviseWithoutCommands } from './advice.ts';
 import { type ConsoleApp, type ConsoleRouteOptions, withQueue } from './console-app.ts';
 import { type Health, health, type PolicyAnswer, policyAnswer, policyQuestion } from './shapes.ts';
 import { readViewer } from './visibility.ts';
@@ -32,7 +33,8 @@ export function addOperatorRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): 
       // An application does not have the servers' encryption key, so it cannot tell whether access keys work.
       const applies = ({ about }: Finding): boolean =>
         access.applicationUser === undefined || about !== 'access keys';
-      return { findings: joinFindings(examinations, viewer).filter(applies) };
+      const findings = joinFindings(examinations, viewer).filter(applies);
+      return { findings: access.applicationUser ? findings.map(adviseWithoutCommands) : findings };
     },
   );
 
