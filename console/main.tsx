@@ -13,6 +13,7 @@ import './styles/schedules.css';
 import './styles/forms.css';
 import './styles/search.css';
 import './styles/tenants.css';
+import './styles/workers.css';
 import { render } from 'preact';
 import { App } from './app.tsx';
 import { revealDirectionControls } from './direction-controls.ts';

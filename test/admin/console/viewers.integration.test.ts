@@ -1,10 +1,11 @@
 import type { Page } from 'playwright-core';
 import { beforeAll, expect, it } from 'vitest';
 import { encryptionKey, policyOf, rootKey, TestKeys } from '../../access/access-keys.ts';
+import { jobHarness } from '../../client/job-harness.ts';
 import { hasBrowser, useBrowser } from '../../support/browser.ts';
 import { useDatabase } from '../../support/database.ts';
 import { openConsole } from './console-port.ts';
-import { consoleUrl, createQueue } from './pages.ts';
+import { consoleUrl, createQueue, expectNoBarriers } from './pages.ts';
 
 const database = useDatabase();
 const { pool } = database;
@@ -119,3 +120,44 @@ it.runIf(hasBrowser)('shows that a list is loading', async () => {
     await page.getByRole('status').getByText('Loading…').first().waitFor();
   }
 });
+
+it.runIf(hasBrowser)(
+  'lists the workers of the jobs that a key may view, longest first',
+  async () => {
+    const { deploy } = jobHarness(database);
+    const [old, recent, hidden] = [await deploy(), await deploy(), await deploy()];
+    const ids = [await old.send('hung'), await recent.send('busy'), await hidden.send('secret')];
+    // A real worker would take ten seconds to report these.
+    await pool.query(
+      `insert into trunkline.worker_reports (id, started_at, seen_at, pid, is_stopping, account_id, role_name, host, label, jobs)
+    select gen_random_uuid(), now(), now(), 7, false, '000000000000', 'app', 'host-' || place, '<b>v2</b>',
+      array[row(name, 5, 1, array[id], array[duration_ms])::trunkline.reported_job]
+    from unnest($1::text[], $2::uuid[], '{7200000, 600000, 9000000}'::integer[])
+      with ordinality as job (name, id, duration_ms, place)`,
+      [[old.name, recent.name, hidden.name], ids],
+    );
+    const url = await consoleUrl(database, { access });
+    const page = await browser.open(url);
+    const data = await keys.issue(
+      policyOf(
+        {
+          Action: 'sqs:Get*',
+          Resource: [old, recent].map(({ name }) => `arn:aws:sqs:*:*:${name}`),
+        },
+        { Action: 'sqs:ReceiveMessage', Resource: `arn:aws:sqs:*:*:${old.name}` },
+      ),
+    );
+    await page.request.post(`${url}api/session`, { data });
+    await page.goto(`${url}workers`);
+    await page.getByRole('rowheader', { name: '<b>v2</b>' }).first().waitFor();
+    const jobs = page.getByRole('region', { name: 'Running jobs' }).locator('tbody tr');
+    expect(await jobs.allTextContents()).toEqual([
+      expect.stringMatching(`^${old.name}${ids[0]}2 h.*host-1`),
+      expect.stringMatching(`^${recent.name}–1\\d min.*host-2`),
+    ]);
+    expect(await page.getByRole('main').textContent()).not.toContain('host-3');
+    await expectNoBarriers(page);
+    await jobs.first().getByRole('link').click();
+    await page.getByRole('article').getByText('hung').waitFor();
+  },
+);

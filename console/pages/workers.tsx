@@ -1,0 +1,192 @@
+import type {
+  ListedWorker,
+  RunningJob,
+  WorkerList,
+} from '../../src/admin/console/worker-shapes.ts';
+import { messageAddress, queueAddress } from '../addresses.ts';
+import { formatCount, formatDuration, formatTime, none, plural } from '../format.ts';
+import { useLive } from '../live.ts';
+import { useRowKeys } from '../parts/shortcuts.tsx';
+import { Empty, Failure, Loading } from '../parts/states.tsx';
+import { useTitle } from '../parts/title.ts';
+
+const pauseMs = 5000;
+/** A worker reports at least once a minute. */
+const lateSeconds = 80;
+
+export function WorkersPage() {
+  useTitle('Workers');
+  useRowKeys();
+  const { data, error } = useLive<WorkerList>('workers', pauseMs);
+  return (
+    <>
+      <div class="head">
+        <h1>Workers</h1>
+        {data && (
+          <p class="totals">
+            <span>
+              <b>{formatCount(data.totals.workers)}</b>{' '}
+              {data.totals.workers === 1 ? 'worker' : 'workers'}
+            </span>
+            <span class="in-flight">
+              <b>{formatCount(data.totals.running)}</b> running
+            </span>
+          </p>
+        )}
+      </div>
+      {error && <Failure error={error} />}
+      <Loading data={data} error={error} />
+      {data?.workers.length === 0 && (
+        <Empty title="No worker has reported">
+          <p>
+            Each running <code>Worker</code> of the library appears here, if you may view one of its
+            jobs. Plain consumers, SQS clients and libraries before 0.16.0 do not report.
+          </p>
+        </Empty>
+      )}
+      {data && data.workers.length > 0 && (
+        <>
+          <Workers {...data} />
+          <RunningJobs {...data} />
+        </>
+      )}
+    </>
+  );
+}
+
+function Headings({ names }: { names: readonly string[] }) {
+  return (
+    <thead>
+      <tr>
+        {names.map((name) => (
+          <th key={name} scope="col">
+            {name}
+          </th>
+        ))}
+      </tr>
+    </thead>
+  );
+}
+
+function Identity({ host, pid, label }: Pick<ListedWorker, 'host' | 'pid' | 'label'>) {
+  return (
+    <>
+      {host} <span class="muted">pid {pid}</span>
+      {label && <span class="tag">{label}</span>}
+    </>
+  );
+}
+
+function Workers({ workers, totals }: WorkerList) {
+  return (
+    <section class="workers" aria-label="Workers">
+      <table class="groups cards">
+        <Headings names={['Worker', 'Handles', 'Running', 'Longest', 'Started', 'Last seen']} />
+        <tbody>
+          {workers.map((worker) => (
+            <WorkerRow key={worker.workerId} worker={worker} />
+          ))}
+        </tbody>
+      </table>
+      {totals.workers > workers.length && (
+        <p class="muted footnote">
+          Not shown: {plural(totals.workers - workers.length, 'worker')}. The view{' '}
+          <code>trunkline.workers</code> has them all.
+        </p>
+      )}
+    </section>
+  );
+}
+
+function WorkerRow({ worker }: { worker: ListedWorker }) {
+  const { queues, queueCount, silentSeconds, startedAt } = worker;
+  const busy = queues.filter(({ running }) => running > 0);
+  const idle = queues.filter(({ running }) => running === 0);
+  const unnamed = queueCount - queues.length;
+  return (
+    <tr>
+      <th scope="row">
+        <Identity {...worker} />
+        {worker.state === 'stopping' && <span class="tag">stopping</span>}
+      </th>
+      <td data-label="Handles" class="wide">
+        <div class="names">
+          {busy.map(({ name, running, concurrency }) => (
+            <span key={name}>
+              <a href={queueAddress(name)}>{name}</a>{' '}
+              <span class="in-flight">
+                {formatCount(running)} of {formatCount(concurrency)}
+              </span>
+            </span>
+          ))}
+          {idle.map(({ name }) => (
+            <a key={name} class="muted" href={queueAddress(name)}>
+              {name}
+            </a>
+          ))}
+          {unnamed > 0 && `and ${formatCount(unnamed)} more`}
+        </div>
+      </td>
+      <td data-label="Running">{formatCount(worker.running)}</td>
+      <td data-label="Longest">{formatDuration(worker.longestSeconds)}</td>
+      <td data-label="Started">
+        <time dateTime={startedAt}>{formatTime(startedAt)}</time>
+      </td>
+      <td data-label="Last seen">
+        {formatDuration(silentSeconds)} ago
+        {silentSeconds > lateSeconds && <small class="dead">It may have crashed.</small>}
+      </td>
+    </tr>
+  );
+}
+
+function RunningJobs({ runningJobs, totals }: WorkerList) {
+  return (
+    <section class="workers" aria-labelledby="running-jobs">
+      <h2 id="running-jobs">Running jobs, longest first</h2>
+      {runningJobs.length > 0 && (
+        <table class="groups cards">
+          <Headings names={['Job', 'ID', 'Running for', 'Worker']} />
+          <tbody>
+            {runningJobs.map((job, index) => (
+              <JobRow key={`${job.workerId} ${job.messageId ?? index}`} job={job} />
+            ))}
+          </tbody>
+        </table>
+      )}
+      <p class="muted footnote">
+        {totals.running === 0 && 'No job is running. '}
+        {totals.running > runningJobs.length &&
+          `Not shown: ${plural(totals.running - runningJobs.length, 'more recent job')}. `}
+        Workers take a sample every ten seconds, so a brief job may be missing, and one that has
+        just ended may still be listed.
+      </p>
+    </section>
+  );
+}
+
+function JobRow({ job }: { job: RunningJob }) {
+  const { queueName, messageId, startedAt } = job;
+  return (
+    <tr>
+      <th scope="row">{queueName}</th>
+      <td data-label="ID" class="wide">
+        {messageId === null ? (
+          none
+        ) : (
+          <a href={messageAddress(queueName, messageId)} data-row>
+            <code>{messageId}</code>
+          </a>
+        )}
+      </td>
+      <td data-label="Running for">
+        <time dateTime={startedAt} title={formatTime(startedAt)}>
+          {formatDuration(job.runningSeconds)}
+        </time>
+      </td>
+      <td data-label="Worker">
+        <Identity {...job} />
+      </td>
+    </tr>
+  );
+}
