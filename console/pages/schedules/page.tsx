@@ -13,6 +13,7 @@ import {
 } from '../../format.ts';
 import { useLive } from '../../live.ts';
 import { Pager, useOffset } from '../../parts/pager.tsx';
+import { useSettled } from '../../parts/settled.ts';
 import { useRowKeys, useShortcut } from '../../parts/shortcuts.tsx';
 import { Empty, Failure, Loading } from '../../parts/states.tsx';
 import { Switch } from '../../parts/switch.tsx';
@@ -20,6 +21,7 @@ import { useTitle } from '../../parts/title.ts';
 import { useEmptyTitle, useIsReadOnly } from '../../session.ts';
 import { ActionButtons, ActionDialog, type ChosenAction } from './actions.tsx';
 import { ScheduleEditor, useTargetKinds } from './editor.tsx';
+import { RunOutcome } from './last-run.tsx';
 
 const pauseMs = 5000;
 const limit = 200;
@@ -33,10 +35,11 @@ export function SchedulesPage() {
   const emptyTitle = useEmptyTitle('schedules');
   useRowKeys();
   const { filters, setFilters } = useFilters();
-  const { prefix, kind = 'all' } = filters;
+  const { prefix, search = '', kind = 'all' } = filters;
+  const settled = useSettled(search.trim());
   const offset = useOffset(limit);
   const { data, error } = useLive<ScheduleList>(
-    withQuery('schedules', { kind, prefix, offset, limit }),
+    withQuery('schedules', { kind, prefix, search: settled, offset, limit }),
     pauseMs,
   );
   const [chosen, setChosen] = useState<ChosenAction>();
@@ -80,11 +83,13 @@ export function SchedulesPage() {
         <input
           ref={searchField}
           type="search"
-          aria-label="Name starts with"
-          placeholder="Name starts with"
+          aria-label="Search by name"
+          placeholder="Any part of the name"
           maxLength={256}
-          value={prefix ?? ''}
-          onInput={(event) => setFilters({ prefix: event.currentTarget.value, page: undefined })}
+          value={prefix ?? search}
+          onInput={(event) =>
+            setFilters({ search: event.currentTarget.value, prefix: undefined, page: undefined })
+          }
         />
         <Switch
           label="Show"
@@ -100,6 +105,12 @@ export function SchedulesPage() {
           />
         )}
       </div>
+      {kind === 'failing' && (
+        <p class="muted notice">
+          These schedules cannot send. One whose runs fail shows that under “Last run” in the whole
+          list.
+        </p>
+      )}
       {error && <Failure error={error} />}
       <Loading data={data} error={error} />
       {data && data.schedules.length > 0 && (
@@ -140,7 +151,7 @@ export function SchedulesPage() {
         </p>
       )}
       {data?.schedules.length === 0 && offset === 0 && (
-        <Empty title={prefix || kind !== 'all' ? 'No matching schedules' : emptyTitle}>
+        <Empty title={prefix || search || kind !== 'all' ? 'No matching schedules' : emptyTitle}>
           <p>A schedule sends a message to a queue or topic at a set time, once or repeatedly.</p>
         </Empty>
       )}
@@ -183,7 +194,10 @@ function ScheduleCells({ schedule }: { schedule: Schedule }) {
         {cron === null ? 'no' : <code>{cron}</code>}
         <small>{schedule.timeZone}</small>
       </td>
-      <td data-label="Last run">{lastRunAt === null ? none : <Time time={lastRunAt} />}</td>
+      <td data-label="Last run">
+        <RunOutcome schedule={schedule} />
+        {lastRunAt === null ? !schedule.lastRunPhase && none : <Time time={lastRunAt} />}
+      </td>
       <td data-label="Next run">
         {status === 'paused' && cron !== null ? none : <Time time={nextRunAt} />}
       </td>

@@ -8,6 +8,8 @@ const nullableTime = Type.Union([time, Type.Null()]);
 export const scheduleQuery = Type.Object({
   kind: Type.Enum(['all', 'recurring', 'failing'], { default: 'all' }),
   prefix: Type.String({ pattern: storable, maxLength: 256, default: '' }),
+  /** A part of the name, in any case. No index serves it, so it may read every schedule with the prefix. */
+  search: Type.String({ pattern: storable, maxLength: 256, default: '' }),
   /** A page costs as much as all those before it. */
   offset: Type.Integer({ minimum: 0, maximum: 10_000, default: 0 }),
   limit: Type.Integer({ minimum: 1, maximum: 1_000, default: 200 }),
@@ -27,6 +29,17 @@ const schedule = Type.Object({
   status: Type.Enum(['active', 'paused', 'failing']),
   nextRunAt: time,
   lastRunAt: nullableTime,
+  /** As in `schedule_overview`. Null for a topic, and before the first run. */
+  lastRunPhase: Type.Union([
+    Type.Enum(['queued', 'running', 'retrying', 'done', 'dead_lettered', 'canceled', 'unknown']),
+    Type.Null(),
+  ]),
+  /** Also null without permission to receive. */
+  lastRunMessageId: nullableString,
+  /** Whether a run before the last has failed an attempt, and none has succeeded since. */
+  hasEarlierFailure: Type.Boolean(),
+  /** The latest run that has failed an attempt, until one succeeds. Also null without permission to receive. */
+  failedRunMessageId: nullableString,
   failingSince: nullableTime,
   lastError: nullableString,
   /** Whether maintenance is late in sending it. */

@@ -7,7 +7,9 @@ import { isLocked } from '../../postgres/contention/contention.ts';
 import { type Actor, actingFor } from '../../postgres/stores/actor.ts';
 import { SqsError } from '../../sqs/errors.ts';
 import type { Target } from '../viewer.ts';
+import { isAllowed } from './console-app.ts';
 import { allowedTasks } from './schedule-permissions.ts';
+import { type LastRun, noLastRun, readLastRuns } from './schedule-runs.ts';
 import type {
   Schedule,
   ScheduleAction,
@@ -24,7 +26,8 @@ import {
   readViewer,
 } from './visibility.ts';
 
-type ListedSchedule = Omit<Schedule, 'allowedTasks'>;
+type ListedSchedule = Omit<Schedule, 'allowedTasks' | keyof LastRun> &
+  Pick<LastRun, 'lastRunMessageId'>;
 
 export interface ScheduleKey {
   accountId: string;
@@ -50,12 +53,26 @@ const inRange = 'account_id collate "C" = $1 and schedule_name collate "C" betwe
 /** The left side is `keyOfTarget`. `is true` keeps this a filter on the index scan, which the limit can stop. */
 const hasTarget = `(coalesce(queue_name, '/' || topic_name) in (select unnest($5::text[]))) is true`;
 
-/** Takes the account, the bounds of the names, the limit and, if it is restricted, the keys of the targets. */
-export function listStatement(kind: ScheduleQuery['kind'], isRestricted = false): string {
+/**
+ * Takes the account, the bounds of the names, the limit, the keys of the targets if it is restricted, and a part of the
+ * name if it is a search.
+ */
+export function listStatement(
+  kind: ScheduleQuery['kind'],
+  isRestricted = false,
+  isSearch = false,
+): string {
+  const filters = [
+    ...(isRestricted ? [hasTarget] : []),
+    ...(isSearch ? [`strpos(lower(schedule_name), lower($${isRestricted ? 6 : 5})) > 0`] : []),
+  ];
   const lists = conditions[kind].map(
     (condition) => `(
-      select * from trunkline.schedule_overview
-      where ${inRange} and ${condition} ${isRestricted ? `and ${hasTarget}` : ''}
+      select
+        schedule_name, queue_name, topic_name, cron, time_zone, status, next_run_at, last_run_at, failing_since,
+        last_error, is_overdue, skipped_runs, last_skipped_at, last_run_message_id
+      from trunkline.schedule_overview
+      where ${[inRange, condition, ...filters].join(' and ')}
       order by schedule_name collate "C"
       limit $4
     )`,
@@ -69,6 +86,7 @@ export function listStatement(kind: ScheduleQuery['kind'], isRestricted = false)
       status,
       to_json(next_run_at) as "nextRunAt",
       to_json(last_run_at) as "lastRunAt",
+      last_run_message_id as "lastRunMessageId",
       to_json(failing_since) as "failingSince",
       last_error as "lastError",
       is_overdue as "isOverdue",
@@ -81,12 +99,12 @@ export function listStatement(kind: ScheduleQuery['kind'], isRestricted = false)
 export async function listSchedules(
   databases: Databases,
   access: Access,
-  { kind, prefix, offset, limit }: ScheduleQuery,
+  { kind, prefix, search, offset, limit }: ScheduleQuery,
 ): Promise<ScheduleList> {
   const range = [access.accountId, prefix, prefix + '\u{10ffff}'.repeat(256)];
   const end = offset + limit;
   const read = (targets?: Target[]): Promise<ListedSchedule[]> =>
-    readSchedules(databases, { kind, range, limit: end + 1, targets });
+    readSchedules(databases, { kind, range, search, limit: end + 1, targets });
   let viewer: KeyViewer | undefined;
   const keepViewable = async <Item extends Target>(items: Item[]): Promise<Item[]> => {
     viewer = await readViewer(databases, access, items);
@@ -103,11 +121,19 @@ export async function listSchedules(
       : viewable;
   }
   const schedules: Schedule[] = [];
-  await forEachInSlices(found.slice(offset, end), (schedule) => {
+  const page = found.slice(offset, end);
+  const runs = await readLastRuns(databases, access.accountId, page);
+  await forEachInSlices(page, (schedule) => {
     const tasks = viewer
       ? allowedTasks(access, schedule, viewer.resourceOf(schedule))
       : [...scheduleTasks];
-    schedules.push({ ...schedule, allowedTasks: tasks });
+    const mayPeek = !viewer || isAllowed(access, 'ReceiveMessage', viewer.resourceOf(schedule));
+    schedules.push({
+      ...schedule,
+      ...(runs.get(schedule) ?? noLastRun),
+      ...(!mayPeek && { lastRunMessageId: null, failedRunMessageId: null }),
+      allowedTasks: tasks,
+    });
   });
   return { schedules, hasMore: found.length > end };
 }
@@ -132,6 +158,7 @@ interface Listing {
   kind: ScheduleQuery['kind'];
   /** The account, and the bounds of the names. */
   range: string[];
+  search: string;
   limit: number;
   /** Undefined for all. */
   targets: Target[] | undefined;
@@ -140,13 +167,18 @@ interface Listing {
 /** Reads from the reachable databases: failing schedules, then recurring ones, then the rest. */
 async function readSchedules(
   databases: Databases,
-  { kind, range, limit, targets }: Listing,
+  { kind, range, search, limit, targets }: Listing,
 ): Promise<ListedSchedule[]> {
   if (targets?.length === 0) {
     return [];
   }
-  const statement = listStatement(kind, targets !== undefined);
-  const values = [...range, limit, ...(targets ? [targets.map(keyOfTarget)] : [])];
+  const statement = listStatement(kind, targets !== undefined, search !== '');
+  const values = [
+    ...range,
+    limit,
+    ...(targets ? [targets.map(keyOfTarget)] : []),
+    ...(search ? [search] : []),
+  ];
   const lists = await databases.queryAll(async ({ name, statements }) => {
     const rows = await statements.run<Omit<ListedSchedule, 'database'>>(statement, values);
     return rows.map((row) => ({ ...row, database: databases.all.length > 1 ? name : null }));

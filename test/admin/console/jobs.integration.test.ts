@@ -253,6 +253,33 @@ describe.skipIf(!hasBrowser)('The console for someone with jobs', () => {
     await pool.query(`select trunkline.delete_queue('row-' || n) from generate_series(1, 80) as n`);
   });
 
+  it("finds a customer's schedule by a part of its name, and links to its last run", async () => {
+    const job = await deploy({ attempts: 1 });
+    for (const key of ['Acme Ltd', 'globex']) {
+      await job.schedule(key, { value: 'report', cron: '0 3 1 1 *' });
+    }
+    const runNow = async (): Promise<void> => {
+      await pool.query(
+        `update trunkline.schedules set due_at = clock_timestamp(), attempt_at = clock_timestamp() where name like '%Acme Ltd'`,
+      );
+      await pool.query('select trunkline._send_due_schedules(10)');
+    };
+    await runNow();
+    await failNext(job, 'No report');
+    const page = await browser.open(`${await consoleUrl(database)}schedules`);
+    const other = page.getByRole('row', { name: 'globex' });
+    await other.waitFor();
+    await page.getByLabel('Search by name').fill('cme l');
+    await other.waitFor({ state: 'detached' });
+    const row = page.getByRole('row', { name: 'Acme Ltd' });
+    await row.getByRole('link', { name: 'Failed', exact: true }).click();
+    await page.getByRole('article').getByText('No report').first().waitFor();
+    await runNow();
+    await page.goBack();
+    await row.getByRole('link', { name: 'Queued' }).waitFor();
+    await row.getByRole('link', { name: 'An earlier run failed' }).waitFor();
+  });
+
   it('gives a job a page that follows it, and returns to the search results', async () => {
     const job = await deploy({ attempts: 1 });
     const id = await job.send('parcel 4711');
