@@ -56,7 +56,12 @@ export function MessagePage() {
         <Loading data={queue.data} error={failure} />
       )}
       {stored && queue.data && (
-        <MessageDetails key={messageId} queue={queue.data} message={stored.message} />
+        <MessageDetails
+          key={messageId}
+          queue={queue.data}
+          message={stored.message}
+          totals={stored}
+        />
       )}
     </>
   );

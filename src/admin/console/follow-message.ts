@@ -38,7 +38,15 @@ export async function followMessage(
     const filter = { id: messageId, ...(isArchived && { state: 'archived' as const }) };
     const query = { ...filter, newest: true, byAge: true, running: false, limit: 1 };
     const [message] = (await readMessages(statements, queue, query, signal)).messages;
-    return message ? { queueName, message } : null;
+    if (message === undefined) {
+      return null;
+    }
+    const [totals] = await statements.run<{ firstSentAt: string; totalAttempts: number }>(
+      `select trunkline._iso_time(first_sent_at) as "firstSentAt", total_attempts as "totalAttempts"
+      from trunkline._look_for_message(trunkline._require_queue($1), $2, $3, $3, statement_timestamp())`,
+      [queue.id, message.messageId, message.id],
+    );
+    return totals ? { queueName, message, ...totals } : null;
   };
 
   for (let tries = 1; ; tries += 1) {

@@ -43,7 +43,7 @@ describe.skipIf(!hasBrowser)('The console for someone with jobs', () => {
     );
     expect(await page.locator('.totals').textContent()).toMatch(/0 queued.*6 failed/);
     const holder = page.getByRole('row', { name: /^failed-jobs/ });
-    const cells = await holder.getByRole('cell').allTextContents();
+    const cells = await holder.locator('td').allTextContents();
     expect({ queued: cells[1], failed: cells[10] }).toEqual({ queued: '–', failed: '6' });
     await expectNoBarriers(page);
 
@@ -231,18 +231,24 @@ describe.skipIf(!hasBrowser)('The console for someone with jobs', () => {
     const url = await consoleUrl(database);
     const page = await browser.open(`${url}?search=${job.name}&sort=duration`);
     const names = page.locator('tbody [data-row]');
-    const cells = page.locator('tbody tr').first().getByRole('cell');
+    const cells = page.locator('tbody tr').first().locator('td');
     await names.first().waitFor();
     expect(await names.allTextContents()).toEqual([job.name, `${job.name}-by-hand-on-failed`]);
     const [, , running, retrying, , , duration] = await cells.allTextContents();
     expect([running, retrying, duration]).toEqual(['2', '1', expect.stringMatching(/h|min/)]);
-    const { queues } = await (await fetch(`${url}api/queues?search=${job.name}`)).json();
+    const { queues } = await (await page.request.get(`${url}api/queues?search=${job.name}`)).json();
     expect(queues).toHaveLength(3);
-    const { points } = await (await fetch(`${url}api/queues/${job.name}/history`)).json();
+    const { points } = await (
+      await page.request.get(`${url}api/queues/${job.name}/history`)
+    ).json();
     const medians = points.map((point: History['points'][number]) => point.processingSeconds?.p50);
     expect(medians.findLast(Boolean)).toBeGreaterThan(2_000);
 
-    await trunkline.deadLetterMessage({ queueName: job, receiptHandle: fail.receiptHandle });
+    await trunkline.deadLetterMessage({
+      queueName: job,
+      receiptHandle: fail.receiptHandle,
+      reason: 'No',
+    });
     await foldAllCountDeltas(pool);
     await pool.query('select trunkline._sample_statistics()');
     await page.getByRole('link', { name: `${job.name}-on-failed` }).waitFor();
@@ -283,6 +289,7 @@ describe.skipIf(!hasBrowser)('The console for someone with jobs', () => {
   it('gives a job a page that follows it, and returns to the search results', async () => {
     const job = await deploy({ attempts: 1 });
     const id = await job.send('parcel 4711');
+    const { sentAt } = await job.status(id);
     const url = await consoleUrl(database);
     const page = await browser.open(`${url}schedules`);
     const state = page.getByRole('article').locator('.state');
@@ -299,7 +306,7 @@ describe.skipIf(!hasBrowser)('The console for someone with jobs', () => {
     await match.waitFor();
 
     const list = `${url}queues/failed-jobs/messages?text=4711`;
-    const { messages } = await (await fetch(list.replace(url, `${url}api/`))).json();
+    const { messages } = await (await page.request.get(list.replace(url, `${url}api/`))).json();
     await page.goto(list);
     await match.click();
     await state.waitFor();
@@ -321,6 +328,8 @@ describe.skipIf(!hasBrowser)('The console for someone with jobs', () => {
       await page.goto(address);
       await state.getByText('Done').waitFor();
     }
+    const totals = page.getByText('2 attempts in total');
+    expect(await totals.locator('time').getAttribute('datetime')).toBe(sentAt?.toISOString());
     await page.goto(link.replace(id, crypto.randomUUID()));
     await page.getByText('No queue or archive that you may view has this message.').waitFor();
   });
