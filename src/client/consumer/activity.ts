@@ -9,6 +9,6 @@ export interface Activity {
 
 /** Samples the consumers of a Worker, so that they do no work for it as they handle messages. */
 export interface Roster {
-  /** Returns the function with which the consumer leaves. It never rejects, and resolves within a second. */
+  /** Returns the function with which the consumer leaves. It never rejects, and waits only briefly. */
   join(sample: () => Activity): () => Promise<void>;
 }

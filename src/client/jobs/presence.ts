@@ -16,8 +16,8 @@ const sampleIntervalMs = 10_000;
 const samplesPerRepeat = 6;
 /** It is long because an ORM cannot withdraw a statement that waits for its pool, so retries would pile up there. */
 const writeTimeoutMs = 30_000;
-/** This is less than the time that a stopping consumer gives its background statements. */
-const leaveTimeoutMs = 900;
+/** This is all that an outage adds to a stop. A removal that has been sent by then still takes effect. */
+const leaveTimeoutMs = 250;
 const maxMessagesPerJob = 20;
 const maxLabelLength = 200;
 const maxDurationMs = 2 ** 31 - 1;
