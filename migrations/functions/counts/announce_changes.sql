@@ -5,6 +5,19 @@ language sql
 immutable
 return 10;
 
+-- Makes the queue's long polls look again when this transaction commits. They watch only the count deltas, so a change
+-- that can make a message due must call this, unless it writes a delta of its own. Otherwise the message waits for the
+-- end of the look-ahead. test/sql/counts/wake-ups.test.ts checks that rule.
+create or replace function trunkline._wake_polls(p_queue_id bigint)
+returns void
+language plpgsql
+set search_path = pg_catalog, pg_temp
+as $$
+begin
+  insert into trunkline.count_deltas (queue_id, added, removed) values (p_queue_id, 0, 0);
+end
+$$;
+
 -- Returns whether new visibility timeouts need a count delta to wake long polls: a timeout of zero does, and so does
 -- one that is shortened to end within the idle checks' look-ahead. Call it before the messages are updated.
 create or replace function trunkline._must_announce_timeouts(

@@ -60,8 +60,7 @@ begin
       set visible_at = v_now + interval '1 second', receipt_nonce = null
       where message.ctid = v_discarded.tid and message.queue_id + 0 = p_queue.id;
       p_tids := array_remove(p_tids, v_discarded.tid);
-      -- An empty count delta tells long polls when the message is due.
-      insert into trunkline.count_deltas (queue_id, added, removed) values (p_queue.id, 0, 0);
+      perform trunkline._wake_polls(p_queue.id);
     end if;
   end loop;
   if p_queue.archive_id is not null then

@@ -39,7 +39,6 @@ begin
     and message.is_expedited is null
     and greatest(message.visible_at, message.sent_at + v_delay) > v_now;
   perform trunkline._refresh_message_groups(p_queue, v_groups, false, v_now);
-  -- An empty count delta wakes long polls.
-  insert into trunkline.count_deltas (queue_id, added, removed) values ((p_queue).id, 0, 0);
+  perform trunkline._wake_polls((p_queue).id);
 end
 $$;

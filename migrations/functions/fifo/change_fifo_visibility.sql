@@ -82,7 +82,7 @@ begin
   ) as judged;
 
   if trunkline._must_announce_timeouts((p_queue).id, v_tids, p_timeouts_seconds, v_outcomes, v_now) then
-    insert into trunkline.count_deltas (queue_id, added, removed) values ((p_queue).id, 0, 0);
+    perform trunkline._wake_polls((p_queue).id);
   end if;
   update trunkline.messages as message
   set visible_at = v_now + make_interval(secs => latest.seconds)

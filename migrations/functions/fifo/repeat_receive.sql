@@ -83,9 +83,8 @@ begin
   set visible_at = v_now + p_timeout
   where message.ctid = any (v_tids) and message.queue_id + 0 = (p_queue).id;
   perform trunkline._refresh_message_groups(p_queue, v_groups, false, v_now);
-  -- An empty count delta tells long polls of a shortened timeout.
   if v_now + p_timeout < v_attempt.visible_at then
-    insert into trunkline.count_deltas (queue_id, added, removed) values ((p_queue).id, 0, 0);
+    perform trunkline._wake_polls((p_queue).id);
   end if;
   update trunkline.receive_attempts as attempt
   set visible_at = v_now + p_timeout

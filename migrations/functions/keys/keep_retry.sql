@@ -46,8 +46,8 @@ begin
     set overlapping_sends = v_sends
     where known.queue_id = p_key.queue_id and known.message_key = p_key.message_key and known.id = p_key.id;
   end if;
-  -- Receives skip the job while it is locked. An empty count delta wakes long polls at the commit.
-  insert into trunkline.count_deltas (queue_id, added, removed) values (p_queue.id, 0, 0);
+  -- Receives skip the job while it is locked. Long polls must look again at the commit.
+  perform trunkline._wake_polls(p_queue.id);
   return v_retry.message_id;
 end
 $$;

@@ -43,12 +43,12 @@ declare
 begin
   v_ignored := set_config('lock_timeout', '0', true);
   v_ignored := trunkline._notify_watchers(v_payloads);
-  -- The cursor would outlast the transaction, and make COPY FREEZE fail in this session. It cannot close itself, so an
-  -- empty count delta fires the trigger once more.
+  -- The cursor would outlast the transaction, and make COPY FREEZE fail in this session. It cannot close itself, so
+  -- another count delta fires the trigger once more.
   if current_setting('transaction_read_only') = 'off' then
     v_ignored := set_config('trunkline.bell', 'rung', true);
     set constraints trunkline.ring_bell deferred;
-    insert into trunkline.count_deltas (queue_id, added, removed) values (p_queue_id, 0, 0);
+    perform trunkline._wake_polls(p_queue_id);
   end if;
 end
 $$;

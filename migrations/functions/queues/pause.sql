@@ -32,8 +32,7 @@ begin
   end if;
   update trunkline.queues as queue set paused_at = null, paused_by = null where queue.id = p_queue_id;
   perform trunkline._record_event(v_queue.account_id, v_queue.name, 'resume_queue');
-  -- Long polls watch the count deltas for queues that have changed.
-  insert into trunkline.count_deltas (queue_id, added, removed) values (p_queue_id, 0, 0);
+  perform trunkline._wake_polls(p_queue_id);
   return true;
 end
 $$;

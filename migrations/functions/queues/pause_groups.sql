@@ -78,8 +78,8 @@ begin
     p_queue_id, coalesce(v_now + make_interval(secs => p_seconds), 'infinity'), p_group_id, gen_random_uuid(),
     v_paused_at, p_paused_by
   );
-  -- Maintenance skips the backlog only in a queue that is in use.
-  insert into trunkline.count_deltas (queue_id, added, removed) values (p_queue_id, 0, 0);
+  -- This also marks the queue as in use, and only then does maintenance skip the group's backlog.
+  perform trunkline._wake_polls(p_queue_id);
   -- The brief pauses of handlers would bury all other events. Those of operators do not.
   if p_seconds is null or p_seconds > 300 or current_setting('trunkline.acting_for', true) <> '' then
     perform trunkline._record_event(
@@ -113,8 +113,7 @@ begin
   perform trunkline._record_event(
     v_queue.account_id, v_queue.name, 'resume_group', jsonb_build_object('message_group_id', p_group_id)
   );
-  -- An empty count delta wakes long polls.
-  insert into trunkline.count_deltas (queue_id, added, removed) values (p_queue_id, 0, 0);
+  perform trunkline._wake_polls(p_queue_id);
   return true;
 end
 $$;

@@ -84,7 +84,7 @@ begin
   delete from trunkline.queue_moves as move where move.queue_id = p_queue_id;
   perform trunkline._add_queue_tombstone(v_queue, true, coalesce(p_now, clock_timestamp()));
   perform trunkline._delete_message_move_tasks(v_queue.account_id, v_queue.name, 0);
-  -- An empty count delta wakes long polls, which then get their error.
-  insert into trunkline.count_deltas (queue_id, added, removed) values (p_queue_id, 0, 0);
+  -- Waiting polls get their error at once.
+  perform trunkline._wake_polls(p_queue_id);
 end
 $$;

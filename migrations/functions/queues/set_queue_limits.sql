@@ -79,7 +79,6 @@ begin
     values (trunkline._limits_key(v_queue.receipt_key), 0, coalesce(v_queue.limits_version, 0) + 1, 0, now())
     on conflict do nothing;
   end if;
-  -- An empty count delta wakes long polls.
-  insert into trunkline.count_deltas (queue_id, added, removed) values (p_queue_id, 0, 0);
+  perform trunkline._wake_polls(p_queue_id);
 end
 $$;
