@@ -2,6 +2,7 @@ import { DatabaseError } from 'pg';
 import { PolicyError } from '../access/policy/document.ts';
 import { TrunklineError } from '../client/error.ts';
 import { withoutHint } from '../client/mistakes/hints.ts';
+import { reasonOf } from '../client/refusal-reasons.ts';
 import { InputError } from '../config/input/input-error.ts';
 import { ConfigError } from '../config/setting-values.ts';
 import { ConnectionError } from '../postgres/connections/connect.ts';
@@ -34,16 +35,22 @@ export function explain(thrown: unknown): string {
 function hintsOf(error: unknown): string[] {
   const raised = error instanceof TrunklineError ? error.cause : error;
   return raised instanceof DatabaseError && raised.hint !== undefined
-    ? [forCommands(raised.hint)]
+    ? [forCommands(raised.hint, raised)]
     : [];
 }
 
 /** The database's hints are written for users of SQL. */
-function forCommands(hint: string): string {
-  return hint
-    .replace('Null removes the limit', '"off" removes the limit')
-    .replace(/three quarters.*/, '$& To raise it, run `trunkline apply` with a queues file.')
-    .replace(/^No queue can delay.*/, '$& Run `trunkline schedules create` with --send-at.');
+function forCommands(hint: string, raised: DatabaseError): string {
+  switch (reasonOf(raised)) {
+    case 'limit_out_of_range':
+      return hint.replace(/\bNull\b/, '"off"');
+    case 'delay_beyond_retention':
+      return `${hint} To raise it, run \`trunkline apply\` with a queues file.`;
+    case 'delay_beyond_any_retention':
+      return `${hint} Run \`trunkline schedules create\` with --send-at.`;
+    default:
+      return hint;
+  }
 }
 
 function isExplained(error: unknown): error is Error {

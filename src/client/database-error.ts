@@ -1,6 +1,7 @@
 import { errorCodes, topicErrorCodes } from '../sqs/error-codes.ts';
 import { type ErrorCode, ReceiptHandleExpiredError, TrunklineError } from './error.ts';
 import { withHint } from './mistakes/hints.ts';
+import { type RefusalReason, reasonOf } from './refusal-reasons.ts';
 
 const codes: Readonly<Record<string, ErrorCode>> = { ...errorCodes, ...topicErrorCodes };
 
@@ -11,6 +12,8 @@ interface MaybeDatabaseError {
   message?: unknown;
   originalMessage?: unknown;
   hint?: unknown;
+  constraint?: unknown;
+  constraint_name?: unknown;
   cause?: unknown;
   driverError?: unknown;
   driverAdapterError?: unknown;
@@ -26,6 +29,7 @@ interface Raised {
   sqlState: string;
   message: string;
   hint: string | undefined;
+  constraint: unknown;
 }
 
 /** Returns the innermost error whose code is accepted. */
@@ -58,10 +62,17 @@ function findRaised(
   }
   const message = String(given.originalMessage ?? given.message);
   const hint = typeof given.hint === 'string' ? given.hint : undefined;
-  // The refused value and the setting behind a limit are part of the reason, so commands and files show them too.
-  return hint?.startsWith('The value "') || hint?.includes('TRUNKLINE_')
-    ? { sqlState, message: `${message.replace(/\.$/, '')}. ${hint}`, hint: undefined }
-    : { sqlState, message, hint };
+  return { sqlState, message, hint, constraint: given.constraint ?? given.constraint_name };
+}
+
+function findRefusal(error: unknown): Raised | undefined {
+  return findRaised(error, (code) => Object.hasOwn(codes, code));
+}
+
+/** Returns why Trunkline's functions refused a call, given the driver's error or the library's. */
+export function refusalReasonOf(error: unknown): RefusalReason | undefined {
+  const raised = findRefusal(error);
+  return raised && reasonOf(raised);
 }
 
 const sqlNames =
@@ -72,6 +83,15 @@ function withLibraryNames(message: string): string {
   return message.replace(sqlNames, (name) =>
     name.replace(/_(.)/g, (_match, letter: string) => letter.toUpperCase()),
   );
+}
+
+function describe(raised: Raised): string {
+  const { message, hint } = raised;
+  const reason = reasonOf(raised);
+  // These hints name the refused value or the setting behind a limit, so commands and files must show them too.
+  return hint && (reason === 'invalid_value' || reason === 'delay_out_of_range')
+    ? withLibraryNames(`${message.replace(/\.$/, '')}. ${hint}`)
+    : withHint(withLibraryNames(message), hint, reason);
 }
 
 /** Returns the SQLSTATE of an error or its causes, however an ORM wraps it. */
@@ -88,13 +108,13 @@ export function isSerializationFailure(error: unknown): boolean {
  * it is.
  */
 export function toTrunklineError(error: unknown): unknown {
-  const raised = findRaised(error, (code) => Object.hasOwn(codes, code));
+  const raised = findRefusal(error);
   const code = raised && codes[raised.sqlState];
   if (raised === undefined || code === undefined) {
     return error;
   }
   const { sqlState } = raised;
-  const message = withHint(withLibraryNames(raised.message), raised.hint);
+  const message = describe(raised);
   return code === 'ReceiptHandleExpired'
     ? new ReceiptHandleExpiredError(message, { sqlState, cause: error })
     : new TrunklineError(code, message, { sqlState, cause: error });

@@ -1,4 +1,5 @@
 import { types } from 'node:util';
+import { refusalReasonOf } from './database-error.ts';
 import { TrunklineError } from './error.ts';
 import { warnOnce } from './mistakes/warn-once.ts';
 import { requireFinite, show } from './number-range.ts';
@@ -41,22 +42,20 @@ export function dropUnusableSendAt(queueName: string, message: MessageToSend): M
 
 /** The database refuses a distant `sendAt` as a number of seconds that the caller has never seen, so this names it. */
 export function rethrowWithSendAt(error: unknown, messages: readonly Timing[]): never {
-  if (!(error instanceof TrunklineError)) {
+  if (!(error instanceof TrunklineError) || !refusalReasonOf(error)?.startsWith('delay_')) {
     throw error;
   }
-  const [reason, seconds] = /^Value (\d+) for parameter DelaySeconds .*/.exec(error.message) ?? [];
-  const isGiven = messages.some(
-    ({ delaySeconds = 0 }) => Math.ceil(delaySeconds) === Number(seconds),
-  );
   const latestMs = messages.reduce(
     (latest, { sendAt }) => Math.max(latest, Number(sendAt ?? 0)),
     0,
   );
-  if (reason === undefined || isGiven || latestMs === 0) {
+  const latestSeconds = (latestMs - Date.now()) / 1_000;
+  // Unless the latest `sendAt` is the longest delay, the fault may be that of a `delaySeconds`.
+  if (messages.some(({ delaySeconds = 0 }) => delaySeconds < 0 || delaySeconds >= latestSeconds)) {
     throw error;
   }
   const explanation = `sendAt is ${new Date(latestMs).toISOString()}, which is too far ahead.`;
-  throw new TrunklineError(error.code, error.message.replace(reason, `$& ${explanation}`), {
+  throw new TrunklineError(error.code, error.message.replace(/.*/, `$& ${explanation}`), {
     ...(error.sqlState && { sqlState: error.sqlState }),
     cause: error.cause,
   });

@@ -1,5 +1,6 @@
 import { beforeAll, expect, it } from 'vitest';
 import { Trunkline } from '../../src/client/index.ts';
+import { reasonOf } from '../../src/client/refusal-reasons.ts';
 import { applyQueues, migrate } from '../../src/setup/migrate.ts';
 import { runCli } from '../support/command.ts';
 import { useDatabase } from '../support/database.ts';
@@ -24,6 +25,36 @@ const refusalOf = (call: Promise<unknown>): Promise<string> =>
 beforeAll(async () => {
   await migrate(url, { jobs: [job], ...quiet });
   await trunkline.createQueue({ queueName });
+});
+
+it.each([
+  ['unknown_queue', `send_message('missing', 'a')`],
+  ['unknown_topic', `publish('missing', 'a')`],
+  ['unknown_attribute', `create_queue('new', '{"Color": "red"}')`],
+  ['unknown_attribute', `create_queue('new', '{"ContentBasedDeduplication": "true"}')`],
+  [
+    'unknown_dead_letter_queue',
+    `create_queue('new', '{"RedrivePolicy": {"deadLetterTargetArn": "missing", "maxReceiveCount": 1}}')`,
+  ],
+  ['different_attributes', `create_queue('orders', '{"DelaySeconds": "1"}')`],
+  ['untyped_message_attribute', `send_message('orders', 'a', message_attributes => '{"a": {}}')`],
+  ['deduplication_without_fifo', `send_message('orders', 'a', message_deduplication_id => 'a')`],
+  ['delay_beyond_retention', `send_message('orders', 'a', 864000)`],
+  ['delay_beyond_any_retention', `send_message('orders', 'a', 252288000)`],
+  ['delay_out_of_range', `send_message('orders', 'a', -1)`],
+  ['limit_out_of_range', `set_queue_limits('orders', max_in_flight => 0)`],
+  ['invalid_value', `create_queue('new', '{"DelaySeconds": "soon"}')`],
+  ['invalid_value', `tag_queue('orders', '{"trunkline:finish-within": "soon"}')`],
+  ['invalid_value', `receive_message('orders', 1, 43201)`],
+])('names the reason %s in a field, and in a text for Prisma: %s', async (reason, call) => {
+  const error = await pool.query(`select trunkline.${call}`).catch((thrown) => thrown);
+  expect(reasonOf({ constraint: error.constraint, message: 'Reworded.' })).toBe(reason);
+  expect(reasonOf({ message: error.message, hint: error.hint })).toBe(reason);
+});
+
+it('keeps its advice for a queue whose name resembles a setting', async () => {
+  const refusal = await refusalOf(trunkline.sendMessage({ ...message, queueName: 'TRUNKLINE_A' }));
+  expect(refusal).toMatch(/\nHint: There is no queue named TRUNKLINE_A .* call createQueue/);
 });
 
 it('advises a schedule for a time that no retention allows', async () => {

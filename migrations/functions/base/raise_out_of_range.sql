@@ -13,6 +13,7 @@ stable
 set search_path = pg_catalog, pg_temp
 as $$
 declare
+  v_reason constant text := case when p_parameter = 'DelaySeconds' then 'delay_out_of_range' else 'invalid_value' end;
   v_aws_limit integer;
   v_advice text;
 begin
@@ -31,10 +32,10 @@ begin
   where known.parameter = p_parameter and p_value > p_limit;
 
   if v_advice is null then
-    raise exception using errcode = p_errcode, message = p_message;
+    raise exception using errcode = p_errcode, constraint = v_reason, message = p_message;
   elsif p_limit <= v_aws_limit and (p_parameter = 'MessageBody' or p_value < greatest(1.5 * v_aws_limit, 3600)) then
-    raise exception using errcode = p_errcode, message = p_message, hint = v_advice;
+    raise exception using errcode = p_errcode, constraint = v_reason, message = p_message, hint = v_advice;
   end if;
-  raise exception using errcode = p_errcode, message = rtrim(p_message, '.') || '. ' || v_advice;
+  raise exception using errcode = p_errcode, constraint = v_reason, message = rtrim(p_message, '.') || '. ' || v_advice;
 end
 $$;

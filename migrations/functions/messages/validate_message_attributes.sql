@@ -121,7 +121,8 @@ begin
         then 'The message (user) attribute ''Trunkline.Priority'' must be a Number or String with the value 0, 1 or 2.'
     end;
     if v_reason is not null then
-      raise exception using errcode = 'TQ012', message = v_reason;
+      raise exception using errcode = 'TQ012', message = v_reason,
+        constraint = case when coalesce(v_type, '') = '' then 'untyped_message_attribute' else '' end;
     end if;
   end loop;
 end

@@ -40,6 +40,7 @@ set search_path = pg_catalog, pg_temp
 as $$
 declare
   v_region constant text := (select settings.region from trunkline.settings);
+  v_missing constant text := 'Dead letter target does not exist.';
   v_target trunkline.queues;
   v_allow jsonb;
   v_is_listed_in_region boolean;
@@ -60,7 +61,7 @@ begin
       then format('Dead-letter target must be in same region as the source. TRUNKLINE_REGION is %s.', v_region)
     when split_part(p_target_arn, ':', 5) <> (p_queue).account_id
       then 'Dead-letter target owner should be same as the source.'
-    when v_target.id is null then 'Dead letter target does not exist.'
+    when v_target.id is null then v_missing
     when v_target.is_fifo <> (p_queue).is_fifo then 'Dead-letter queue must be same type of queue as the source..'
     when v_target.name <> (p_queue).name and (
         v_allow ->> 'redrivePermission' = 'denyAll'
@@ -71,7 +72,7 @@ begin
   end;
   if v_reason is not null then
     raise exception 'Value % for parameter RedrivePolicy is invalid. Reason: %', p_redrive_policy, v_reason
-      using errcode = 'TQ012';
+      using errcode = 'TQ012', constraint = case when v_reason = v_missing then 'unknown_dead_letter_queue' else '' end;
   end if;
 end
 $$;

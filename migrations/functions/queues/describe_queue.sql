@@ -68,7 +68,8 @@ begin
   order by asked.ordinality
   limit 1;
   if found then
-    raise exception 'Unknown Attribute %.', left(v_unknown, 100) using errcode = 'TQ010';
+    raise exception 'Unknown Attribute %.', left(v_unknown, 100)
+      using errcode = 'TQ010', constraint = 'unknown_attribute';
   end if;
 
   if p_names && (v_counts || 'All'::text) then

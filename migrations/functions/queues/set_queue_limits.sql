@@ -28,13 +28,15 @@ begin
     p_max_in_flight := v_queue.max_in_flight;
   elsif p_max_in_flight not between 1 and 1000000 then
     raise exception 'Value % for max_in_flight is invalid. Reason: Must be between 1 and 1000000.', p_max_in_flight
-      using errcode = 'TQ012', hint = 'Null removes the limit. To stop receives, pause the queue.';
+      using errcode = 'TQ012', constraint = 'limit_out_of_range',
+        hint = 'Null removes the limit. To stop receives, pause the queue.';
   end if;
   if p_max_per_second = trunkline._unchanged_limit() then
     p_max_per_second := v_queue.max_per_second;
   elsif p_max_per_second not between 0.00001 and 1000000 then
     raise exception 'Value % for max_per_second is invalid. Reason: Must be between 0.00001 and 1000000.', p_max_per_second
-      using errcode = 'TQ012', hint = 'Null removes the limit. For 10 a minute, write 10 / 60.0.';
+      using errcode = 'TQ012', constraint = 'limit_out_of_range',
+        hint = 'Null removes the limit. For 10 a minute, write 10 / 60.0.';
   end if;
   if p_max_in_flight_per_group = trunkline._unchanged_limit() then
     p_max_in_flight_per_group := v_queue.max_in_flight_per_group;
@@ -45,7 +47,8 @@ begin
   elsif p_max_in_flight_per_group not between 1 and 100 then
     raise exception 'Value % for max_in_flight_per_group is invalid. Reason: Must be between 1 and 100.',
       p_max_in_flight_per_group
-      using errcode = 'TQ012', hint = 'Null removes the limit.';
+      using errcode = 'TQ012', constraint = 'limit_out_of_range',
+        hint = 'Null removes the limit.';
   end if;
   if (p_max_in_flight, p_max_per_second, p_max_in_flight_per_group)
     is not distinct from (v_queue.max_in_flight, v_queue.max_per_second, v_queue.max_in_flight_per_group)

@@ -22,7 +22,7 @@ begin
   select * into v_topic from trunkline.topics where account_id = p_account_id and name = p_name;
   if not found then
     raise exception 'Topic does not exist'
-      using errcode = 'TQ101',
+      using errcode = 'TQ101', constraint = 'unknown_topic',
         hint = format('This database has no topic named %s in account %s.', left(p_name, 256), p_account_id);
   end if;
   return v_topic;

@@ -1,33 +1,21 @@
+import type { RefusalReason } from '../refusal-reasons.ts';
+
 /** The database's errors use the words of SQS and SQL. These add the library's call that helps. */
-const calls: readonly (readonly [error: RegExp, advice: string])[] = [
-  [
-    /There is no queue named/,
+const calls: Readonly<Partial<Record<RefusalReason, string>>> = {
+  unknown_queue:
     'To create a queue, call createQueue({ queueName }). For a job, call migrate(url, { jobs }).',
-  ],
-  [/^Topic does not exist/, 'To create a topic, call createTopic({ topicName }).'],
-  [
-    /for parameter DelaySeconds .*three quarters/,
-    'To raise it, call setQueueAttributes({ queueName, attributes }).',
-  ],
-  [/No queue can delay/, 'Call createSchedule({ scheduleName, queueName, messageBody, sendAt }).'],
-  [
-    /MessageDeduplicationId .* not valid for this queue type/,
-    "On a standard queue, deduplicate with sendKeyedMessage({ queueName, messageKey, messageBody }), or with the option key of a job's send.",
-  ],
-  [
-    /must contain a non-empty message attribute (value|type)/,
-    'Pass a string, a number or { dataType, stringValue }.',
-  ],
-  [
-    /^Unknown Attribute/,
+  unknown_topic: 'To create a topic, call createTopic({ topicName }).',
+  unknown_attribute:
     'An example is attributes: { VisibilityTimeout: 60, RedrivePolicy: { deadLetterTargetArn, maxReceiveCount: 5 } }.',
-  ],
-  [/^A queue already exists/, 'To change it, call setQueueAttributes({ queueName, attributes }).'],
-  [
-    /Dead letter target does not exist/,
-    'Create the dead-letter queue first, with createQueue({ queueName }).',
-  ],
-];
+  unknown_dead_letter_queue: 'Create the dead-letter queue first, with createQueue({ queueName }).',
+  different_attributes: 'To change it, call setQueueAttributes({ queueName, attributes }).',
+  untyped_message_attribute: 'Pass a string, a number or { dataType, stringValue }.',
+  deduplication_without_fifo:
+    "On a standard queue, deduplicate with sendKeyedMessage({ queueName, messageKey, messageBody }), or with the option key of a job's send.",
+  delay_beyond_retention: 'To raise it, call setQueueAttributes({ queueName, attributes }).',
+  delay_beyond_any_retention:
+    'Call createSchedule({ scheduleName, queueName, messageBody, sendAt }).',
+};
 
 const migration =
   'call migrate(databaseUrl) from trunkline-library/migrate or trunkline/migrate, or run `trunkline migrate`';
@@ -41,9 +29,12 @@ const setupHints: Readonly<Record<string, string>> = {
 const prefix = '\nHint: ';
 
 /** Returns the message of a refusal, followed by the database's hint and the library's. */
-export function withHint(message: string, hint = ''): string {
-  const [, advice] = calls.find(([error]) => error.test(`${message} ${hint}`)) ?? [];
-  const text = [hint, advice].filter(Boolean).join(' ');
+export function withHint(
+  message: string,
+  hint: string | undefined,
+  reason: RefusalReason | undefined,
+): string {
+  const text = [hint, reason && calls[reason]].filter(Boolean).join(' ');
   return text === '' ? message : message + prefix + text;
 }
 
