@@ -36,6 +36,30 @@ it('moves and cancels a reminder that waits for a retry, even after maintenance'
   expect(await listed(job)).toEqual([]);
 });
 
+it.each(['cancel', 'discardMessages'])(
+  'removes the new value when one transaction sends a key and calls %s with its ID',
+  async (method) => {
+    const job = await deploy();
+    await job.send('old', { key });
+    await job.send('other', { key: 'another' });
+    // A send copies a job that has been due for half a second.
+    await pool.query('select pg_sleep(0.5)');
+    const session = await openSession(database);
+    await session.query('begin');
+    const id = await job.send('new', { key }, session);
+    await job.send('changed', { key: 'another' }, session);
+    if (method === 'cancel') {
+      expect(await job.cancel(id, session)).toBe(true);
+    } else {
+      await trunkline.discardMessages({ queueName: job, messageIds: [id] }, session);
+    }
+    await session.query('commit');
+    expect(await listed(job)).toEqual(['changed queued']);
+    expect(await job.counts()).toMatchObject({ queued: 1 });
+    expect((await job.status(id)).phase).toBe('canceled');
+  },
+);
+
 it('leaves the retry in place when the move or the cancel rolls back', async () => {
   const job = await deploy();
   await job.send('old', { key });
