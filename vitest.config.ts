@@ -2,6 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { defineConfig } from 'vitest/config';
+import Sequencer from './test/support/sequencer.ts';
 
 // The suffix of a test file selects its project. CONTRIBUTING.md describes them.
 
@@ -16,6 +17,13 @@ const common = {
 };
 
 const withDatabase = { ...common, globalSetup: './test/support/postgres.ts' };
+
+/** These tests spend half of their time waiting. Vitest needs a separate group for each number of workers. */
+const secondLevel = {
+  ...withDatabase,
+  maxWorkers: Math.min(2 * availableParallelism() + 1, 5),
+  sequence: { groupOrder: 1 },
+};
 
 const testFiles = readdirSync(join(import.meta.dirname, 'test'), { recursive: true })
   .map((file) => `test/${file}`)
@@ -50,6 +58,7 @@ export default defineConfig({
     globalSetup: './test/support/build.ts',
     // Tests spend part of their time waiting.
     maxWorkers: Math.min(availableParallelism() + 1, 4),
+    sequence: { sequencer: Sequencer },
     silent: 'passed-only',
     reporters: ['./test/support/failures-reporter.ts', './test/support/plain-summary-reporter.ts'],
     projects: [
@@ -65,14 +74,14 @@ export default defineConfig({
       },
       {
         test: {
-          ...withDatabase,
+          ...secondLevel,
           name: 'integration',
           include: ['test/**/*.integration.test.ts', ...protocolTests],
           exclude: ['test/**/*.{cost,long}.test.ts'],
           env: { TEST_PROTOCOL: 'Query' },
         },
       },
-      { test: { ...withDatabase, name: 'prepared', include: preparedTests } },
+      { test: { ...secondLevel, name: 'prepared', include: preparedTests } },
       {
         test: {
           ...withDatabase,
@@ -89,7 +98,7 @@ export default defineConfig({
           include: process.env.TEST_FULL === 'true' ? longCostTests : quickCostTests,
           // A session rereads the catalog when another test creates a database, which would add to its page counts.
           fileParallelism: false,
-          sequence: { groupOrder: 1 },
+          sequence: { groupOrder: 2 },
           // These tests fill large tables, which takes minutes on a busy machine.
           testTimeout: 600_000,
           hookTimeout: 600_000,

@@ -94,7 +94,7 @@ jobs:
             --command 'alter system set max_prepared_transactions = 10'
           for container in "$MAIN" "$PREPARED"; do
             docker exec "$container" psql --username postgres --quiet \
-              --command 'alter system set max_connections = 300' \
+              --command 'alter system set max_connections = 500' \
               --command 'alter system set fsync = off' \
               --command 'alter system set synchronous_commit = off' \
               --command 'alter system set full_page_writes = off'

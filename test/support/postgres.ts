@@ -33,6 +33,8 @@ const commonSettings = {
   fsync: 'off',
   synchronous_commit: 'off',
   full_page_writes: 'off',
+  // Five files run at once, and some open a hundred connections.
+  max_connections: '500',
 };
 
 /** Page counts must not depend on when a background process runs. A test that needs a vacuum runs it itself. */
@@ -61,7 +63,7 @@ async function startContainer(settings: Settings): Promise<Postgres | undefined>
   // test something else than was asked for.
   const flags = Object.entries(settings).flatMap(([name, value]) => ['-c', `${name}=${value}`]);
   const container = await new PostgreSqlContainer(image)
-    .withCommand(['postgres', ...flags, '-c', 'max_connections=300'])
+    .withCommand(['postgres', ...flags])
     .start();
   return {
     description: `${image} in a container`,
@@ -77,7 +79,7 @@ async function startEmbedded(settings: Settings): Promise<Postgres> {
   const embedded = await startEmbeddedPostgres({
     dataDirectory: directory,
     log: () => {},
-    settings: { ...settings, max_connections: '300' },
+    settings,
   });
   return {
     description: 'embedded PostgreSQL',
