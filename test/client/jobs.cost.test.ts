@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { useDatabase } from '../support/database.ts';
 import { pagesOf } from '../support/pages.ts';
+import { runLength } from '../support/run-length.ts';
 import { openSession } from '../support/sessions.ts';
 import { jobHarness } from './job-harness.ts';
 
@@ -84,12 +85,13 @@ it('sends a busy key in as many pages under an old snapshot', async () => {
   expect(await pages(send, [job.name])).toBeLessThan(before * 1.3);
 });
 
-it('keeps one run for each of 10,000 schedules, at a few pages for each omitted run', async () => {
+it('keeps one run for each of thousands of schedules, at a few pages for each omitted run', async () => {
+  const count = runLength({ quick: 2_500, full: 10_000 });
   const job = await deploy();
   await pool.query(
     `select count(trunkline._schedule_job($1, 'job:' || $1 || ':' || n, n::text, '{}', '0 8 * * *', 'UTC'))
-    from generate_series(1, 10000) as n`,
-    [job.name],
+    from generate_series(1, $2) as n`,
+    [job.name, count],
   );
   const session = await openSession(database);
   async function pagesOfDay(day: number): Promise<number> {
@@ -104,7 +106,7 @@ it('keeps one run for each of 10,000 schedules, at a few pages for each omitted 
   const sending = await pagesOfDay(1);
   expect(await pagesOfDay(2)).toBeLessThan(sending * 1.3);
   expect(await trunkline.getQueueAttributes({ queueName: job })).toMatchObject({
-    ApproximateNumberOfMessages: '10000',
+    ApproximateNumberOfMessages: String(count),
   });
 });
 

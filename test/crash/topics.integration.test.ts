@@ -13,6 +13,7 @@ import {
 } from '../sql/topics/topic-calls.ts';
 import { testKey } from '../support/clients.ts';
 import { startServerProcess, useCompiledServer } from '../support/compiled-server.ts';
+import { runLength } from '../support/run-length.ts';
 import { call, receive } from '../support/sql-api-calls.ts';
 import { StoppablePostgres } from '../support/stoppable-postgres.ts';
 
@@ -91,7 +92,7 @@ it('has every acknowledged publish in every matching queue after kills, in order
     }
   }
   try {
-    for (let round = 1; round <= 2; round += 1) {
+    for (let round = 1; round <= runLength({ quick: 1, full: 2 }); round += 1) {
       await progress();
       await server.kill('SIGKILL');
       server = await startServerProcess(compiled, environment);

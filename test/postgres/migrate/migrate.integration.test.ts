@@ -4,6 +4,7 @@ import { Client } from 'pg';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { MigrationError, migrate } from '../../../src/postgres/migrate/migrate.ts';
 import { type TestDatabase, useDatabase } from '../../support/database.ts';
+import { runLength } from '../../support/run-length.ts';
 import { makeRelease } from '../../upgrades/made-up-release.ts';
 
 const empty = useDatabase({ isMigrated: false });
@@ -45,8 +46,9 @@ async function fingerprint({ pool }: TestDatabase): Promise<unknown[]> {
 }
 
 describe('Migrating', () => {
-  it('creates one schema when twenty servers start at once on an empty database', async () => {
-    await Promise.all(Array.from({ length: 20 }, () => migrate(empty.url)));
+  it('creates one schema when many servers start at once on an empty database', async () => {
+    const length = runLength({ quick: 5, full: 20 });
+    await Promise.all(Array.from({ length }, () => migrate(empty.url)));
     const { rows: applied } = await empty.pool.query<{ name: string }>(
       'select name from trunkline.schema_migrations order by name',
     );
