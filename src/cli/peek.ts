@@ -5,10 +5,11 @@ import { innerMessage } from '../admin/envelope.ts';
 import { toConnection } from '../client/database.ts';
 import {
   type DescribedMessage,
+  isSearch,
   type MessageFilter,
   searchesArchive,
 } from '../client/message-search.ts';
-import { isSearch, searchInSteps } from '../client/search-steps.ts';
+import { searchInSteps } from '../client/search-steps.ts';
 import { warnOfOtherArchives } from './archive-notice.ts';
 import { withDatabases } from './command-database.ts';
 import { host } from './host.ts';

@@ -2,6 +2,9 @@ import { sqlStateOf, toTrunklineError } from './database-error.ts';
 import type { Executor } from './executor.ts';
 import { addSetupHint } from './mistakes/hints.ts';
 
+/** Shows that a connection responds, and that its transaction has not failed. */
+export const pingStatement = `select 'true' as result`;
+
 /**
  * Runs a statement whose rows have one column `result` with JSON. Returns the parsed results.
  *

@@ -1,8 +1,8 @@
 import { TrunklineError } from './error.ts';
 import { show } from './number-range.ts';
-import type { QueueRequest } from './requests.ts';
 
-export interface SetQueueLimitsRequest extends QueueRequest {
+export interface SetQueueLimitsRequest {
+  queueName: string;
   /** How many messages all consumers may hold at once. */
   maxInFlight?: number | null | undefined;
   /** How many messages they may receive per second. It can be below one. */

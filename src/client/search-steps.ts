@@ -1,11 +1,6 @@
 import { call } from './call.ts';
 import type { Executor } from './executor.ts';
-import {
-  type DescribedMessage,
-  type MessageFilter,
-  searchesArchive,
-  toFilterJson,
-} from './message-search.ts';
+import { type DescribedMessage, type MessageFilter, toFilterJson } from './message-search.ts';
 import type { SearchMessagesRequest } from './requests.ts';
 import { statements } from './statements.ts';
 
@@ -13,12 +8,6 @@ interface Step {
   messages: DescribedMessage[];
   examined: number;
   next_cursor: string | null;
-}
-
-/** Whether a filter needs a search. An index serves a plain listing by state. */
-export function isSearch(filter: MessageFilter): boolean {
-  const { state: _state, ...conditions } = filter;
-  return searchesArchive(filter) || Object.values(conditions).some((value) => value !== undefined);
 }
 
 export async function* searchInSteps(

@@ -1,6 +1,5 @@
-import { call } from './call.ts';
+import { call, pingStatement } from './call.ts';
 import type { Connection, Executor } from './executor.ts';
-import { statements } from './statements.ts';
 
 /**
  * Runs work in a transaction. Fails when one of the statements failed, even if the work resolves.
@@ -24,7 +23,7 @@ export async function runInTransaction<Transaction, Result>(
     // PostgreSQL answers the commit of an aborted transaction with a rollback, which most drivers take for a success.
     // This statement fails in such a transaction, as any would. It is not sent together with the commit, because a
     // statement that nobody awaited, and that starts during this round trip, would then commit alone.
-    await call(executor, statements.ping, []);
+    await call(executor, pingStatement, []);
     return result;
   };
   let isRunning = false;

@@ -1,7 +1,7 @@
 import { TrunklineError } from '../../client/error.ts';
+import type { CreateScheduleRequest } from '../../client/index.ts';
 import type { MessageAttributeValues } from '../../client/message-attributes.ts';
 import { withPriority } from '../../client/priority.ts';
-import type { CreateScheduleRequest } from '../../client/schedules/requests.ts';
 import { errorAt } from '../../config/input/input-error.ts';
 import type { YamlNode } from '../../config/input/yaml.ts';
 import { membersOf, toJson } from '../declared-queues/declaration.ts';

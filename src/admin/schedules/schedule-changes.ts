@@ -1,4 +1,4 @@
-import type { CreateScheduleRequest, Schedule } from '../../client/schedules/requests.ts';
+import type { CreateScheduleRequest, Schedule } from '../../client/index.ts';
 import { type ChangedValue, differences } from '../declared-queues/apply.ts';
 
 type Settings = Readonly<Record<string, string>>;

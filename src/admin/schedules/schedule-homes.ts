@@ -1,5 +1,5 @@
+import type { Schedule } from '../../client/index.ts';
 import { Trunkline } from '../../client/index.ts';
-import type { Schedule } from '../../client/schedules/requests.ts';
 import type { QueueDatabase } from '../../engine/queue-database.ts';
 import type { Databases } from '../../engine/routing/databases.ts';
 import { Topics } from '../../engine/topics/topics.ts';

@@ -1,5 +1,5 @@
 import type { Pool } from 'pg';
-import type { Schedule } from '../../client/schedules/requests.ts';
+import type { Schedule } from '../../client/index.ts';
 
 export interface Lateness {
   isOverdue?: boolean;

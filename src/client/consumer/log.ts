@@ -61,7 +61,7 @@ export function reasonOf(error: unknown, message?: Message): string {
 }
 
 /** Returns the stack frames between the handler and where an error or its cause was thrown, each on a new line. */
-export function framesOf(error: unknown): string {
+export function framesToLog(error: unknown): string {
   try {
     const { cause } = Object(error);
     const frames = [Object(cause).cause, cause, error].flatMap(handlerFramesOf);

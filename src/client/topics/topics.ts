@@ -90,7 +90,7 @@ export abstract class Topics<Transaction> extends KeyedMessages<Transaction> {
       }));
       const published = await this.call<{ message_id: string; sequence_number: string | null }>(
         statements.publish,
-        storable(topicName, rows),
+        toTopicParameters(topicName, rows),
         transaction,
       );
       return published.map((row) => ({
@@ -110,7 +110,7 @@ export abstract class Topics<Transaction> extends KeyedMessages<Transaction> {
     const { topicName, attributes, tags } = readRequest('createTopic', request, transaction);
     return await this.callForValue(
       statements.createTopic,
-      storable(topicName, attributes, tags),
+      toTopicParameters(topicName, attributes, tags),
       transaction,
     );
   }
@@ -118,7 +118,11 @@ export abstract class Topics<Transaction> extends KeyedMessages<Transaction> {
   /** Deletes a topic and its subscriptions. Returns whether it existed. */
   async deleteTopic(request: Named<TopicRequest>, transaction?: Transaction): Promise<boolean> {
     const { topicName } = readRequest('deleteTopic', request, transaction);
-    return await this.callForValue(statements.deleteTopic, storable(topicName), transaction);
+    return await this.callForValue(
+      statements.deleteTopic,
+      toTopicParameters(topicName),
+      transaction,
+    );
   }
 
   /** Returns the names of the topics that the caller may use, in order. */
@@ -134,7 +138,11 @@ export abstract class Topics<Transaction> extends KeyedMessages<Transaction> {
     transaction?: Transaction,
   ): Promise<Record<string, string>> {
     const { topicName } = readRequest('getTopicAttributes', request, transaction);
-    return await this.callForValue(statements.getTopicAttributes, storable(topicName), transaction);
+    return await this.callForValue(
+      statements.getTopicAttributes,
+      toTopicParameters(topicName),
+      transaction,
+    );
   }
 
   /** Sets the given attributes and keeps the others. */
@@ -143,17 +151,21 @@ export abstract class Topics<Transaction> extends KeyedMessages<Transaction> {
     transaction?: Transaction,
   ): Promise<void> {
     const { topicName, attributes } = readRequest('setTopicAttributes', request, transaction);
-    await this.call(statements.setTopicAttributes, storable(topicName, attributes), transaction);
+    await this.call(
+      statements.setTopicAttributes,
+      toTopicParameters(topicName, attributes),
+      transaction,
+    );
   }
 
   async tagTopic(request: Named<TagTopicRequest>, transaction?: Transaction): Promise<void> {
     const { topicName, tags } = readRequest('tagTopic', request, transaction);
-    await this.call(statements.tagTopic, storable(topicName, tags), transaction);
+    await this.call(statements.tagTopic, toTopicParameters(topicName, tags), transaction);
   }
 
   async untagTopic(request: Named<UntagTopicRequest>, transaction?: Transaction): Promise<void> {
     const { topicName, tagKeys } = readRequest('untagTopic', request, transaction);
-    await this.call(statements.untagTopic, storable(topicName, tagKeys), transaction);
+    await this.call(statements.untagTopic, toTopicParameters(topicName, tagKeys), transaction);
   }
 
   async listTopicTags(
@@ -161,7 +173,11 @@ export abstract class Topics<Transaction> extends KeyedMessages<Transaction> {
     transaction?: Transaction,
   ): Promise<Record<string, string>> {
     const { topicName } = readRequest('listTopicTags', request, transaction);
-    return await this.callForValue(statements.listTopicTags, storable(topicName), transaction);
+    return await this.callForValue(
+      statements.listTopicTags,
+      toTopicParameters(topicName),
+      transaction,
+    );
   }
 
   /** Subscribes a queue, unless it is subscribed with these attributes. Returns the subscription's ARN. */
@@ -169,7 +185,7 @@ export abstract class Topics<Transaction> extends KeyedMessages<Transaction> {
     const { topicName, queueName, attributes } = readRequest('subscribe', request, transaction);
     return await this.callForValue(
       statements.subscribe,
-      storable(topicName, queueName, attributes),
+      toTopicParameters(topicName, queueName, attributes),
       transaction,
     );
   }
@@ -182,7 +198,7 @@ export abstract class Topics<Transaction> extends KeyedMessages<Transaction> {
     const { topicName, queueName } = readRequest('unsubscribe', request, transaction);
     return await this.callForValue(
       statements.unsubscribe,
-      storable(topicName, queueName),
+      toTopicParameters(topicName, queueName),
       transaction,
     );
   }
@@ -199,7 +215,7 @@ export abstract class Topics<Transaction> extends KeyedMessages<Transaction> {
     );
     await this.call(
       statements.setSubscriptionAttributes,
-      storable(topicName, queueName, attributes),
+      toTopicParameters(topicName, queueName, attributes),
       transaction,
     );
   }
@@ -209,7 +225,7 @@ export abstract class Topics<Transaction> extends KeyedMessages<Transaction> {
     transaction?: Transaction,
   ): Promise<Subscription[]> {
     const { topicName } = readRequest('listSubscriptions', request, transaction);
-    return await this.call(statements.listSubscriptions, storable(topicName), transaction);
+    return await this.call(statements.listSubscriptions, toTopicParameters(topicName), transaction);
   }
 
   /** Returns whether a subscription with this filter policy would get the message. */
@@ -221,7 +237,12 @@ export abstract class Topics<Transaction> extends KeyedMessages<Transaction> {
     const { filterPolicy, message, messageAttributes, filterPolicyScope } = request;
     return await this.callForValue(
       statements.matchesFilterPolicy,
-      storable(filterPolicy, message, toStoredAttributes(messageAttributes), filterPolicyScope),
+      toTopicParameters(
+        filterPolicy,
+        message,
+        toStoredAttributes(messageAttributes),
+        filterPolicyScope,
+      ),
       transaction,
     );
   }
@@ -231,7 +252,7 @@ export abstract class Topics<Transaction> extends KeyedMessages<Transaction> {
 const unstorable = /(?<!\\)(?:\\\\)*\\u(?:0000|d[89a-f])/;
 
 /** Returns a statement's parameters, or throws the error of SNS for a string that cannot be stored. */
-function storable(...values: unknown[]): (string | null)[] {
+function toTopicParameters(...values: unknown[]): (string | null)[] {
   return values.map((value) => {
     const parameter = toParameter(value);
     const json = typeof value === 'string' ? JSON.stringify(value) : parameter;

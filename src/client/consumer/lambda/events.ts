@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { attributesMd5, textMd5 } from '../../../sqs/message-attributes.ts';
 import type { Message } from '../../message.ts';
 import { toStoredAttributes } from '../../message-attributes.ts';
-import type { BatchContext } from '../options.ts';
+import type { BatchContext } from '../handler-types.ts';
 
 /** Lambda's longest timeout, which a handler without `handlerTimeoutMs` always has left. */
 export const longestTimeoutMs = 900_000;

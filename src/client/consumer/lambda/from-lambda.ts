@@ -2,7 +2,7 @@ import type { Message } from '../../message.ts';
 import { abortable, endsWithin } from '../../waits.ts';
 import { type Gate, gateOf, invocationLock, markNeedsTurn } from '../gate.ts';
 import { abortGraceMs } from '../handler-call.ts';
-import type { BatchContext, BatchHandler } from '../options.ts';
+import type { BatchContext, BatchHandler } from '../handler-types.ts';
 import {
   type Callback,
   type LambdaHandler,

@@ -1,12 +1,11 @@
 import { AsyncResource } from 'node:async_hooks';
 import { randomBytes } from 'node:crypto';
 import { type Background, backgroundOf } from '../../../background.ts';
-import { call } from '../../../call.ts';
+import { call, pingStatement } from '../../../call.ts';
 import { type DatabaseLike, toConnection } from '../../../database.ts';
 import type { Connection, Executor } from '../../../executor.ts';
 import { poolSizeOf } from '../../../pools.ts';
 import { revocable } from '../../../revocable.ts';
-import { statements } from '../../../statements.ts';
 import { runInTransaction } from '../../../transaction.ts';
 import { abortable, endsWithin, TimeoutError } from '../../../waits.ts';
 import { Semaphore } from '../../semaphore.ts';
@@ -85,7 +84,7 @@ export class AdapterConnections implements Connections {
     if (this.isSingle || this.#open === 0) {
       return false;
     }
-    this.#queued ??= call(this.#background.tracked(this.#database), statements.ping, [])
+    this.#queued ??= call(this.#background.tracked(this.#database), pingStatement, [])
       .catch(() => {})
       .finally(() => {
         this.#queued = undefined;
