@@ -3,7 +3,7 @@ import { DatabaseMetrics } from '../admin/metrics/database-metrics.ts';
 import { healthMetrics } from '../admin/metrics/health-metrics.ts';
 import { type Metric, withLabel } from '../admin/metrics/metric.ts';
 import { QueueMetrics } from '../admin/metrics/queue-metrics.ts';
-import { scheduleMetrics } from '../admin/schedules/schedule-health.ts';
+import { scheduleMetrics } from '../admin/metrics/schedule-metrics.ts';
 import { topicMetrics } from '../admin/topics/topic-metrics.ts';
 import type { Config } from '../config/config.ts';
 import { type DatabaseSettings, urlSettingOf } from '../config/database-settings.ts';

@@ -1,11 +1,8 @@
 import { sql } from 'kysely';
 import type { Pool } from 'pg';
-import { Gauge, Registry } from 'prom-client';
 import type { StatementRunner } from '../../postgres/statements/statement.ts';
 import { typedDatabase } from '../../postgres/statements/typed-database.ts';
 import type { CheckedDatabase, Finding, Subject } from '../doctor/finding.ts';
-import type { Metric } from '../metrics/metric.ts';
-import { sharedQuery } from '../metrics/shared-query.ts';
 import { listNames, type Target, type Viewer } from '../viewer.ts';
 
 const about = 'schedules';
@@ -111,32 +108,4 @@ export async function checkSchedules({ pool, viewer }: CheckedDatabase): Promise
   return findings.length > 0
     ? findings
     : [{ level: 'ok', about, text: 'None failing or overdue.' }];
-}
-
-/** Returns a collector. It has no label for the schedule, since there can be millions. */
-export function scheduleMetrics(statements: StatementRunner): () => Promise<Metric[]> {
-  const registry = new Registry();
-  const failing = new Gauge({
-    name: 'trunkline_schedules_failing',
-    help: 'Schedules whose last attempt to send failed.',
-    registers: [registry],
-  });
-  const lag = new Gauge({
-    name: 'trunkline_schedule_lag_seconds',
-    help: 'How long a due schedule has waited for maintenance.',
-    registers: [registry],
-  });
-  const read = sharedQuery(() => readHealth(statements.typed));
-  return async () => {
-    const health = await read();
-    if (health === undefined) {
-      // A zero would silence the alert.
-      failing.remove();
-      lag.remove();
-    } else {
-      failing.set(health.failing);
-      lag.set(health.lagSeconds);
-    }
-    return await registry.getMetricsAsJSON();
-  };
 }

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
-import { checkSchedules, scheduleMetrics } from '../../../src/admin/schedules/schedule-health.ts';
+import { scheduleMetrics } from '../../../src/admin/metrics/schedule-metrics.ts';
+import { checkSchedules } from '../../../src/admin/schedules/schedule-health.ts';
 import { readConfig } from '../../../src/config/config.ts';
 import { StatementRunner } from '../../../src/postgres/statements/statement.ts';
 import { createSchedule, sendDue } from '../../sql/schedules/schedule-calls.ts';
