@@ -1,6 +1,6 @@
 import type { Argv } from 'yargs';
-import { onlyResult } from '../client/call.ts';
-import { Trunkline } from '../client/trunkline.ts';
+import { onlyResult } from '../client/shared/call.ts';
+import { Trunkline } from '../client/trunkline/trunkline.ts';
 import { withDatabases } from './command-database.ts';
 import { CommandError } from './command-error.ts';
 import { queueName } from './options.ts';

@@ -1,8 +1,8 @@
 import { DatabaseError } from 'pg';
 import { PolicyError } from '../access/policy/document.ts';
-import { TrunklineError } from '../client/error.ts';
-import { withoutHint } from '../client/mistakes/hints.ts';
-import { reasonOf } from '../client/refusal-reasons.ts';
+import { TrunklineError } from '../client/shared/errors/error.ts';
+import { withoutHint } from '../client/shared/errors/hints.ts';
+import { reasonOf } from '../client/shared/errors/refusal-reasons.ts';
 import { InputError } from '../config/input/input-error.ts';
 import { ConfigError } from '../config/setting-values.ts';
 import { ConnectionError } from '../postgres/connections/connect.ts';

@@ -1,7 +1,7 @@
 import Type, { type Static, type TSchema } from 'typebox';
 import Schema from 'typebox/schema';
-import { fromStoredAttributes } from '../client/message-attributes.ts';
-import type { MessageToSend } from '../client/requests.ts';
+import type { MessageToSend } from '../client/requests/requests.ts';
+import { fromStoredAttributes } from '../client/shared/messages/message-attributes.ts';
 import { InputError } from '../config/input/input-error.ts';
 import type { JsonDocument } from '../config/input/json.ts';
 

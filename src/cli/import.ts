@@ -1,10 +1,10 @@
 import { fstatSync } from 'node:fs';
 import { addAbortSignal, type Readable } from 'node:stream';
 import type { Argv } from 'yargs';
-import { type ErrorCode, TrunklineError } from '../client/error.ts';
-import { priorityCaseWarning } from '../client/priority.ts';
-import type { MessageToSend } from '../client/requests.ts';
-import { Trunkline } from '../client/trunkline.ts';
+import type { MessageToSend } from '../client/requests/requests.ts';
+import { type ErrorCode, TrunklineError } from '../client/shared/errors/error.ts';
+import { priorityCaseWarning } from '../client/shared/messages/priority.ts';
+import { Trunkline } from '../client/trunkline/trunkline.ts';
 import { InputError, standardInput } from '../config/input/input-error.ts';
 import { readJsonDocuments } from '../config/input/json.ts';
 import { readLines } from '../config/input/text.ts';

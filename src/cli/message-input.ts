@@ -1,5 +1,5 @@
-import type { MessageAttributeValues } from '../client/message-attributes.ts';
-import type { Priority } from '../client/priority.ts';
+import type { MessageAttributeValues } from '../client/shared/messages/message-attributes.ts';
+import type { Priority } from '../client/shared/messages/priority.ts';
 import { standardInput } from '../config/input/input-error.ts';
 import { readVerbatim } from '../config/input/text.ts';
 import { CommandError } from './command-error.ts';

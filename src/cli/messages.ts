@@ -1,5 +1,5 @@
 import type { Argv } from 'yargs';
-import { Trunkline } from '../client/trunkline.ts';
+import { Trunkline } from '../client/trunkline/trunkline.ts';
 import { cancelCommand } from './cancel.ts';
 import { withDatabases } from './command-database.ts';
 import { CommandError } from './command-error.ts';

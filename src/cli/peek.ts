@@ -2,14 +2,14 @@ import type { Pool } from 'pg';
 import type { Argv } from 'yargs';
 import { duration } from '../admin/duration.ts';
 import { innerMessage } from '../admin/envelope.ts';
-import { toConnection } from '../client/database.ts';
+import { toConnection } from '../client/database/database.ts';
+import { searchInSteps } from '../client/requests/search-steps.ts';
 import {
   type DescribedMessage,
   isSearch,
   type MessageFilter,
   searchesArchive,
-} from '../client/message-search.ts';
-import { searchInSteps } from '../client/search-steps.ts';
+} from '../client/shared/messages/message-search.ts';
 import { warnOfOtherArchives } from './archive-notice.ts';
 import { withDatabases } from './command-database.ts';
 import { host } from './host.ts';

@@ -7,7 +7,7 @@ import {
   noCounts,
 } from '../admin/repair/repair-counts.ts';
 import { type RepairRequest, runRepairStep } from '../admin/repair/repair-step.ts';
-import type { MessageFilter } from '../client/message-search.ts';
+import type { MessageFilter } from '../client/shared/messages/message-search.ts';
 import { warnOfOtherArchives } from './archive-notice.ts';
 import { withDatabases } from './command-database.ts';
 import { CommandError } from './command-error.ts';

@@ -9,12 +9,12 @@ import {
 import { type Lateness, withLateness } from '../admin/schedules/schedule-lateness.ts';
 import { watchWarnings } from '../admin/schedules/sql-warnings.ts';
 import { Trunkline } from '../client/index.ts';
-import { toStoredAttributes } from '../client/message-attributes.ts';
 import type {
   CreateScheduleRequest,
   Schedule,
   UpdateScheduleRequest,
-} from '../client/schedules/requests.ts';
+} from '../client/requests/schedules/requests.ts';
+import { toStoredAttributes } from '../client/shared/messages/message-attributes.ts';
 import { escapeControls } from '../config/terminal-text.ts';
 import { actingFor } from '../postgres/stores/actor.ts';
 import { type CommandContext, withDatabases } from './command-database.ts';

@@ -1,7 +1,7 @@
 import type { Pool } from 'pg';
 import type { Argv } from 'yargs';
-import type { MessageStatus } from '../client/message-status.ts';
-import { Trunkline } from '../client/trunkline.ts';
+import type { MessageStatus } from '../client/shared/messages/message-status.ts';
+import { Trunkline } from '../client/trunkline/trunkline.ts';
 import { escapeControls } from '../config/terminal-text.ts';
 import { withDatabases } from './command-database.ts';
 import { queueName } from './options.ts';

@@ -12,12 +12,12 @@ import {
   trace,
 } from '@opentelemetry/api';
 import { readTraceHeader, toTraceHeader } from '../sqs/trace-header.ts';
-import { HandlerFailure } from './consumer/errors.ts';
-import { TrunklineError } from './error.ts';
-import type { Message } from './message.ts';
-import type { MessageAttributeValues } from './message-attributes.ts';
+import { HandlerFailure } from './handlers/errors.ts';
+import type { Message } from './requests/message.ts';
+import type { Tracing } from './requests/tracing.ts';
+import { TrunklineError } from './shared/errors/error.ts';
+import type { MessageAttributeValues } from './shared/messages/message-attributes.ts';
 import { instruments } from './telemetry/instruments.ts';
-import type { Tracing } from './tracing.ts';
 
 /**
  * `import { openTelemetry } from 'trunkline/opentelemetry'`: spans and metrics by the semantic conventions for

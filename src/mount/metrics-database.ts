@@ -1,7 +1,7 @@
 import { DatabaseError, type PoolClient, type QueryResultRow } from 'pg';
 import type { MetricStatements } from '../admin/metrics/metric.ts';
 import { scrapeLimitMs } from '../admin/metrics/shared-query.ts';
-import { describeError } from '../client/describe-error.ts';
+import { describeError } from '../client/shared/errors/describe-error.ts';
 import { PostgresPool } from '../postgres/connections/postgres-client.ts';
 import { createKysely } from '../postgres/statements/typed-database.ts';
 

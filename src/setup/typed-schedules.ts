@@ -1,4 +1,4 @@
-import { TrunklineError } from '../client/error.ts';
+import { TrunklineError } from '../client/shared/errors/error.ts';
 import { isDefinition, withNames } from '../client/typed/outgoing.ts';
 import { errorAt } from '../config/input/input-error.ts';
 import type { DeclarationsInput } from './declarations.ts';

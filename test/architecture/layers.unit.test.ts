@@ -29,12 +29,13 @@ it('imports nothing from a higher layer', () => {
 });
 
 it('keeps queue code independent of topic code, from the API down', () => {
-  const isAboutTopics = (file: string) => /\/(sns|topics|schedules)\//.test(file);
+  const isAboutTopics = (file: string) =>
+    /\/(sns|topics|schedules)\/|^client\/trunkline\/(topics|schedules)\./.test(file);
   const isQueueCode = (file: string) =>
     depthOf(file) >= layers.indexOf('api') &&
     !isAboutTopics(file) &&
     // The library's entry points offer both, and a job has schedules.
-    !/^client\/(index|trunkline|jobs\/schedules)\.ts$/.test(file);
+    !/^client\/(index|trunkline\/trunkline|jobs\/schedules)\.ts$/.test(file);
   expect(imports.filter(({ file, target }) => isQueueCode(file) && isAboutTopics(target))).toEqual(
     [],
   );

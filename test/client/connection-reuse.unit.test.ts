@@ -1,6 +1,6 @@
 import { beforeEach, expect, it, vi } from 'vitest';
-import { ConnectionReuse } from '../../src/client/connection-reuse.ts';
-import type { Pool } from '../../src/client/pools.ts';
+import { ConnectionReuse } from '../../src/client/database/connection-reuse.ts';
+import type { Pool } from '../../src/client/database/pools.ts';
 
 beforeEach(() => {
   vi.useFakeTimers();

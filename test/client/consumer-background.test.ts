@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import { fromPgPool } from '../../src/client/executors/pg.ts';
+import { fromPgPool } from '../../src/client/database/adapters/pg.ts';
 import { Consumer, DatabaseSource, Trunkline } from '../../src/client/index.ts';
 import { gate } from '../support/consuming.ts';
 import { holdTimers, until } from '../support/server-events.ts';

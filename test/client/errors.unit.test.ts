@@ -1,8 +1,8 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { toTrunklineError } from '../../src/client/database-error.ts';
-import { ReceiptHandleExpiredError, TrunklineError } from '../../src/client/error.ts';
+import { toTrunklineError } from '../../src/client/shared/errors/database-error.ts';
+import { ReceiptHandleExpiredError, TrunklineError } from '../../src/client/shared/errors/error.ts';
 import { errorCodes, topicErrorCodes } from '../../src/sqs/error-codes.ts';
 import { documentedSqlStates } from '../support/sqlstates.ts';
 

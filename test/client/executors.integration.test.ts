@@ -9,8 +9,8 @@ import postgres from 'postgres';
 import { QueryTypes, Sequelize } from 'sequelize';
 import { DataSource } from 'typeorm';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { databaseOf } from '../../src/client/database.ts';
-import { describeError } from '../../src/client/describe-error.ts';
+import { databaseOf } from '../../src/client/database/database.ts';
+import { nativeTransactionOf } from '../../src/client/database/pools.ts';
 import {
   type DatabaseLike,
   fromDrizzle,
@@ -23,7 +23,7 @@ import {
   type TransactionLike,
   Trunkline,
 } from '../../src/client/index.ts';
-import { nativeTransactionOf } from '../../src/client/pools.ts';
+import { describeError } from '../../src/client/shared/errors/describe-error.ts';
 import { waitersOf } from '../../src/client/watcher/waiters.ts';
 import { useDatabase } from '../support/database.ts';
 import { createPrismaClient } from './prisma-client.ts';

@@ -1,8 +1,8 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { Delivery } from '../../src/client/consumer/delivery.ts';
-import { highestLimitSeconds } from '../../src/client/consumer/errors.ts';
 import { Heartbeat } from '../../src/client/consumer/heartbeat.ts';
 import type { VisibilityRequest } from '../../src/client/consumer/source.ts';
+import { highestLimitSeconds } from '../../src/client/handlers/errors.ts';
 import type { Message } from '../../src/client/index.ts';
 
 const visibilityTimeout = 30;

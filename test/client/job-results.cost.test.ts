@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { z } from 'zod';
 import { DatabaseSource, type Message, Trunkline } from '../../src/client/index.ts';
-import { consumerOptionsOf } from '../../src/client/jobs/consumer-options.ts';
 import type { AnyJob } from '../../src/client/jobs/types.ts';
+import { consumerOptionsOf } from '../../src/client/worker/consumer-options.ts';
 import { applyQueues } from '../../src/setup/migrate.ts';
 import { useDatabase } from '../support/database.ts';
 import { pagesOf } from '../support/pages.ts';

@@ -161,7 +161,7 @@ describe.each(kinds)('The result of a %s', (kind) => {
 
   it('is stored by a Worker from another copy of the library', async () => {
     vi.resetModules();
-    const { Worker } = await import('../../src/client/jobs/worker.ts');
+    const { Worker } = await import('../../src/client/worker/worker.ts');
     const job = await deploy(({ progress }) => progress(1) ?? 1, { kind });
     await job.send(1);
     const worker = new Worker([job]);

@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
-import { describeError } from '../../src/client/describe-error.ts';
 import {
   DatabaseSource,
   type SearchMessagesRequest,
   type StoredMessage,
 } from '../../src/client/index.ts';
+import { describeError } from '../../src/client/shared/errors/describe-error.ts';
 import { startConsumer } from '../support/consuming.ts';
 import { numbered, useConsumedQueues } from './consumed-queues.ts';
 

@@ -5,6 +5,7 @@ import { Pool } from 'pg';
 import postgres from 'postgres';
 import { Sequelize } from 'sequelize';
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { perPool, pooledBy } from '../../src/client/database/pools.ts';
 import {
   DatabaseSource,
   type Executor,
@@ -14,7 +15,6 @@ import {
   fromSequelize,
   Trunkline,
 } from '../../src/client/index.ts';
-import { perPool, pooledBy } from '../../src/client/pools.ts';
 
 const stateOf = (database: object): object => perPool(database, 'test', () => ({}));
 

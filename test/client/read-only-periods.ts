@@ -9,7 +9,7 @@ import postgres from 'postgres';
 import { Sequelize } from 'sequelize';
 import { DataSource } from 'typeorm';
 import { expect, it, onTestFinished } from 'vitest';
-import { toConnection } from '../../src/client/database.ts';
+import { toConnection } from '../../src/client/database/database.ts';
 import {
   type DatabaseLike,
   DatabaseSource,

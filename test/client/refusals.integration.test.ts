@@ -1,6 +1,6 @@
 import { beforeAll, expect, it } from 'vitest';
 import { Trunkline } from '../../src/client/index.ts';
-import { reasonOf } from '../../src/client/refusal-reasons.ts';
+import { reasonOf } from '../../src/client/shared/errors/refusal-reasons.ts';
 import { applyQueues, migrate } from '../../src/setup/migrate.ts';
 import { runCli } from '../support/command.ts';
 import { useDatabase } from '../support/database.ts';

@@ -2,8 +2,8 @@ import { randomUUID } from 'node:crypto';
 import type { SQS } from '@aws-sdk/client-sqs';
 import { Client, type ClientBase, type Pool } from 'pg';
 import { expect } from 'vitest';
-import { statements as libraryStatements } from '../../src/client/statements.ts';
-import { statements as topicStatements } from '../../src/client/topics/statements.ts';
+import { statements as libraryStatements } from '../../src/client/requests/statements.ts';
+import { statements as topicStatements } from '../../src/client/requests/topics/statements.ts';
 import { mapDatabases, onlyDatabase } from '../../src/config/database-settings.ts';
 import {
   forwardMessagesService,

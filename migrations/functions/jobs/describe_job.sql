@@ -1,4 +1,4 @@
--- Returns what the last migrate has declared for a job: MigratedJob in src/client/jobs/differences.ts. An operator's
+-- Returns what the last migrate has declared for a job: MigratedJob in src/client/worker/differences.ts. An operator's
 -- change of a limit does not show. Returns null for a queue that is missing or not the caller's, because a worker asks
 -- about all its jobs in one statement.
 create or replace function trunkline._describe_job(p_queue_name text)

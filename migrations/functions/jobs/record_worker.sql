@@ -1,4 +1,4 @@
--- Stores `Report` of src/client/jobs/presence.ts, or removes the worker if the report is null. It leaves out the jobs
+-- Stores `Report` of src/client/worker/presence.ts, or removes the worker if the report is null. It leaves out the jobs
 -- that the caller may not receive. In a read-only session it returns false, since errors would only fill the log.
 create or replace function trunkline._record_worker(p_id uuid, p_report jsonb)
 returns boolean

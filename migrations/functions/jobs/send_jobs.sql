@@ -70,7 +70,7 @@ end
 $$;
 
 -- Sends jobs with and without keys in the order given, and returns their IDs. An element of p_keys is null, or a
--- `JobKey` of src/client/keys/job-batches.ts.
+-- `JobKey` of src/client/requests/keys/job-batches.ts.
 create or replace function trunkline._send_jobs(
   p_queue_name text,
   p_bodies text[],

@@ -1,5 +1,8 @@
-import type { DescribedMessage, MessageFilter } from '../../client/message-search.ts';
-import { isSearch } from '../../client/message-search.ts';
+import type {
+  DescribedMessage,
+  MessageFilter,
+} from '../../client/shared/messages/message-search.ts';
+import { isSearch } from '../../client/shared/messages/message-search.ts';
 import type { StatementRunner } from '../../postgres/statements/statement.ts';
 import type { Queue } from '../../postgres/stores/queue-store.ts';
 import { searchMessageIds } from '../../postgres/stores/search-messages.ts';

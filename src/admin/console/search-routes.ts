@@ -1,6 +1,6 @@
 import Type from 'typebox';
 import { HangUpSignals } from '../../api/http/disconnects.ts';
-import { isSearch } from '../../client/message-search.ts';
+import { isSearch } from '../../client/shared/messages/message-search.ts';
 import { allowedOnQueue } from './allowed-actions.ts';
 import { type ConsoleApp, type ConsoleRouteOptions, logChange, withQueue } from './console-app.ts';
 import { followMessage } from './follow-message.ts';

@@ -1,5 +1,5 @@
 import type { Executor } from '../../client/index.ts';
-import { show } from '../../client/number-range.ts';
+import { show } from '../../client/shared/number-range.ts';
 import { errorAt } from '../../config/input/input-error.ts';
 import type { YamlNode } from '../../config/input/yaml.ts';
 import type { QueueLimits } from '../../postgres/stores/queue-store.ts';

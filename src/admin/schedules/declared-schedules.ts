@@ -1,7 +1,7 @@
-import { TrunklineError } from '../../client/error.ts';
 import type { CreateScheduleRequest } from '../../client/index.ts';
-import type { MessageAttributeValues } from '../../client/message-attributes.ts';
-import { withPriority } from '../../client/priority.ts';
+import { TrunklineError } from '../../client/shared/errors/error.ts';
+import type { MessageAttributeValues } from '../../client/shared/messages/message-attributes.ts';
+import { withPriority } from '../../client/shared/messages/priority.ts';
 import { errorAt } from '../../config/input/input-error.ts';
 import type { YamlNode } from '../../config/input/yaml.ts';
 import { membersOf, toJson } from '../declared-queues/declaration.ts';

@@ -1,6 +1,6 @@
 import type { CreateScheduleRequest, Schedule } from '../../client/index.ts';
 import { Trunkline, TrunklineError } from '../../client/index.ts';
-import { priorityCaseWarning } from '../../client/priority.ts';
+import { priorityCaseWarning } from '../../client/shared/messages/priority.ts';
 import { InputError } from '../../config/input/input-error.ts';
 import { isUnavailable } from '../../engine/routing/database-set.ts';
 import { at } from '../declared-queues/apply.ts';

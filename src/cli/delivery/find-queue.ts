@@ -1,6 +1,6 @@
 import type { Pool } from 'pg';
 import { DatabaseSource, Trunkline } from '../../client/index.ts';
-import { abortable } from '../../client/waits.ts';
+import { abortable } from '../../client/shared/timers.ts';
 import { type DatabaseWait, withDatabase } from '../../postgres/connections/connect.ts';
 import { CommandError } from '../command-error.ts';
 

@@ -1,6 +1,6 @@
 import type { SendMessageRequest } from '@aws-sdk/client-sqs';
 import { DeadLetterError, type Message } from '../../client/index.ts';
-import { abortable } from '../../client/waits.ts';
+import { abortable } from '../../client/shared/timers.ts';
 import { escapeControls } from '../../config/terminal-text.ts';
 import { CommandError } from '../command-error.ts';
 import { openEndpoint } from '../copy/endpoint.ts';

@@ -1,4 +1,4 @@
-import { Trunkline } from '../../client/trunkline.ts';
+import { Trunkline } from '../../client/trunkline/trunkline.ts';
 import { type LocatedTopic, Topics } from '../../engine/topics/topics.ts';
 import type { CommandContext } from '../command-database.ts';
 import { CommandError } from '../command-error.ts';

@@ -1,5 +1,5 @@
 import type { Argv } from 'yargs';
-import { Trunkline } from '../../client/trunkline.ts';
+import { Trunkline } from '../../client/trunkline/trunkline.ts';
 import { addressFromArn, type QueueAddress, queueArn } from '../../sqs/queue-address.ts';
 import { withDatabases } from '../command-database.ts';
 import { CommandError } from '../command-error.ts';

@@ -1,7 +1,7 @@
 import type { Argv } from 'yargs';
 import { listTopics, readTopicDetails } from '../../admin/topics/reports.ts';
 import type { TopicDetails, TopicSummary } from '../../admin/topics/shapes.ts';
-import { Trunkline } from '../../client/trunkline.ts';
+import { Trunkline } from '../../client/trunkline/trunkline.ts';
 import { Topics } from '../../engine/topics/topics.ts';
 import { withDatabases } from '../command-database.ts';
 import { confirm } from '../confirm.ts';

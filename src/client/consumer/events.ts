@@ -1,5 +1,5 @@
-import type { Message } from '../message.ts';
-import type { DeadLetterError } from './errors.ts';
+import type { DeadLetterError } from '../handlers/errors.ts';
+import type { Message } from '../requests/message.ts';
 
 /** What a consumer was doing when it met an error that fails no message. */
 export type FailedCall =

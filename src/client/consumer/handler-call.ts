@@ -1,14 +1,14 @@
-import { ReceiptHandleExpiredError } from '../error.ts';
-import { abortable, endsWithin, pauseAfterFailure, TimeoutError } from '../waits.ts';
-import { isOpenCancel } from './database/lock-waits.ts';
-import type { Delivery } from './delivery.ts';
 import {
   type AbortReason,
   HandlerAbortedError,
   HandlerFailure,
   NotStartedError,
-} from './errors.ts';
-import { type Gate, gateKey, invocationLock, lambdaTurn } from './gate.ts';
+} from '../handlers/errors.ts';
+import { type Gate, gateKey, invocationLock, lambdaTurn } from '../handlers/gate.ts';
+import { ReceiptHandleExpiredError } from '../shared/errors/error.ts';
+import { abortable, endsWithin, pauseAfterFailure, TimeoutError } from '../shared/timers.ts';
+import { isOpenCancel } from './database/lock-waits.ts';
+import type { Delivery } from './delivery.ts';
 import type { Heartbeat } from './heartbeat.ts';
 import type { ConsumerSettings } from './options.ts';
 import type { Reporter } from './reporter.ts';

@@ -1,6 +1,6 @@
 import { hasOnlyXmlCharacters, isMessageIdentifier } from '../../sqs/text.ts';
-import type { TransactionLike } from '../database.ts';
-import { keyStatements } from '../keys/statements.ts';
+import type { TransactionLike } from '../database/database.ts';
+import { keyStatements } from '../requests/keys/statements.ts';
 import type { JobContext } from './context.ts';
 
 export interface KeyGroup {

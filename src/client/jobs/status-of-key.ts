@@ -1,4 +1,4 @@
-import { keyStatements, toKeyParameters } from '../keys/statements.ts';
+import { keyStatements, toKeyParameters } from '../requests/keys/statements.ts';
 import { requireKey } from './arguments.ts';
 import type { JobContext } from './context.ts';
 import { status } from './lookups.ts';

@@ -1,4 +1,4 @@
-import { shareAcrossCopies } from '../copies.ts';
+import { shareAcrossCopies } from '../shared/library-copies.ts';
 
 const explanations = {
   failed: 'has failed',

@@ -1,10 +1,10 @@
-import { databaseOf } from '../database.ts';
-import { sqlStateOf } from '../database-error.ts';
-import { TrunklineError } from '../error.ts';
-import type { Executor } from '../executor.ts';
-import { isPgPool } from '../pools.ts';
-import { readCommitted } from '../read-committed.ts';
-import { endsWithin, TimeoutError } from '../waits.ts';
+import { databaseOf } from '../database/database.ts';
+import { isPgPool } from '../database/pools.ts';
+import { readCommitted } from '../requests/read-committed.ts';
+import { sqlStateOf } from '../shared/errors/database-error.ts';
+import { TrunklineError } from '../shared/errors/error.ts';
+import type { Executor } from '../shared/executor.ts';
+import { endsWithin, TimeoutError } from '../shared/timers.ts';
 import { rootContext } from '../watcher/commit-watcher.ts';
 import type { JobContext } from './context.ts';
 import { type FoundJob, findJobsStatement } from './find-jobs.ts';

@@ -1,6 +1,9 @@
-import { TrunklineError } from '../error.ts';
-import { type MessageAttributesToSend, toAttributeValues } from '../message-attributes.ts';
-import { withPriority } from '../priority.ts';
+import { TrunklineError } from '../shared/errors/error.ts';
+import {
+  type MessageAttributesToSend,
+  toAttributeValues,
+} from '../shared/messages/message-attributes.ts';
+import { withPriority } from '../shared/messages/priority.ts';
 import type { Definition, QueueDefinition, TopicDefinition } from './definitions.ts';
 
 export type QueueTarget = string | QueueDefinition;

@@ -1,6 +1,6 @@
-import { backgroundOf } from '../background.ts';
-import { type DatabaseLike, toConnection } from '../database.ts';
-import { isPgPool, overflowFor, type Pool, perPool, poolOf } from '../pools.ts';
+import { backgroundOf } from '../database/background-work.ts';
+import { type DatabaseLike, toConnection } from '../database/database.ts';
+import { isPgPool, overflowFor, type Pool, perPool, poolOf } from '../database/pools.ts';
 import { type CommitFeed, DedicatedFeed, SharedFeed } from './commit-feed.ts';
 import { CommitWatcher } from './commit-watcher.ts';
 

@@ -1,6 +1,6 @@
 import type { Pool, QueryResultRow } from 'pg';
-import { findDelay } from '../../client/delays.ts';
-import { StatementNames } from '../../client/statement-names.ts';
+import { findDelay } from '../../client/shared/statement-delays.ts';
+import { StatementNames } from '../../client/shared/statement-names.ts';
 import { SqsError } from '../../sqs/errors.ts';
 import { retryConflicts } from '../contention/retries.ts';
 import { withPlace } from './database-fault.ts';

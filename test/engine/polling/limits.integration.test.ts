@@ -1,8 +1,8 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { QueueMetrics } from '../../../src/admin/metrics/queue-metrics.ts';
 import { Trunkline } from '../../../src/client/index.ts';
-import { pollUntilFound } from '../../../src/client/long-poll.ts';
-import type { Message } from '../../../src/client/message.ts';
+import type { Message } from '../../../src/client/requests/message.ts';
+import { pollUntilFound } from '../../../src/client/watcher/long-poll.ts';
 import { useWaitingPolls } from '../../support/server-events.ts';
 import { useCluster } from '../routing/cluster.ts';
 

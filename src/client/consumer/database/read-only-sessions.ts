@@ -1,13 +1,13 @@
-import { backgroundOf } from '../../background.ts';
-import { call, onlyResult } from '../../call.ts';
-import { type DatabaseLike, toConnection } from '../../database.ts';
-import { sqlStateOf } from '../../database-error.ts';
-import type { Connection, Executor } from '../../executor.ts';
-import type { Lender } from '../../executors/driver.ts';
-import { lenderOf } from '../../executors/drivers.ts';
-import { poolSizeOf } from '../../pools.ts';
-import { endsWithin } from '../../waits.ts';
-import { Semaphore } from '../semaphore.ts';
+import type { Lender } from '../../database/adapters/driver.ts';
+import { lenderOf } from '../../database/adapters/drivers.ts';
+import { backgroundOf } from '../../database/background-work.ts';
+import { type DatabaseLike, toConnection } from '../../database/database.ts';
+import { poolSizeOf } from '../../database/pools.ts';
+import { Semaphore } from '../../handlers/semaphore.ts';
+import { call, onlyResult } from '../../shared/call.ts';
+import { sqlStateOf } from '../../shared/errors/database-error.ts';
+import type { Connection, Executor } from '../../shared/executor.ts';
+import { endsWithin } from '../../shared/timers.ts';
 
 /** SQLSTATE read_only_sql_transaction. */
 const readOnlyState = '25006';

@@ -1,4 +1,4 @@
-import { sqlStateOf } from '../../database-error.ts';
+import { sqlStateOf } from '../../shared/errors/database-error.ts';
 
 /** SQLSTATEs undefined_function (an older schema) and insufficient_privilege, however an ORM wraps them. */
 export function isFunctionUnavailable(error: unknown): boolean {

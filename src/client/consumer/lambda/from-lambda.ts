@@ -1,8 +1,8 @@
-import type { Message } from '../../message.ts';
-import { abortable, endsWithin } from '../../waits.ts';
-import { type Gate, gateOf, invocationLock, markNeedsTurn } from '../gate.ts';
+import { type Gate, gateOf, invocationLock, markNeedsTurn } from '../../handlers/gate.ts';
+import type { BatchContext, BatchHandler } from '../../handlers/types.ts';
+import type { Message } from '../../requests/message.ts';
+import { abortable, endsWithin } from '../../shared/timers.ts';
 import { abortGraceMs } from '../handler-call.ts';
-import type { BatchContext, BatchHandler } from '../handler-types.ts';
 import {
   type Callback,
   type LambdaHandler,

@@ -1,9 +1,9 @@
 import { limits } from '../../../sqs/limits.ts';
-import { withBodyDigest } from '../../deprecated-digests.ts';
-import type { Message } from '../../message.ts';
-import type { MessageAttributeValues } from '../../message-attributes.ts';
-import { abortable, endsWithin } from '../../waits.ts';
-import { highestLimitSeconds } from '../errors.ts';
+import { highestLimitSeconds } from '../../handlers/errors.ts';
+import { withBodyDigest } from '../../requests/deprecated-digests.ts';
+import type { Message } from '../../requests/message.ts';
+import type { MessageAttributeValues } from '../../shared/messages/message-attributes.ts';
+import { abortable, endsWithin } from '../../shared/timers.ts';
 import type { CallOptions, MessageSource, ReceiveRequest, VisibilityRequest } from '../source.ts';
 
 /** How long after a FIFO delete an open long poll is expected to return the next message of the group. */

@@ -1,14 +1,14 @@
 import { AsyncResource } from 'node:async_hooks';
 import { randomBytes } from 'node:crypto';
-import { type Background, backgroundOf } from '../../../background.ts';
-import { call, pingStatement } from '../../../call.ts';
-import { type DatabaseLike, toConnection } from '../../../database.ts';
-import type { Connection, Executor } from '../../../executor.ts';
-import { poolSizeOf } from '../../../pools.ts';
-import { revocable } from '../../../revocable.ts';
-import { runInTransaction } from '../../../transaction.ts';
-import { abortable, endsWithin, TimeoutError } from '../../../waits.ts';
-import { Semaphore } from '../../semaphore.ts';
+import { type Background, backgroundOf } from '../../../database/background-work.ts';
+import { type DatabaseLike, toConnection } from '../../../database/database.ts';
+import { poolSizeOf } from '../../../database/pools.ts';
+import { revocable } from '../../../database/revocable-transaction.ts';
+import { runInTransaction } from '../../../database/transaction.ts';
+import { Semaphore } from '../../../handlers/semaphore.ts';
+import { call, pingStatement } from '../../../shared/call.ts';
+import type { Connection, Executor } from '../../../shared/executor.ts';
+import { abortable, endsWithin, TimeoutError } from '../../../shared/timers.ts';
 import type { CallOptions } from '../../source.ts';
 import { type Connections, permitsFor, permitsOf, type TransactionWork } from './connections.ts';
 

@@ -1,6 +1,6 @@
-import type { Connection, Executor } from '../../../executor.ts';
-import { perPool } from '../../../pools.ts';
-import { Semaphore } from '../../semaphore.ts';
+import { perPool } from '../../../database/pools.ts';
+import { Semaphore } from '../../../handlers/semaphore.ts';
+import type { Connection, Executor } from '../../../shared/executor.ts';
 import type { TransactionOptions, TransactionPermits } from '../../source.ts';
 
 export interface TransactionDetails {

@@ -1,0 +1,63 @@
+import type { Connection, Executor } from '../../shared/executor.ts';
+import { pooledBy } from '../pools.ts';
+import { type Driver, has } from './driver.ts';
+import { splitAtPlaceholders } from './placeholders.ts';
+import { rowsOf } from './rows.ts';
+
+/** A Drizzle database or transaction, on any of its PostgreSQL drivers. */
+interface DrizzleExecutor<Query> {
+  execute(query: Query): PromiseLike<unknown>;
+}
+
+interface DrizzleDatabase<Query, Transaction> extends DrizzleExecutor<Query> {
+  transaction<Result>(work: (transaction: Transaction) => Promise<Result>): Promise<Result>;
+}
+
+/** @param sql the `sql` of Drizzle, which this package does not depend on */
+export function fromDrizzle<Query, Transaction extends DrizzleExecutor<Query>>(
+  database: DrizzleDatabase<Query, Transaction>,
+  sql: (strings: TemplateStringsArray, ...values: unknown[]) => Query,
+): Connection<Transaction> {
+  if (typeof sql !== 'function') {
+    throw new TypeError('fromDrizzle needs the sql tag of drizzle-orm: fromDrizzle(db, sql).');
+  }
+  const executor = (on: DrizzleExecutor<Query>): Executor => ({
+    async query(text, values) {
+      const { parts, ordered } = splitAtPlaceholders(text, values);
+      const strings = Object.assign([...parts], { raw: parts });
+      return { rows: rowsOf(await on.execute(sql(strings, ...ordered))) };
+    },
+  });
+  return {
+    ...pooledBy(database, {
+      driverPool: () => Object(database).$client,
+      // The client of postgres.js has its options in the same place.
+      size: () => Object(database).$client?.options?.max,
+    }),
+    ...executor(database),
+    executorOf: executor,
+    transaction: (work) =>
+      database.transaction((transaction) => work(transaction, executor(transaction))),
+  };
+}
+
+export const drizzleDriver: Driver = {
+  adapter: {
+    library: 'Drizzle',
+    call: 'fromDrizzle(db, sql)',
+    marks: [['execute', 'selectDistinctOn']],
+  },
+  isPool: (given, isPool) => has(given, '$client') && isPool(Object(given).$client),
+  unwrap: (given) => Object(given).$client,
+  revocation: {
+    appliesTo: (transaction) => 'session' in transaction && 'dialect' in transaction,
+    outlivesRollback: true,
+    // Query builders and nested transactions bypass the transaction, but all go through its session.
+    revoke(transaction, signal, revocable) {
+      const own = Object(Object(transaction).session);
+      // A prepared statement keeps the session's client.
+      const session = Object.create(own, { client: { value: revocable(own.client, signal) } });
+      return Object.create(transaction, { session: { value: revocable(session, signal) } });
+    },
+  },
+};

@@ -1,0 +1,59 @@
+import type { Connection, Executor } from '../../shared/executor.ts';
+import { pooledBy } from '../pools.ts';
+import type { Driver } from './driver.ts';
+import { questionMarkExecutor } from './knex.ts';
+
+/** A MikroORM `EntityManager` for PostgreSQL. */
+interface EntityManager<Self> {
+  execute(text: string, values: unknown[]): Promise<unknown>;
+  fork(options: { keepTransactionContext: boolean }): Self;
+  transactional<Result>(work: (manager: Self) => Promise<Result>): Promise<Result>;
+}
+
+/** The size of a `pg` Pool that is given none. */
+const defaultPoolSize = 10;
+
+/** MikroORM 6 has the pool of Knex. MikroORM 7 hides a `pg` Pool, which it creates from its settings. */
+function poolSizeOf(manager: object): unknown {
+  const connection = Object(manager).getConnection?.('write');
+  if (connection?.getKnex !== undefined) {
+    return connection.getKnex().client?.pool?.max;
+  }
+  const { config } = Object(manager);
+  const options = config?.get('driverOptions');
+  // In place of options, there may be a function, or a Kysely instance or dialect with a pool of its own.
+  return options?.constructor === Object && !('createDriver' in options)
+    ? (options.max ?? config.get('pool')?.max ?? defaultPoolSize)
+    : undefined;
+}
+
+export function fromMikroOrm<Manager extends EntityManager<Manager>>(
+  manager: Manager,
+): Connection<Manager> {
+  const executor = (on: Manager): Executor =>
+    questionMarkExecutor((text, values) => on.execute(text, values));
+  return {
+    ...pooledBy(manager, { size: () => poolSizeOf(manager) }),
+    ...executor(manager),
+    // The ORM itself runs no statements, but its manager does.
+    executorOf: (given: Manager) => executor(Object(given).em ?? given),
+    // Without the fork, concurrent handlers would share entities through the manager's identity map.
+    transaction: (work) =>
+      manager
+        .fork({ keepTransactionContext: true })
+        .transactional((inner) => work(inner, executor(inner))),
+  };
+}
+
+export const mikroOrmDriver: Driver = {
+  adapter: {
+    library: 'MikroORM',
+    call: 'fromMikroOrm(em)',
+    marks: [['getUnitOfWork'], ['em', 'getMetadata']],
+  },
+  isPool: (given) => (Object(given).em ?? given).isInTransaction?.() === false,
+  unwrap(given) {
+    const connection = Object(given).getUnitOfWork && Object(given).getConnection('write');
+    return connection?.getKnex?.() ?? connection?.getClient?.();
+  },
+};

@@ -1,0 +1,78 @@
+import type { Connection, Executor } from '../../shared/executor.ts';
+import { type Client, pooledBy } from '../pools.ts';
+import { type Driver, has, refusing, type Use, useInTransaction } from './driver.ts';
+import { rowsOf } from './rows.ts';
+
+interface SequelizeInstance<Transaction> {
+  query(text: string, options: never): Promise<unknown>;
+  /** The overload from which TypeScript infers the transaction type. */
+  transaction(): Promise<Transaction>;
+}
+
+interface ManagedTransactions<Transaction> {
+  transaction<Result>(
+    options: object,
+    work: (transaction: Transaction) => Promise<Result>,
+  ): Promise<Result>;
+}
+
+interface SequelizeConnections {
+  getConnection(options: { type: 'write' }): Promise<Client>;
+  releaseConnection(client: Client): unknown;
+  destroyConnection(client: Client): unknown;
+}
+
+/** @param transaction a transaction of `sequelize` for statements to run in */
+export function fromSequelize<Transaction>(
+  sequelize: SequelizeInstance<Transaction> & ManagedTransactions<NoInfer<Transaction>>,
+  transaction?: NoInfer<Transaction>,
+): Connection<Transaction> {
+  const executor = (current: Transaction | undefined): Executor => ({
+    async query(text, bind) {
+      // Our SELECT statements write, so they must not go to a read replica.
+      const options = { bind, transaction: current, type: 'SELECT', useMaster: true };
+      // Sequelize prints every statement by default, and the commit watcher and pings never stop.
+      const logging = /_find_(commits|idle_queues|jobs)|^select 'true'/.test(text) && {
+        logging: false,
+      };
+      return { rows: rowsOf(await sequelize.query(text, { ...options, ...logging } as never)) };
+    },
+  });
+  return {
+    ...pooledBy(sequelize, { size: () => Object(sequelize).config?.pool?.max, transaction }),
+    ...executor(transaction),
+    // As with the other ORMs, the instance itself may stand in for a transaction.
+    executorOf: (given: Transaction) =>
+      executor('getQueryInterface' in Object(given) ? undefined : given),
+    transaction: (work) =>
+      sequelize.transaction({ transaction }, (inner) => work(inner, executor(inner))),
+  };
+}
+
+export const sequelizeDriver: Driver = {
+  adapter: {
+    library: 'Sequelize',
+    call: 'fromSequelize(sequelize, transaction)',
+    marks: [['getQueryInterface'], ['sequelize', 'afterCommit']],
+  },
+  isPool: (given) => has(given, 'getQueryInterface'),
+  lenderOf(pool) {
+    const { connectionManager } = Object(pool);
+    return connectionManager?.destroyConnection && ((use: Use) => lend(connectionManager, use));
+  },
+  revocation: {
+    appliesTo: (transaction) => 'afterCommit' in transaction,
+    outlivesRollback: false,
+    // A nested transaction takes its parent's connection, and does not notice when the parent ends.
+    revoke: (transaction, signal, revocable) =>
+      refusing(transaction, signal, (key, member) =>
+        key === 'connection' ? revocable(member, signal) : member,
+      ),
+  },
+};
+
+async function lend(connections: SequelizeConnections, use: Use): Promise<void> {
+  const client = await connections.getConnection({ type: 'write' });
+  const isKept = await useInTransaction(client, use);
+  await (isKept ? connections.releaseConnection(client) : connections.destroyConnection(client));
+}

@@ -1,0 +1,43 @@
+import type { Connection, Executor } from '../shared/executor.ts';
+import { refusing } from './adapters/driver.ts';
+import { revocationOf } from './adapters/drivers.ts';
+import { runInTransaction } from './transaction.ts';
+
+/**
+ * Runs work in a transaction that refuses further statements once the work has failed, because the other branches of
+ * a `Promise.all` keep running. A driver that refuses them itself hands out its own transaction object.
+ */
+export async function runUntilFailure<Transaction, Result>(
+  connection: Executor | Connection<unknown>,
+  work: (transaction: Transaction, executor: Executor) => Promise<Result>,
+): Promise<Result> {
+  let failed: AbortController | undefined;
+  const revoke = (error: unknown): never => {
+    failed?.abort(new Error('The transaction has failed, and accepts no more statements.'));
+    throw error;
+  };
+  return await runInTransaction(connection, async (transaction: Transaction, executor) => {
+    if (!revocationOf(Object(transaction))?.outlivesRollback) {
+      return await work(transaction, executor);
+    }
+    failed = new AbortController();
+    try {
+      return await work(revocable(transaction, failed.signal), revocable(executor, failed.signal));
+    } catch (error) {
+      return revoke(error);
+    }
+  }).catch(revoke);
+}
+
+/**
+ * Wraps a transaction so that its methods throw once the signal has aborted. An abandoned handler could otherwise write
+ * outside its transaction, or inside another one.
+ */
+export function revocable<Transaction>(transaction: Transaction, signal: AbortSignal): Transaction {
+  const target: object = Object(transaction);
+  if (target !== transaction) {
+    return transaction;
+  }
+  const wrapped = revocationOf(target)?.revoke(target, signal, revocable);
+  return (wrapped ?? refusing(target, signal)) as Transaction;
+}

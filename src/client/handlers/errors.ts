@@ -1,0 +1,81 @@
+import { shareAcrossCopies } from '../shared/library-copies.ts';
+import { requireBetween } from '../shared/number-range.ts';
+
+/** The highest value of TRUNKLINE_VISIBILITY_TIMEOUT_LIMIT_SECONDS. */
+export const highestLimitSeconds = 365 * 86_400;
+
+/**
+ * A handler throws it when the message can never be handled. The message moves to the dead-letter queue at once, and
+ * the text of the error goes with it as the reason.
+ */
+export class DeadLetterError extends Error {
+  override readonly name = 'DeadLetterError';
+}
+
+/**
+ * A handler throws it when the message is fine but cannot be handled yet, as after an HTTP 429. The message comes back
+ * after the delay. With a `DatabaseSource` that uses no attempt; SQS counts every receive.
+ */
+export class RetryLaterError extends Error {
+  override readonly name = 'RetryLaterError';
+  readonly delaySeconds: number;
+  /** Whether a `DatabaseSource` also pauses the message's group for the delay. */
+  readonly wholeGroup?: boolean;
+
+  /** @throws {RangeError} unless the delay is from 0 to a year */
+  constructor(
+    delay: number | { delaySeconds: number; wholeGroup?: boolean | undefined },
+    options?: ErrorOptions & { wholeGroup?: boolean | undefined },
+  ) {
+    const seconds = typeof delay === 'object' ? delay?.delaySeconds : delay;
+    super(`The handler asked to retry in ${seconds} seconds.`, options);
+    this.delaySeconds = Math.ceil(requireBetween('delaySeconds', seconds, 0, highestLimitSeconds));
+    this.wholeGroup = (options?.wholeGroup ?? Object(delay).wholeGroup) === true;
+  }
+}
+
+const abortMessages = {
+  'message lost': 'The message is no longer hidden, and another consumer may have received it.',
+  'consumer stopped':
+    'The consumer was stopped, and the handler did not finish within stopTimeoutMs.',
+  'handler timed out': 'The handler timed out: it did not finish within handlerTimeoutMs.',
+};
+
+/** Why the signal of a handler aborted. */
+export class HandlerAbortedError extends Error {
+  override readonly name = 'HandlerAbortedError';
+  readonly reason: 'message lost' | 'consumer stopped' | 'handler timed out';
+
+  constructor(reason: HandlerAbortedError['reason']) {
+    super(abortMessages[reason]);
+    this.reason = reason;
+  }
+}
+
+export type AbortReason = HandlerAbortedError['reason'];
+
+/** Wraps what a handler threw, to tell it from an error of the transaction around it. */
+export class HandlerFailure extends Error {
+  override readonly name = 'HandlerFailure';
+
+  constructor(cause: unknown) {
+    super('The handler failed.', { cause });
+  }
+}
+
+export function unwrapFailure(thrown: unknown): unknown {
+  return thrown instanceof HandlerFailure ? thrown.cause : thrown;
+}
+
+/** The gate kept a handler from starting, so its messages have not failed. */
+export class NotStartedError extends Error {
+  override readonly name = 'NotStartedError';
+
+  constructor() {
+    super('The handler was not started, and its messages will be delivered again.');
+  }
+}
+
+shareAcrossCopies('DeadLetterError', DeadLetterError);
+shareAcrossCopies('RetryLaterError', RetryLaterError);
+shareAcrossCopies('HandlerAbortedError', HandlerAbortedError);

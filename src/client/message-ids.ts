@@ -1,8 +1,0 @@
-import { TrunklineError } from './error.ts';
-
-export function toMessageIdsJson(messageIds: readonly string[]): string {
-  if (!Array.isArray(messageIds)) {
-    throw new TrunklineError('InvalidParameterValue', 'messageIds must be an array.');
-  }
-  return JSON.stringify(messageIds);
-}

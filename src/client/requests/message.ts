@@ -1,0 +1,92 @@
+import {
+  fromStoredAttributes,
+  type MessageAttributeValues,
+} from '../shared/messages/message-attributes.ts';
+import { withBodyDigest } from './deprecated-digests.ts';
+
+/** A received message. The names are those of SQS and of the columns of `trunkline.receive_message`. */
+export interface Message {
+  messageId: string;
+  /** Stands for this receive of the message; deletes it and changes its visibility. */
+  receiptHandle: string;
+  body: string;
+  /** @deprecated Hash `body` yourself. */
+  md5OfBody?: string;
+  messageAttributes: MessageAttributeValues;
+  /** How often the message was received, this time included. */
+  receiveCount: number;
+  sentAt: Date;
+  firstReceivedAt: Date;
+  senderId: string | undefined;
+  messageGroupId: string | undefined;
+  messageDeduplicationId: string | undefined;
+  /** On FIFO queues only; 20 digits, so that they sort as texts. */
+  sequenceNumber: string | undefined;
+  traceHeader: string | undefined;
+  deadLetterQueueSourceArn: string | undefined;
+}
+
+/** A received message as the library's statement returns it. */
+export interface ReceivedRow {
+  id: string;
+  handle: string;
+  body: string;
+  attributes: string | null;
+  receives: string;
+  /** Milliseconds since 1970. */
+  sent: string;
+  /** When it was received first. */
+  received: string;
+  sender: string | null;
+  group: string | null;
+  deduplication: string | null;
+  sequence: string | null;
+  trace: string | null;
+  source: string | null;
+  /** Only a last row without a message has it. */
+  report: string | null;
+}
+
+/** What every receive may report. */
+export interface ReceiveReport {
+  /** How long the queue's rate allows no message. */
+  limitedForMs?: number | null;
+  /** The keys of jobs, by their message IDs. */
+  keys?: Record<string, string> | null;
+}
+
+/** Splits the rows of a receive into its messages and its report. */
+export function readReceive<Report extends ReceiveReport>(
+  rows: readonly ReceivedRow[],
+  onLimited: ((waitMs: number) => void) | undefined,
+): { messages: Message[]; report: Report | undefined } {
+  const json = rows.find((row) => row.report)?.report;
+  const report: Report | undefined = json ? JSON.parse(json) : undefined;
+  const messages = rows
+    .filter((row) => !row.report)
+    .map((row) => toMessage(row, report?.keys?.[row.id]));
+  if (messages.length === 0 && report?.limitedForMs) {
+    onLimited?.(report.limitedForMs);
+  }
+  return { messages, report };
+}
+
+function toMessage(row: ReceivedRow, key: string | undefined): Message {
+  return withBodyDigest({
+    messageId: row.id,
+    receiptHandle: row.handle,
+    body: row.body,
+    messageAttributes:
+      row.attributes === null ? {} : fromStoredAttributes(JSON.parse(row.attributes)),
+    receiveCount: Number(row.receives),
+    sentAt: new Date(Number(row.sent)),
+    firstReceivedAt: new Date(Number(row.received)),
+    senderId: row.sender ?? undefined,
+    messageGroupId: row.group ?? undefined,
+    messageDeduplicationId: row.deduplication ?? undefined,
+    sequenceNumber: row.sequence ?? undefined,
+    traceHeader: row.trace ?? undefined,
+    deadLetterQueueSourceArn: row.source ?? undefined,
+    ...(key && { key }),
+  });
+}

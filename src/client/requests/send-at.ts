@@ -1,0 +1,90 @@
+import { types } from 'node:util';
+import { warnOnce } from '../mistakes/warn-once.ts';
+import { refusalReasonOf } from '../shared/errors/database-error.ts';
+import { TrunklineError } from '../shared/errors/error.ts';
+import { requireFinite, show } from '../shared/number-range.ts';
+import type { MessageToSend } from './requests.ts';
+
+type Timing = Pick<MessageToSend, 'delaySeconds' | 'sendAt'>;
+
+function describeInvalid(sendAt: unknown): string {
+  return `sendAt must be a valid Date, such as new Date('2030-01-31T09:00Z'), but is ${show(sendAt)}.`;
+}
+
+/** Returns the reason why a message's `sendAt` cannot apply, if there is one. */
+export function findSendAtProblem(
+  queueName: string,
+  { sendAt, delaySeconds }: Timing,
+): string | undefined {
+  if (sendAt === undefined || sendAt === null) {
+    return undefined;
+  }
+  if (delaySeconds !== undefined) {
+    return 'Pass either sendAt or delaySeconds, not both.';
+  }
+  if (String(queueName).endsWith('.fifo')) {
+    return 'A FIFO queue cannot delay a single message. Call createSchedule({ scheduleName, queueName, messageBody, messageGroupId, sendAt }).';
+  }
+  return types.isDate(sendAt) ? undefined : describeInvalid(sendAt);
+}
+
+/** Only warns, because working programs spread a record that has its own `sendAt` into the request. */
+export function dropUnusableSendAt(queueName: string, message: MessageToSend): MessageToSend {
+  const problem = findSendAtProblem(queueName, message);
+  if (problem === undefined) {
+    return message;
+  }
+  // Each message may have another value, which must not repeat the warning.
+  warnOnce(problem.replace(/, but is .*/s, ''), () => `This send ignores sendAt. ${problem}`);
+  const { sendAt: _, ...rest } = message;
+  return rest;
+}
+
+/** The database refuses a distant `sendAt` as a number of seconds that the caller has never seen, so this names it. */
+export function rethrowWithSendAt(error: unknown, messages: readonly Timing[]): never {
+  if (!(error instanceof TrunklineError) || !refusalReasonOf(error)?.startsWith('delay_')) {
+    throw error;
+  }
+  const latestMs = messages.reduce(
+    (latest, { sendAt }) => Math.max(latest, Number(sendAt ?? 0)),
+    0,
+  );
+  const latestSeconds = (latestMs - Date.now()) / 1_000;
+  // Unless the latest `sendAt` is the longest delay, the fault may be that of a `delaySeconds`.
+  if (messages.some(({ delaySeconds = 0 }) => delaySeconds < 0 || delaySeconds >= latestSeconds)) {
+    throw error;
+  }
+  const explanation = `sendAt is ${new Date(latestMs).toISOString()}, which is too far ahead.`;
+  throw new TrunklineError(error.code, error.message.replace(/.*/, `$& ${explanation}`), {
+    ...(error.sqlState && { sqlState: error.sqlState }),
+    cause: error.cause,
+  });
+}
+
+/** Returns a message's element of the JSON list of delays: its seconds, or its `sendAt` in seconds since 1970. */
+export function toDelay({
+  delaySeconds,
+  sendAt,
+}: MessageToSend): number | { at: number } | undefined {
+  if (delaySeconds !== undefined) {
+    return Math.ceil(requireFinite('delaySeconds', delaySeconds));
+  }
+  if (sendAt === undefined || sendAt === null) {
+    return undefined;
+  }
+  if (Number.isNaN(sendAt.getTime())) {
+    throw new TrunklineError('InvalidParameterValue', describeInvalid(sendAt));
+  }
+  return { at: sendAt.getTime() / 1000 };
+}
+
+/**
+ * Returns the SQL for the seconds of an element from {@link toDelay}. The database's clock decides when a message is
+ * due, so only a delay that is computed there is never too short.
+ */
+export function delaySql(element: string): string {
+  return `case json_typeof(${element})
+    when 'object' then greatest(0, ceil((${element} ->> 'at')::numeric - extract(epoch from statement_timestamp())))
+    when 'number' then ${element}::text::numeric
+  end::bigint`;
+}

@@ -1,0 +1,219 @@
+import { toSendParameters } from '../requests/message-to-send.ts';
+import type {
+  CreateScheduleRequest,
+  CronTimesRequest,
+  ListSchedulesRequest,
+  Schedule,
+  ScheduleRequest,
+  UpdateScheduleRequest,
+} from '../requests/schedules/requests.ts';
+import { statements } from '../requests/schedules/statements.ts';
+import { storable } from '../requests/schedules/storable.ts';
+import { onlyResult } from '../shared/call.ts';
+import { TrunklineError } from '../shared/errors/error.ts';
+import {
+  fromStoredAttributes,
+  type StoredAttributes,
+} from '../shared/messages/message-attributes.ts';
+import { priorityAttribute } from '../shared/messages/priority.ts';
+import { requireBetween, show } from '../shared/number-range.ts';
+import {
+  type BodyOf,
+  nameOf as nameOfTarget,
+  type Outgoing,
+  type QueueTarget,
+  type TopicTarget,
+  type ToQueueOrTopic,
+  withPlainMessages,
+} from '../typed/outgoing.ts';
+import { checkRequest } from './check-request.ts';
+import { Topics } from './topics.ts';
+
+interface ScheduleRow extends Omit<Schedule, 'nextRunAt' | 'lastRunAt' | 'messageAttributes'> {
+  nextRunAt: number;
+  lastRunAt?: number;
+  messageAttributes?: StoredAttributes;
+}
+
+/** The library's methods for schedules. */
+export abstract class Schedules<Transaction> extends Topics<Transaction> {
+  /** Creates a schedule, or replaces the one of that name. Returns the time of its next run. */
+  async createSchedule<Queue extends QueueTarget = string, Topic extends TopicTarget = string>(
+    request: ToQueueOrTopic<CreateScheduleRequest, Queue, Topic>,
+    transaction?: Transaction,
+  ): Promise<Date> {
+    checkRequest('createSchedule', request, transaction);
+    return await withPlainMessages(
+      request.queueName ?? request.topicName ?? '',
+      'messageBody',
+      [{ ...request, ...namesOf(request) }],
+      (_name, requests: CreateScheduleRequest[]) => {
+        const plain = onlyResult(requests);
+        return plain.owner === undefined
+          ? this.#store(statements.createSchedule, valuesOf(plain), transaction)
+          : this.#store(
+              statements.createOwnedSchedule,
+              [...valuesOf(plain), plain.owner],
+              transaction,
+            );
+      },
+    );
+  }
+
+  /** Changes the given fields of a schedule, and keeps the others. Returns the time of its next run. */
+  async updateSchedule<Queue extends QueueTarget = string, Topic extends TopicTarget = string>(
+    request: Outgoing<
+      Omit<UpdateScheduleRequest, 'queueName' | 'topicName' | 'messageBody'>,
+      string
+    > & {
+      queueName?: Queue | undefined;
+      topicName?: Topic | undefined;
+      messageBody?: BodyOf<Queue extends string ? Topic : Queue> | undefined;
+    },
+    transaction?: Transaction,
+  ): Promise<Date> {
+    checkRequest('updateSchedule', request, transaction);
+    const { queueName, topicName, messageBody, priority } = request;
+    let { messageAttributes } = request;
+    if (priority !== undefined && messageAttributes === undefined) {
+      const present = await this.getSchedule(request, transaction);
+      const { [priorityAttribute]: _replaced, ...others } = present?.messageAttributes ?? {};
+      messageAttributes = others;
+    }
+    return await withPlainMessages(
+      // A definition checks only a new body.
+      (messageBody !== undefined && (queueName ?? topicName)) || '',
+      'messageBody',
+      [{ ...request, ...namesOf(request), messageAttributes }],
+      (_name, requests: UpdateScheduleRequest[]) => {
+        const plain = onlyResult(requests);
+        return this.#store(
+          statements.updateSchedule,
+          [...valuesOf(plain), plain.owner],
+          transaction,
+        );
+      },
+    );
+  }
+
+  async #store(
+    statement: string,
+    values: unknown[],
+    transaction: Transaction | undefined,
+  ): Promise<Date> {
+    return new Date(await this.callForValue<number>(statement, values, transaction));
+  }
+
+  /** Returns false if there is no such schedule, for example because it has been sent. */
+  async deleteSchedule(request: ScheduleRequest, transaction?: Transaction): Promise<boolean> {
+    checkRequest('deleteSchedule', request, transaction);
+    return await this.callForValue(statements.deleteSchedule, [nameOf(request)], transaction);
+  }
+
+  async pauseSchedule(request: ScheduleRequest, transaction?: Transaction): Promise<void> {
+    checkRequest('pauseSchedule', request, transaction);
+    await this.call(statements.pauseSchedule, [nameOf(request)], transaction);
+  }
+
+  /** Resumes a paused schedule, or retries a failing one at once. Returns the time of its next run. */
+  async resumeSchedule(request: ScheduleRequest, transaction?: Transaction): Promise<Date> {
+    checkRequest('resumeSchedule', request, transaction);
+    return new Date(
+      await this.callForValue<number>(statements.resumeSchedule, [nameOf(request)], transaction),
+    );
+  }
+
+  /** Sends an extra run of a recurring schedule, or the only run of another. Returns the message's ID. */
+  async sendScheduleNow(request: ScheduleRequest, transaction?: Transaction): Promise<string> {
+    checkRequest('sendScheduleNow', request, transaction);
+    return await this.callForValue(statements.sendScheduleNow, [nameOf(request)], transaction);
+  }
+
+  /** Returns a page of the schedules that the caller may change, ordered by name. */
+  async listSchedules(
+    request: ListSchedulesRequest = {},
+    transaction?: Transaction,
+  ): Promise<Schedule[]> {
+    checkRequest('listSchedules', request, transaction);
+    const { scheduleNamePrefix, maxResults = 1_000, afterScheduleName } = request;
+    storable({ scheduleNamePrefix, afterScheduleName });
+    requireBetween('maxResults', maxResults, 1, 1_000);
+    const values = [scheduleNamePrefix, Math.floor(maxResults), afterScheduleName];
+    const rows = await this.call<ScheduleRow>(statements.listSchedules, values, transaction);
+    return rows.map(({ nextRunAt, lastRunAt, messageAttributes, ...schedule }) => ({
+      ...schedule,
+      nextRunAt: new Date(nextRunAt),
+      ...(lastRunAt !== undefined && { lastRunAt: new Date(lastRunAt) }),
+      ...(messageAttributes && { messageAttributes: fromStoredAttributes(messageAttributes) }),
+    }));
+  }
+
+  async getSchedule(
+    request: ScheduleRequest,
+    transaction?: Transaction,
+  ): Promise<Schedule | undefined> {
+    checkRequest('getSchedule', request, transaction);
+    const name = nameOf(request);
+    const [first] = await this.listSchedules(
+      { scheduleNamePrefix: name, maxResults: 1 },
+      transaction,
+    );
+    return first?.scheduleName === name ? first : undefined;
+  }
+
+  /** Returns the next times at which a schedule with this expression would be due. */
+  async cronTimes(request: CronTimesRequest, transaction?: Transaction): Promise<Date[]> {
+    checkRequest('cronTimes', request, transaction);
+    const { cron, timeZone, after, count = 10 } = request;
+    storable({ cron, timeZone });
+    requireBetween('count', count, 1, 10_000);
+    const values = [cron, timeZone, epochMs('after', after), Math.floor(count)];
+    const times = await this.call<number>(statements.cronTimes, values, transaction);
+    return times.map((time) => new Date(time));
+  }
+}
+
+function namesOf({
+  queueName,
+  topicName,
+}: {
+  queueName?: QueueTarget | undefined;
+  topicName?: TopicTarget | undefined;
+}): Pick<UpdateScheduleRequest, 'queueName' | 'topicName'> {
+  return {
+    queueName: queueName && nameOfTarget(queueName),
+    topicName: topicName && nameOfTarget(topicName),
+  };
+}
+
+/** Returns the parameters that the statements to create and update a schedule share. */
+function valuesOf(request: UpdateScheduleRequest): unknown[] {
+  const { queueName, topicName, cron, timeZone, missedRuns, messageGroupId, subject } = request;
+  const fields = { queueName, topicName, cron, timeZone, missedRuns, messageGroupId, subject };
+  const { messageBody, messageAttributes, owner } = request;
+  storable({ owner });
+  const [body, , attributes] = toSendParameters([
+    { ...request, messageBody: messageBody ?? '', sendAt: undefined },
+  ]);
+  return [
+    nameOf(request),
+    storable(fields),
+    messageBody === undefined ? undefined : body,
+    messageAttributes && (attributes ?? '{}'),
+    epochMs('sendAt', request.sendAt),
+  ];
+}
+
+function nameOf({ scheduleName }: ScheduleRequest): string {
+  return storable({ scheduleName }).scheduleName;
+}
+
+function epochMs(name: string, time: Date | undefined): number | undefined {
+  if (time !== undefined && !(time instanceof Date && time.getTime() >= 0)) {
+    throw new TrunklineError(
+      'InvalidParameterValue',
+      `${name} must be a valid Date, in 1970 or later, such as new Date('2030-01-31T09:00Z'), but is ${show(time)}.`,
+    );
+  }
+  return time?.getTime();
+}

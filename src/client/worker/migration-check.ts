@@ -1,0 +1,113 @@
+import { Calls } from '../consumer/calls.ts';
+import { type DatabaseLike, databaseOf } from '../database/database.ts';
+import type { AnyJob } from '../jobs/types.ts';
+import { call, onlyResult } from '../shared/call.ts';
+import type { Executor } from '../shared/executor.ts';
+import { abortableExecutor } from './abortable-executor.ts';
+import { findDifferences, type MigratedJob } from './differences.ts';
+
+const timeoutMs = 10_000;
+
+/** A call that failed on an older schema, or for lack of a grant, would leave an error in the application's logs. */
+const mayDescribe = `
+select to_json(coalesce(
+  has_function_privilege(to_regprocedure('trunkline._describe_job(text)'), 'execute'), false
+))::text as result`;
+
+const describeJobs = `
+select coalesce(trunkline._describe_job(job.name), 'null')::text as result
+from json_array_elements_text($1::text::json) with ordinality as job (name, position)
+order by job.position`;
+
+const nextRun = `select 'true' as result from trunkline.cron_times($1::text, $2::text, null, 1)`;
+
+/** Warns once of each job that was changed without `migrate`. */
+export class MigrationCheck {
+  readonly #unchecked = new Map<DatabaseLike, AnyJob[]>();
+  readonly #isRunning: () => boolean;
+  #calls: Calls | undefined;
+
+  /** @param isRunning whether the worker may begin a statement */
+  constructor(jobs: readonly AnyJob[], isRunning: () => boolean) {
+    this.#isRunning = isRunning;
+    for (const job of jobs) {
+      const database = databaseOf(job['~job'].trunkline);
+      this.#unchecked.set(database, [...(this.#unchecked.get(database) ?? []), job]);
+    }
+  }
+
+  /** Keeps trying through an outage. What a stop has left unchecked is checked after the next start. */
+  start(): void {
+    if (this.#calls === undefined) {
+      this.#calls = new Calls(timeoutMs);
+      for (const [database, jobs] of this.#unchecked) {
+        void this.#check(database, jobs, this.#calls);
+      }
+    }
+  }
+
+  stop(): void {
+    this.#calls?.close();
+    this.#calls = undefined;
+  }
+
+  /** Reports no errors, because the consumers meet the same ones. */
+  async #check(database: DatabaseLike, jobs: readonly AnyJob[], calls: Calls): Promise<void> {
+    const warnings = await calls
+      .retry(
+        ({ signal }) => findWarnings(this.#executor(database, signal), jobs),
+        () => {},
+      )
+      .catch(() => []);
+    if (!calls.isClosed) {
+      this.#unchecked.delete(database);
+      for (const warning of warnings) {
+        process.emitWarning(warning, 'TrunklineWarning');
+      }
+    }
+  }
+
+  #executor(database: DatabaseLike, signal: AbortSignal): Executor {
+    return {
+      query: (text, values) =>
+        this.#isRunning() && !signal.aborted
+          ? abortableExecutor(database, signal).query(text, values)
+          : Promise.reject(new Error('The worker is stopping.')),
+    };
+  }
+}
+
+async function findWarnings(executor: Executor, jobs: readonly AnyJob[]): Promise<string[]> {
+  if (!onlyResult(await call<boolean>(executor, mayDescribe, []))) {
+    return [];
+  }
+  const names = jobs.map(({ name }) => name);
+  const described = await call<MigratedJob | null>(executor, describeJobs, [names]);
+  const warnings: string[] = [];
+  for (const [index, job] of jobs.entries()) {
+    const migrated = described[index];
+    const differences = migrated
+      ? findDifferences(job, await withEndedCron(executor, job, migrated))
+      : [];
+    if (differences.length > 0) {
+      warnings.push(
+        `The job ${job.name} differs from what the database uses: ${differences.join('; ')}. Run migrate, unless this worker is from an older release.`,
+      );
+    }
+  }
+  return warnings;
+}
+
+/** A cron whose last year has passed has no schedule, and `migrate` would not create one. */
+async function withEndedCron(
+  executor: Executor,
+  { '~job': job }: AnyJob,
+  migrated: MigratedJob,
+): Promise<MigratedJob> {
+  const { cron, timeZone = 'UTC' } = job.options;
+  if (migrated.cron !== null || !cron?.includes('(')) {
+    return migrated;
+  }
+  const times = await call(executor, nextRun, [cron, timeZone]).catch(() => undefined);
+  return times?.length === 0 ? { ...migrated, cron, timeZone } : migrated;
+}
