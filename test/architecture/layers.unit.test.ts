@@ -8,6 +8,11 @@ const layers =
     ' ',
   );
 
+/** The same for src/client. */
+const clientLayers =
+  `index.ts opentelemetry.ts telemetry worker consumer trunkline jobs typed handlers watcher requests
+  database mistakes shared`.split(/\s+/);
+
 const root = resolve(import.meta.dirname, '../../src');
 const depthOf = (file: string) => layers.indexOf(file.split('/')[0] ?? '');
 const files = readdirSync(root, { recursive: true, encoding: 'utf8' }).filter((file) =>
@@ -26,6 +31,29 @@ it('assigns every source file to a layer', () => {
 
 it('imports nothing from a higher layer', () => {
   expect(imports.filter(({ file, target }) => depthOf(target) < depthOf(file))).toEqual([]);
+});
+
+it('imports nothing from a higher folder of the library', () => {
+  const clientDepthOf = (file: string) => clientLayers.indexOf(file.split('/')[1] ?? '');
+  expect(readdirSync(join(root, 'client')).sort()).toEqual(clientLayers.toSorted());
+  const upward = imports.filter(
+    ({ file, target }) =>
+      file.startsWith('client/') &&
+      target.startsWith('client/') &&
+      clientDepthOf(target) < clientDepthOf(file),
+  );
+  expect(upward).toEqual([]);
+});
+
+it('gives the server only the shared part of the library, its watcher and its public API', () => {
+  const beyond = imports.filter(
+    ({ file, target }) =>
+      /^(server|mount|admin|api|engine|access|postgres|config)\//.test(file) &&
+      /^client\/(?!shared\/|watcher\/|index\.ts)/.test(target) &&
+      // This file deploys the library's jobs.
+      file !== 'admin/declared-queues/jobs.ts',
+  );
+  expect(beyond).toEqual([]);
 });
 
 it('keeps queue code independent of topic code, from the API down', () => {
