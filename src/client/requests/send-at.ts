@@ -49,9 +49,9 @@ export function rethrowWithSendAt(error: unknown, messages: readonly Timing[]): 
     (latest, { sendAt }) => Math.max(latest, Number(sendAt ?? 0)),
     0,
   );
-  const latestSeconds = (latestMs - Date.now()) / 1_000;
-  // Unless the latest `sendAt` is the longest delay, the fault may be that of a `delaySeconds`.
-  if (messages.some(({ delaySeconds = 0 }) => delaySeconds < 0 || delaySeconds >= latestSeconds)) {
+  // Every queue accepts up to 900 seconds. Any other `delaySeconds` may be the one that was refused.
+  const isGiven = messages.some(({ delaySeconds = 0 }) => delaySeconds < 0 || delaySeconds > 900);
+  if (isGiven || latestMs === 0) {
     throw error;
   }
   const explanation = `sendAt is ${new Date(latestMs).toISOString()}, which is too far ahead.`;
