@@ -61,6 +61,7 @@ it.skipIf(!hasBrowser)('limits each group, and sends a message with a priority',
     .getByText('fraud alert')
     .click();
   await page.getByRole('article').getByText('Priority', { exact: true }).waitFor();
+  await page.goBack();
 
   await pool.query(
     `select trunkline.send_message('hooks', 'reset', message_attributes => $1::jsonb)`,

@@ -74,6 +74,7 @@ describe.skipIf(!hasBrowser)('The console in a browser', () => {
     await page.getByText('1 message moved to failed.fifo.').waitFor();
     expect((await receiveOne(pool, 'orders.fifo')).body).toBe('{"order":2}');
 
+    await page.goBack();
     await page.getByRole('link', { name: 'Failed', exact: true }).click();
     await page.getByRole('button', { name: 'Redrive 1 message' }).click();
     await dialog.getByRole('button', { name: 'Redrive 1 message' }).click();
@@ -122,6 +123,8 @@ describe.skipIf(!hasBrowser)('The console in a browser', () => {
       'queues/narrow',
       'queues/narrow/messages',
       'queues/narrow/settings',
+      'workers',
+      'tenants',
       'health',
     ]) {
       await page.goto(url + path);

@@ -80,7 +80,7 @@ describe.skipIf(!hasBrowser)('Problems in the console', () => {
     for (const [queue, text] of Object.entries(causes)) {
       await badgeOf(page, queue).click();
       expect(await page.getByRole('article', { name: 'Message' }).textContent()).toContain(text);
-      expect(page.url()).toMatch(/message=\d+$/);
+      expect(page.url()).toMatch(/\/messages\/[\da-f-]{36}$/);
       await page.goBack();
     }
     await page.getByRole('link', { name: 'exports' }).click();

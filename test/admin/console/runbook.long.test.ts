@@ -123,6 +123,7 @@ it.runIf(hasBrowser)(
     await press('Replay 1 message');
     await see('1 message replayed.');
     expect((await sqs.receiveMessage({ QueueUrl })).Messages?.[0]?.Body).toContain('100123');
+    await page.goBack();
     await search('77,');
     await press('Replay all matches');
     await press('Replay 2,000 messages');

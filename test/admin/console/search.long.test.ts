@@ -101,10 +101,10 @@ it.runIf(hasBrowser)(
     const page = await browser.open(url);
     await page.getByRole('link', { name: 'stuck' }).click();
     await page.getByRole('article', { name: 'Message' }).getByText('Card declined').waitFor();
-    await page.getByRole('link', { name: 'Overview' }).click();
+    await page.locator('.path').getByRole('link').nth(1).click();
     await page.getByRole('link', { name: 'Show the message' }).click();
     await page.getByRole('article').getByText('Card declined').waitFor();
-    expect(await page.getByText('charge \\u202egpj.exe').count()).toBe(2);
+    expect(await page.getByText('charge \\u202egpj.exe').count()).toBe(1);
 
     await page.goto(`${url}queues/orders/dead-letters`);
     const reason = page.getByRole('row', { name: '<b>No order</b> # orders 2 ' });

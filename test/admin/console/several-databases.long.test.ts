@@ -55,3 +55,19 @@ it('creates a schedule for a queue in another database', async () => {
   );
   expect((await call('schedules/create', { body: { ...body, name: 'taken' } })).status).toBe(400);
 });
+
+it('pauses a tenant and follows a message in both databases', async () => {
+  await main.pool.query(`select trunkline.create_queue('here')`);
+  await second.pool.query(`select trunkline.create_queue('there')`);
+  const { rows } = await second.pool.query(`select * from trunkline.send_message('there', 'far')`);
+  const call = await open();
+  await call('tenants/pause', { body: { name: 'acme', queueNames: ['here', 'there'] } });
+  expect((await call('tenants/paused')).body.tenants).toMatchObject([
+    { name: 'acme', queueCount: 2 },
+  ]);
+  expect((await call(`messages/${rows[0].message_id}/details`)).body.stored).toMatchObject({
+    queueName: 'there',
+    message: { body: 'far' },
+  });
+  expect((await call('workers')).body.workers).toEqual([]);
+});

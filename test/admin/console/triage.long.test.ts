@@ -114,6 +114,7 @@ describe.skipIf(!hasBrowser)('The console in a browser', { timeout: 600_000 }, (
     await expectNoBarriers(page);
     await message.getByRole('button', { name: 'Show the envelope' }).click();
     await message.getByText('"Notification"').waitFor();
+    await page.goBack();
 
     await page.getByRole('button', { name: 'Time range' }).click();
     await page.getByLabel('Sent before').fill('2020-01-31T09:30');
@@ -143,6 +144,7 @@ describe.skipIf(!hasBrowser)('The console in a browser', { timeout: 600_000 }, (
     const timeline = await page.locator('.timeline').textContent();
     expect(timeline).toMatch(/^Sent .*Started.*Failed for good in invoices/s);
     expect(timeline).not.toContain('Queued');
+    await page.goBack();
     await page.getByLabel('Select all').check();
     await page.getByLabel('Selected messages').getByRole('button', { name: 'Move' }).click();
     await clickForNotice(
