@@ -19,7 +19,7 @@ const tenantQueue = Type.Object({
   /** Whether a job's key is its default group. */
   hasKeyGroups: Type.Boolean(),
   retentionSeconds: Type.Integer(),
-  /** How long the oldest message of any group, or else a new one, has until it expires. */
+  /** The retention less the age of the oldest message. That age is ignored if the retention is two years or more. */
   secondsToExpiry: Type.Number(),
 });
 

@@ -50,14 +50,15 @@ async function readQueues(
       message_retention_seconds - coalesce((
         select date_part('epoch', now() - (trunkline._find_oldest_due(queue, now())).first_sent_at)
         from trunkline._queue_totals(queue.id) as totals
-        where totals.added > totals.removed
+        -- A job keeps its messages for ten years, which no pause comes near.
+        where message_retention_seconds < 2 * $4 and totals.added > totals.removed
       ), 0) as "secondsToExpiry"
     from trunkline.queues as queue
     where account_id = $1 and forwards_to is null and (not $2 or has_group_pauses and exists (
       select from trunkline.group_pauses
       where queue_id = queue.id and ends_at > now() and ($3::text is null or group_id = trunkline._key_as_group_id($3))
     ))`,
-    [accountId, paused !== false, typeof paused === 'string' ? paused : null],
+    [accountId, paused !== false, typeof paused === 'string' ? paused : null, longestPauseSeconds],
   );
   const may = (action: string, { name, policy, tags }: QueueRow): boolean =>
     isAllowed(access, action, { accountId, name, policy: policy ?? undefined, tags });
