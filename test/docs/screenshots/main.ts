@@ -54,7 +54,7 @@ async function takeScreenshots(url: string): Promise<void> {
 
     await page.goto(`${url}queues/emails?hours=1`);
     await page.getByRole('img', { name: 'Outcomes' }).waitFor();
-    await save(page, 'console-outcomes', 900);
+    await save(page, 'console-outcomes', 1195);
 
     await page.goto(`${url}queues/payments.fifo/groups`);
     await page.getByRole('link', { name: 'customer-71' }).waitFor();
@@ -63,7 +63,16 @@ async function takeScreenshots(url: string): Promise<void> {
     await page.goto(`${url}queues/payments.fifo`);
     await page.getByRole('link', { name: 'Show the message' }).click();
     await page.getByRole('article', { name: 'Message' }).getByText('"currency": null').waitFor();
-    await save(page, 'console-message', 1160);
+    await save(page, 'console-message', 740);
+
+    await page.goto(`${url}workers`);
+    await page.getByRole('heading', { name: 'Running jobs' }).waitFor();
+    await save(page, 'console-workers', 620);
+
+    await page.goto(`${url}tenants`);
+    await page.getByLabel('Tenant', { exact: true }).fill('acme');
+    await page.getByRole('rowheader', { name: 'globex' }).waitFor();
+    await save(page, 'console-tenants', 620);
   } finally {
     await browser.close();
   }

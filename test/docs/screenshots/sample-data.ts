@@ -1,3 +1,4 @@
+import { applyQueues } from '../../../src/setup/migrate.ts';
 import type { TestDatabase, TestDatabaseOptions } from '../../../src/testing/index.ts';
 
 /** A small shop with an hour of traffic, which takes seconds because time is skipped. */
@@ -8,19 +9,10 @@ const deadLettersTo = (deadLetterTargetArn: string) => ({
 
 export const declarations: TestDatabaseOptions['declarations'] = {
   queues: {
-    emails: deadLettersTo('emails-failed'),
-    'emails-failed': {},
-    invoices: deadLettersTo('invoices-failed'),
-    'invoices-failed': {},
     'payments.fifo': deadLettersTo('payments-failed.fifo'),
     'payments-failed.fifo': {},
     'search-index': {},
     thumbnails: {},
-    webhooks: {},
-  },
-  topics: { purchases: { subscriptions: ['emails', 'invoices'] } },
-  schedules: {
-    nightly: { queueName: 'invoices', cron: '0 3 * * *', messageBody: 'Close the day' },
   },
 };
 
@@ -33,11 +25,25 @@ const traffic: Record<string, (minute: number) => [sent: number, handled: number
   webhooks: (minute) => [25, minute > 35 && minute < 50 ? 0 : 50],
 };
 
+/** How long a handler takes in a given minute. A deploy slows the emails. */
+function secondsOf(queueName: string, minute: number): number {
+  return queueName === 'emails' && minute >= 30 ? 1.9 : queueName.length / 20;
+}
+
 export async function addSampleData(db: TestDatabase): Promise<void> {
+  const options = { handler() {}, attempts: 5 };
+  const limits = { maxInFlightPerGroup: 50 };
+  const invoices = db.trunkline.defineJob('invoices', { ...options, limits });
+  const webhooks = db.trunkline.defineJob('webhooks', { ...options, limits, onFailed() {} });
+  const emails = db.trunkline.defineJob('emails', options);
+  await applyQueues(db.url, { jobs: [emails, invoices, webhooks] });
+  for (const customer of ['Acme Ltd', 'Globex', 'Initech']) {
+    await invoices.schedule(customer, { cron: '0 * * * *', value: { customer } });
+  }
   for (let minute = 0; minute <= 60; minute += 1) {
     await db.advanceTime(60);
     for (const [queueName, inMinute] of Object.entries(traffic)) {
-      await addTraffic(db, queueName, ...inMinute(minute));
+      await addTraffic(db, queueName, ...inMinute(minute), secondsOf(queueName, minute));
     }
     if (minute >= 30 && minute < 48) {
       await addDeadLetters(db, 'emails', 10, 'TypeError: template.render is not a function');
@@ -56,8 +62,35 @@ export async function addSampleData(db: TestDatabase): Promise<void> {
   await db.pool.query(
     `select trunkline.receive_message('thumbnails', 8, 600);
     select trunkline.receive_message('search-index', 20, 600);
-    select trunkline.send_message('emails', 'reminder', 900) from generate_series(1, 14)`,
+    select trunkline.send_message('emails', 'reminder', 900) from generate_series(1, 14);
+    select trunkline.send_message('webhooks', json_build_object('order', id)::text) from generate_series(1, 9) as id;
+    select trunkline.fail_message('webhooks', receipt_handle, 'The endpoint responded with 502', 600)
+    from trunkline.receive_message('webhooks', 6);
+    select trunkline.pause_group(name, 'globex') from unnest('{emails, webhooks, thumbnails}'::text[]) as name`,
   );
+  await addWorkers(db);
+  await db.trunkline.runMaintenance();
+  await db.pool.query('select trunkline._sample_statistics()');
+}
+
+/** Writes the reports directly, since real workers would have this machine's name and drain the queues. */
+async function addWorkers({ pool }: TestDatabase): Promise<void> {
+  await pool.query(`
+    select trunkline.send_message(name, '{"order": 100200}')
+    from unnest('{emails, invoices}'::text[]) as name, generate_series(1, 4);
+    insert into trunkline.worker_reports (id, started_at, seen_at, pid, is_stopping, account_id, role_name, host, label, jobs)
+    select
+      gen_random_uuid(), now() - interval '31 minutes', now(), 17, false, trunkline._account_id(), 'shop',
+      'worker-' || number, 'v2.4.1',
+      array(
+        select row(name, 10, cardinality(ids), ids, durations_ms[:cardinality(ids)])::trunkline.reported_job
+        from (values ('emails', 2, array[1800 * number, 900]), ('invoices', 2 - number, array[754000]), ('webhooks', 0, '{}'))
+          as job (name, count, durations_ms)
+        cross join lateral (
+          select array(select message_id::uuid from trunkline.receive_message(name, greatest(count, 1), 900) where count > 0) as ids
+        ) as received
+      )
+    from generate_series(1, 2) as number`);
 }
 
 async function addTraffic(
@@ -65,6 +98,7 @@ async function addTraffic(
   queueName: string,
   sent: number,
   handled: number,
+  seconds = 0,
 ): Promise<void> {
   await pool.query(
     `select from trunkline.send_message_batch($1, array(
@@ -73,10 +107,19 @@ async function addTraffic(
     [queueName, sent],
   );
   if (handled > 0) {
-    await pool.query(
-      'select trunkline.delete_message($1, receipt_handle) from trunkline.receive_message($1, $2)',
+    const { rows } = await pool.query(
+      'select array_agg(receipt_handle) as handles from trunkline.receive_message($1, $2)',
       [queueName, handled],
     );
+    await pool.query(
+      `update trunkline.messages set received_at = received_at - make_interval(secs => $2 * (0.7 + id % 10 / 10.0))
+      where queue_id = (select id from trunkline.queues where name = $1) and received_at > now() - interval '30 seconds'`,
+      [queueName, seconds],
+    );
+    await pool.query('select trunkline.delete_message($1, unnest($2::text[]))', [
+      queueName,
+      rows[0].handles,
+    ]);
   }
 }
 
