@@ -1,16 +1,23 @@
-import { expect, it } from 'vitest';
+import { randomUUID } from 'node:crypto';
+import { join } from 'node:path';
+import { expect, it, onTestFinished } from 'vitest';
 import { signaturesOf } from '../../src/postgres/migrate/dependents.ts';
 import { migrate } from '../../src/postgres/migrate/migrate.ts';
 import { previewMigration } from '../../src/postgres/migrate/migration-plan.ts';
 import { thisRelease } from '../../src/postgres/migrate/release.ts';
 import { readSchemaFiles } from '../../src/postgres/migrate/schema-files.ts';
 import { useDatabase } from '../support/database.ts';
-import { openSession } from '../support/sessions.ts';
+import { openSession, openSessionAs } from '../support/sessions.ts';
+import { requireDefined } from '../support/values.ts';
 import { addBacklog, restore051 } from './backlog.ts';
+import { extractCommit, isInHistory } from './released-build.ts';
+import { releases } from './releases.ts';
 
 const fresh = useDatabase();
 const database = useDatabase({ isMigrated: false });
+const reported = useDatabase({ isMigrated: false });
 const { url, pool } = database;
+const previous = requireDefined(releases.at(-1));
 
 it('fails a dry run and an upgrade alike, and begins with the objects to drop', async () => {
   await restore051(url, pool);
@@ -41,6 +48,45 @@ it('fails a dry run and an upgrade alike, and begins with the objects to drop', 
   expect(messages.join()).not.toContain('Dropped');
   await pool.query('select enqueue(); select from report');
 });
+
+it.runIf(isInHistory(previous.commit))(
+  'keeps each view readable for roles that may select from it, but may call no function',
+  async () => {
+    const migrationsDirectory = join(await extractCommit(previous.commit), 'migrations');
+    await migrate(reported.url, undefined, {
+      release: { ...thisRelease, version: previous.version, migrationsDirectory },
+    });
+    const reader = `reader_${randomUUID().slice(0, 8)}`;
+    await reported.pool.query(
+      `create role ${reader};
+      grant usage on schema trunkline to ${reader};
+      grant select on all tables in schema trunkline to ${reader}`,
+    );
+    onTestFinished(async () => {
+      await reported.pool.query(`drop owned by ${reader}; drop role ${reader}`);
+    });
+    const { rows: views } = await reported.pool.query(
+      `select viewname as name from pg_views where schemaname = 'trunkline' and viewname !~ '^_'`,
+    );
+    async function listReadable(): Promise<string[]> {
+      const readable = [];
+      for (const role of [reader, 'pg_read_all_data']) {
+        const session = await openSessionAs(reported, role);
+        for (const { name } of views) {
+          if (await session.query(`select * from trunkline.${name}`).catch(() => false)) {
+            readable.push(`${role}: ${name}`);
+          }
+        }
+      }
+      return readable;
+    }
+
+    const before = await listReadable();
+    expect(before).not.toEqual([]);
+    await migrate(reported.url);
+    expect(await listReadable()).toEqual(expect.arrayContaining(before));
+  },
+);
 
 it('reads from the files the very signatures that PostgreSQL creates', async () => {
   const { definitions } = await readSchemaFiles(thisRelease.migrationsDirectory);
