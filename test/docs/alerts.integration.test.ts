@@ -65,7 +65,8 @@ describe.runIf(hasPromtool)('The alerts about servers', () => {
   });
 
   const replica = (instance: string, values: string): Record<string, string> => ({
-    [`trunkline_build_info{job="app",instance="${instance}",component="library"}`]: values,
+    [`trunkline_build_info{job="app",instance="${instance}",trunkline_component="library"}`]:
+      values,
   });
   const server = (values: string): Record<string, string> => ({
     'trunkline_build_info{job="pods",instance="s"}': values,

@@ -87,7 +87,7 @@ it('reports everything to a role that has only trunkline_report', async () => {
   const text = await scrapeUntil(
     open().text,
     up,
-    /^trunkline_build_info\{version="[\d.]+",component="library"\} 1$/m,
+    /^trunkline_build_info\{version="[\d.]+",trunkline_component="library"\} 1$/m,
     `trunkline_queue_messages{${orders},state="visible"} 2\n`,
     `trunkline_queue_messages_sent_total{${orders}} 3\n`,
     `trunkline_queue_limit{${orders},limit="max_in_flight"} 5\n`,

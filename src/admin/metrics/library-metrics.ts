@@ -36,9 +36,9 @@ function ownMetrics(statements: MetricStatements): () => Promise<Metric[]> {
   new Gauge({
     name: 'trunkline_build_info',
     help: 'Always 1. The label has the version of the library.',
-    labelNames: ['version', 'component'],
+    labelNames: ['version', 'trunkline_component'],
     registers: [registry],
-  }).set({ version: manifest.version, component: 'library' }, 1);
+  }).set({ version: manifest.version, trunkline_component: 'library' }, 1);
   const lag = new Gauge({ ...commitHorizonLag, registers: [registry] });
   const readLag = sharedQuery(() =>
     statements.run<{ seconds: number | null }>(
