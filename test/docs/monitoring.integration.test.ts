@@ -142,7 +142,7 @@ it('logs each attempt with pino, and reports the final failure to Sentry', {
   expect(events).toMatchObject([
     {
       exception: { values: [{ type: 'RangeError', value: 'The amount must be positive.' }] },
-      tags: { job: 'charge', group: 'globex' },
+      tags: { job: 'charge', group: 'globex', cents: 0 },
       extra: { messageId: refused, attempt: 2 },
     },
   ]);
