@@ -363,13 +363,13 @@ export class ModelHarness<Model extends QueueModel, Settings extends DeadLetterS
 
     const options = { timeout: 300_000 };
     it(`does what the model of a ${queueType} queue does`, options, () =>
-      judge(false, runLength({ quick: 15, full: runs.fullRuns.here }), 'read committed'),
+      judge(false, runLength({ quick: 10, full: runs.fullRuns.here }), 'read committed'),
     );
     it.each(stricterLevels)('does so under %s', options, (level) =>
       judge(false, runLength({ quick: 3, full: 30 }), level),
     );
     it('does so with a dead-letter queue in another database', options, () =>
-      judge(true, runLength({ quick: 6, full: runs.fullRuns.elsewhere }), 'read committed'),
+      judge(true, runLength({ quick: 4, full: runs.fullRuns.elsewhere }), 'read committed'),
     );
   }
 

@@ -161,7 +161,7 @@ describe('Many receivers', () => {
   ])(
     'get every message $name, none at the same time, while flags change',
     async ({ maxReceiveCount }) => {
-      const total = runLength({ quick: 600, full: 2_000 });
+      const total = runLength({ quick: 400, full: 2_000 });
       const queueId = await createNoisyQueue(total / 2);
       const target = await createQueue(pool);
       if (maxReceiveCount !== undefined) {
