@@ -18,11 +18,14 @@ const common = {
 
 const withDatabase = { ...common, globalSetup: './test/support/postgres.ts' };
 
-/** These tests spend half of their time waiting. Vitest needs a separate group for each number of workers. */
-const secondLevel = {
-  ...withDatabase,
-  maxWorkers: Math.min(2 * availableParallelism() + 1, 5),
+// Tests spend part of their time waiting, the second level most. Each number of workers needs a group of its own.
+const firstLevel = {
+  maxWorkers: Math.min(2 * availableParallelism(), 4),
   sequence: { groupOrder: 1 },
+};
+const secondLevel = {
+  maxWorkers: Math.min(2 * availableParallelism() + 1, 5),
+  sequence: { groupOrder: 2 },
 };
 
 const testFiles = readdirSync(join(import.meta.dirname, 'test'), { recursive: true })
@@ -56,16 +59,16 @@ const quickCostTests = costTests.filter((file) => !file.includes('.long.'));
 export default defineConfig({
   test: {
     globalSetup: './test/support/build.ts',
-    // Tests spend part of their time waiting.
     maxWorkers: Math.min(availableParallelism() + 1, 4),
     sequence: { sequencer: Sequencer },
     silent: 'passed-only',
     reporters: ['./test/support/failures-reporter.ts', './test/support/plain-summary-reporter.ts'],
     projects: [
-      { test: { ...common, name: 'unit', include: ['test/**/*.unit.test.ts'] } },
+      { test: { ...common, ...firstLevel, name: 'unit', include: ['test/**/*.unit.test.ts'] } },
       {
         test: {
           ...withDatabase,
+          ...firstLevel,
           name: 'suite',
           include: ['test/**/*.test.ts'],
           exclude: ['test/**/*.{unit,integration,cost,long}.test.ts'],
@@ -74,6 +77,7 @@ export default defineConfig({
       },
       {
         test: {
+          ...withDatabase,
           ...secondLevel,
           name: 'integration',
           include: ['test/**/*.integration.test.ts', ...protocolTests],
@@ -81,7 +85,7 @@ export default defineConfig({
           env: { TEST_PROTOCOL: 'Query' },
         },
       },
-      { test: { ...secondLevel, name: 'prepared', include: preparedTests } },
+      { test: { ...withDatabase, ...secondLevel, name: 'prepared', include: preparedTests } },
       {
         test: {
           ...withDatabase,
@@ -98,7 +102,7 @@ export default defineConfig({
           include: process.env.TEST_FULL === 'true' ? longCostTests : quickCostTests,
           // A session rereads the catalog when another test creates a database, which would add to its page counts.
           fileParallelism: false,
-          sequence: { groupOrder: 2 },
+          sequence: { groupOrder: 3 },
           // These tests fill large tables, which takes minutes on a busy machine.
           testTimeout: 600_000,
           hookTimeout: 600_000,
