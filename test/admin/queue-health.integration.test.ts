@@ -1,4 +1,4 @@
-import { beforeAll, expect, it, vi } from 'vitest';
+import { beforeAll, beforeEach, expect, it, vi } from 'vitest';
 import { healthMetrics } from '../../src/admin/metrics/health-metrics.ts';
 import { QueueMetrics } from '../../src/admin/metrics/queue-metrics.ts';
 import { StatementRunner } from '../../src/postgres/statements/statement.ts';
@@ -68,6 +68,13 @@ beforeAll(async () => {
   for (let delivery = 0; delivery < 5; delivery += 1) {
     await receive(pool, 'crashing.fifo', { visibility_timeout: 0 });
   }
+});
+
+// A minute after its last receive, the crashing queue would also count as unattended.
+beforeEach(async () => {
+  await pool.query(
+    `update trunkline.messages set received_at = now(), visible_at = now() where group_id = 'tenant-7'`,
+  );
 });
 
 it('makes overdue maintenance a problem for doctor, because queues hold messages', async () => {
