@@ -38,6 +38,8 @@ describe('A function that everybody may call', () => {
             -- The overloads for fractional seconds only call another public function.
             and function.proargtypes[0] is distinct from 'trunkline.queue_name'::regtype
           or function.proname like '\\_report\\_%' and not function.prosecdef
+            -- It reads no table, and shows the sessions that its caller may see.
+            and function.proname <> '_report_snapshot_metric'
         )`,
     );
     expect(rows).toEqual([]);
