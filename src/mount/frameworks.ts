@@ -1,5 +1,6 @@
 import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:http';
 import { Readable } from 'node:stream';
+import { text } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
 import type { FastifyReply } from 'fastify';
 
@@ -110,9 +111,12 @@ async function sendWithFastify(
   // Fastify listens to the body only after the hooks, and never if one of them fails or replaces it.
   body.on('error', () => {});
   raw.once('close', () => body.destroy());
+  // Hooks that read JSON expect a string, as from any other route. Reading it fails only if the client has hung up.
+  const isJson = /^application\/json(;|$)/.test(headers['content-type'] ?? '');
+  const payload = isJson ? await text(body).catch(() => '{}') : body;
   reply.code(status).headers(headers);
   // If the handler returned before the response ends, Fastify would send a second one.
-  await reply.send(hasBody(status) ? body : undefined);
+  await reply.send(hasBody(status) ? payload : undefined);
 }
 
 /** The console's headers replace the application's, except that both may name what a response depends on. */

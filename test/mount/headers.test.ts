@@ -202,6 +202,14 @@ describe('A redirect in authorize', () => {
   });
 });
 
+it("gives Fastify's hooks its JSON as a string", async () => {
+  const app = fastify().addHook('onSend', async (_request, _reply, payload: string) =>
+    JSON.stringify({ ...JSON.parse(payload), requestId: 7 }),
+  );
+  const response = await (await listenWithFastify(app, () => admin))('/api/session');
+  expect([response.status, await response.json()]).toMatchObject([200, { requestId: 7 }]);
+});
+
 it("lets Fastify report a session that cannot be saved, in place of the console's response", async () => {
   const app = fastify().addHook('onSend', async (_, reply) => {
     await setImmediate();
