@@ -1,5 +1,6 @@
 import { useCallback, useEffect, useRef, useState } from 'preact/hooks';
 import { ApiError, call, changed } from './api.ts';
+import { findKept, keep } from './live.ts';
 
 type Parameters = Record<string, string | undefined>;
 
@@ -50,7 +51,12 @@ export function useSteps<Step extends Position>(
   path: string,
   isEnough: (steps: readonly Step[]) => boolean,
 ): Steps<Step> {
-  const [stored, store] = useState<State<Step> & { path: string }>({ ...initial, path });
+  const [stored, store] = useState<State<Step> & { path: string }>(() => ({
+    ...initial,
+    // After Back, the browser can restore its position only if the rows are there at once.
+    steps: findKept<readonly Step[]>(`steps ${path}`) ?? initial.steps,
+    path,
+  }));
   const state: State<Step> = stored.path === path ? stored : initial;
   const running = useRef<AbortController | undefined>(undefined);
 
@@ -74,6 +80,7 @@ export function useSteps<Step extends Position>(
         return;
       }
       store({ ...next, path });
+      keep(`steps ${path}`, next.steps);
     }
   };
 

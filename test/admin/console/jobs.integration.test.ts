@@ -286,6 +286,19 @@ describe.skipIf(!hasBrowser)('The console for someone with jobs', () => {
     await row.getByRole('link', { name: 'An earlier run failed' }).waitFor();
   });
 
+  it('returns from a job to the same place in a long list', async () => {
+    const job = await deploy();
+    await job.sendBatch(Array.from({ length: 50 }, (_, index) => `letter ${index}`));
+    const page = await browser.open(`${await consoleUrl(database)}queues/${job.name}/messages`);
+    const link = page.getByRole('link', { name: 'letter 45' });
+    await link.scrollIntoViewIfNeeded();
+    await link.click();
+    await page.getByRole('article').waitFor();
+    await page.goBack();
+    await link.waitFor();
+    await expect.poll(() => page.evaluate('scrollY')).toBeGreaterThan(300);
+  });
+
   it('gives a job a page that follows it, and returns to the search results', async () => {
     const job = await deploy({ attempts: 1 });
     const id = await job.send('parcel 4711');
