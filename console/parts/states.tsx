@@ -5,7 +5,7 @@ import type { ApiError } from '../api.ts';
 const nextSteps: Record<string, string> = {
   NoAnswer: 'Check that Trunkline runs. Until then the page shows what it last knew.',
   AccessDenied:
-    'If this names a database role, grant it the privilege. Otherwise, sign in with an access key whose policy allows it.',
+    'If this names a database role, grant it the privilege. If it names an access key, sign in with one whose policy allows it.',
   QueueDoesNotExist: 'Check the spelling of its name. It may also have been deleted.',
 };
 

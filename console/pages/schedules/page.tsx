@@ -27,7 +27,7 @@ const pauseMs = 5000;
 const limit = 200;
 /** The API accepts no greater offset. */
 const maxOffset = 10_000;
-const kinds = { all: 'All', recurring: 'Recurring', failing: 'Failing' };
+const kinds = { all: 'All', recurring: 'Recurring', failing: 'Cannot send' };
 const columns = ['Name', 'Sends to', 'Repeats', 'Last run', 'Next run'];
 
 export function SchedulesPage() {
@@ -107,8 +107,7 @@ export function SchedulesPage() {
       </div>
       {kind === 'failing' && (
         <p class="muted notice">
-          These schedules cannot send. One whose runs fail shows that under “Last run” in the whole
-          list.
+          A schedule that sends, but whose runs fail, shows that under “Last run” in the whole list.
         </p>
       )}
       {error && <Failure error={error} />}

@@ -45,7 +45,7 @@ export function PauseForm({ queues, task }: { queues: readonly TenantQueue[]; ta
       <div class="columns">
         <Field
           label="Tenant"
-          placeholder="Its message group or job key"
+          placeholder="Its message group"
           required
           maxLength={256}
           autocapitalize="off"
@@ -74,14 +74,15 @@ export function PauseForm({ queues, task }: { queues: readonly TenantQueue[]; ta
       )}
       <p class="muted">
         Only messages of this group are held, so the name must match exactly. Messages that were
-        sent without a group, or with another one, keep running. Sends still work, and running jobs
-        can finish.
+        sent without a group, or with another one, keep running. The key of a job or schedule counts
+        as its group only in FIFO queues and under a limit per group. Sends still work, and running
+        jobs can finish.
       </p>
       {omitted.length > 0 && (
         <p class="notice warning">
-          It will not be paused in {formatNames(omitted.map((queue) => queue.name))}. This name is
-          not a valid group ID, so it can only be a key, and keys are groups only in FIFO queues and
-          under a limit per group.
+          It will not be paused in {formatNames(omitted.map((queue) => queue.name))}. A group ID has
+          up to 128 ASCII characters and no spaces, so this name can only be a key, and keys are not
+          groups there. Enter the messageGroupId that those jobs are sent with.
         </p>
       )}
       {expiring.length > 0 && (

@@ -82,6 +82,17 @@ describe.skipIf(!hasBrowser)('The console in a browser', () => {
     await page.getByRole('rowheader', { name: 'Initech Corp' }).waitFor();
   });
 
+  it('does not call a queue paused when only a tenant is', async () => {
+    const queue = await PausableQueue.of(database.pool, 'standard');
+    await queue.send('held', { group: 'forgotten' });
+    await queue.pause('forgotten');
+    await database.pool.query(
+      `update trunkline.group_pauses set paused_at = paused_at - interval '1 hour' where group_id = 'forgotten'`,
+    );
+    const page = await browser.open(await consoleUrl(database));
+    await page.getByRole('row', { name: queue.name }).getByText('tenant paused').waitFor();
+  });
+
   it('names the queues in which a pause has failed, and tries them again', async () => {
     await database.pool.query(
       `select trunkline.create_queue('shard-' || number) from generate_series(1, 60) as number`,

@@ -30,7 +30,7 @@ it.runIf(hasBrowser)('shows schedules, and pauses, resumes, sends and deletes th
 
   await page.setViewportSize({ width: 375, height: 800 });
   expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(375);
-  await page.getByRole('button', { name: 'Failing' }).click();
+  await page.getByRole('button', { name: 'Cannot send' }).click();
   await act('Send now', 'orphan');
   await dialog.getByRole('alert').getByText('QueueDoesNotExist').first().waitFor();
   await dialog.getByRole('button', { name: 'Cancel' }).click();
