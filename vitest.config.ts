@@ -18,14 +18,10 @@ const common = {
 
 const withDatabase = { ...common, globalSetup: './test/support/postgres.ts' };
 
-// Tests spend part of their time waiting, the second level most. Each number of workers needs a group of its own.
-const firstLevel = {
+// Tests spend part of their time waiting. A number of workers that differs from the default needs a group of its own.
+const gated = {
   maxWorkers: Math.min(2 * availableParallelism(), 4),
   sequence: { groupOrder: 1 },
-};
-const secondLevel = {
-  maxWorkers: Math.min(2 * availableParallelism() + 1, 5),
-  sequence: { groupOrder: 2 },
 };
 
 const testFiles = readdirSync(join(import.meta.dirname, 'test'), { recursive: true })
@@ -64,11 +60,11 @@ export default defineConfig({
     silent: 'passed-only',
     reporters: ['./test/support/failures-reporter.ts', './test/support/plain-summary-reporter.ts'],
     projects: [
-      { test: { ...common, ...firstLevel, name: 'unit', include: ['test/**/*.unit.test.ts'] } },
+      { test: { ...common, ...gated, name: 'unit', include: ['test/**/*.unit.test.ts'] } },
       {
         test: {
           ...withDatabase,
-          ...firstLevel,
+          ...gated,
           name: 'suite',
           include: ['test/**/*.test.ts'],
           exclude: ['test/**/*.{unit,integration,cost,long}.test.ts'],
@@ -78,14 +74,14 @@ export default defineConfig({
       {
         test: {
           ...withDatabase,
-          ...secondLevel,
+          ...gated,
           name: 'integration',
           include: ['test/**/*.integration.test.ts', ...protocolTests],
           exclude: ['test/**/*.{cost,long}.test.ts'],
           env: { TEST_PROTOCOL: 'Query' },
         },
       },
-      { test: { ...withDatabase, ...secondLevel, name: 'prepared', include: preparedTests } },
+      { test: { ...withDatabase, ...gated, name: 'prepared', include: preparedTests } },
       {
         test: {
           ...withDatabase,
@@ -102,7 +98,7 @@ export default defineConfig({
           include: process.env.TEST_FULL === 'true' ? longCostTests : quickCostTests,
           // A session rereads the catalog when another test creates a database, which would add to its page counts.
           fileParallelism: false,
-          sequence: { groupOrder: 3 },
+          sequence: { groupOrder: 2 },
           // These tests fill large tables, which takes minutes on a busy machine.
           testTimeout: 600_000,
           hookTimeout: 600_000,

@@ -33,7 +33,7 @@ const commonSettings = {
   fsync: 'off',
   synchronous_commit: 'off',
   full_page_writes: 'off',
-  // Five files run at once, and some open a hundred connections.
+  // Four files run at once, and some open a hundred connections.
   max_connections: '500',
 };
 
