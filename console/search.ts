@@ -42,6 +42,14 @@ export interface Steps<Step> extends State<Step> {
   refresh(): void;
 }
 
+/** A list can be large, so only that of the latest filter is kept. */
+const keyOf = (path: string): string => `steps ${path.split('?')[0]}`;
+
+function findKeptSteps<Step>(path: string): readonly Step[] {
+  const kept = findKept<{ path: string; steps: readonly Step[] }>(keyOf(path));
+  return kept?.path === path ? kept.steps : initial.steps;
+}
+
 /**
  * Follows the cursor of a route that works in steps, and starts over when the path changes or after an action.
  *
@@ -54,13 +62,14 @@ export function useSteps<Step extends Position>(
   const [stored, store] = useState<State<Step> & { path: string }>(() => ({
     ...initial,
     // After Back, the browser can restore its position only if the rows are there at once.
-    steps: findKept<readonly Step[]>(`steps ${path}`) ?? initial.steps,
+    steps: findKeptSteps<Step>(path),
     path,
   }));
   const state: State<Step> = stored.path === path ? stored : initial;
   const running = useRef<AbortController | undefined>(undefined);
 
-  const run = async (earlier: readonly Step[]): Promise<void> => {
+  /** @param kept shown until the run has come as far */
+  const run = async (earlier: readonly Step[], kept: readonly Step[] = []): Promise<void> => {
     running.current?.abort();
     running.current = new AbortController();
     const { signal } = running.current;
@@ -79,14 +88,16 @@ export function useSteps<Step extends Position>(
       if (signal.aborted) {
         return;
       }
-      store({ ...next, path });
-      keep(`steps ${path}`, next.steps);
+      const isBehind = next.status === 'running' && next.steps.length < kept.length;
+      const steps = isBehind ? kept : next.steps;
+      store({ ...next, steps, path });
+      keep(keyOf(path), { path, steps });
     }
   };
 
   const refresh = useCallback(() => void run([]), [path]);
   useEffect(() => {
-    refresh();
+    void run([], findKeptSteps(path));
     addEventListener(changed, refresh);
     return () => {
       removeEventListener(changed, refresh);

@@ -288,15 +288,24 @@ describe.skipIf(!hasBrowser)('The console for someone with jobs', () => {
 
   it('returns from a job to the same place in a long list', async () => {
     const job = await deploy();
+    // The first step of the search finds nothing among these.
+    await pool.query(
+      `select from trunkline.send_message_batch($1, array_fill('0'::text, array[20000]))`,
+      [job.name],
+    );
     await job.sendBatch(Array.from({ length: 50 }, (_, index) => `letter ${index}`));
-    const page = await browser.open(`${await consoleUrl(database)}queues/${job.name}/messages`);
+    const list = `${await consoleUrl(database)}queues/${job.name}/messages?text=letter`;
+    const page = await browser.open(list);
     const link = page.getByRole('link', { name: 'letter 45' });
     await link.scrollIntoViewIfNeeded();
     await link.click();
     await page.getByRole('article').waitFor();
+    const lastStep = page.waitForResponse(/messages\?.*cursor=(?!start)/);
     await page.goBack();
+    await lastStep;
     await link.waitFor();
     await expect.poll(() => page.evaluate('scrollY')).toBeGreaterThan(300);
+    await trunkline.purgeQueue({ queueName: job });
   });
 
   it('gives a job a page that follows it, and returns to the search results', async () => {
