@@ -72,7 +72,7 @@ as $$
   ),
   -- Paused and limited queues are listed even if they have too few messages for the other metrics.
   paused as materialized (
-    select account_id, name as queue_name, extract(epoch from paused_at) as paused_at_seconds, paused_by
+    select account_id, name as queue_name, trunc(extract(epoch from paused_at), 3) as paused_at_seconds, paused_by
     from trunkline.queues
     where paused_at is not null
     order by paused_at
