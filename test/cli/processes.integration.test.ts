@@ -64,7 +64,7 @@ it('serves the console under loopback names only, until a signal', async () => {
     startConsole(),
     startConsole('--read-only'),
   ]);
-  expect(await (await fetch(url)).text()).toContain('src="/assets/');
+  expect(await (await fetch(url)).text()).toContain('src="./assets/');
   const statusAs = async (host: string): Promise<number> => {
     const [response] = await once(get(`${url}api/queues`, { headers: { host } }), 'response');
     return response.resume().statusCode;

@@ -17,7 +17,7 @@ const pauses = new Set<() => void>();
 beforeAll(() => {
   const { pause } = waits;
   const spy = vi.spyOn(waits, 'pause').mockImplementation((durationMs, signal) => {
-    if (signal.aborted || !new Error().stack?.includes('jobs/presence.ts')) {
+    if (signal.aborted || !new Error().stack?.includes('/presence.ts')) {
       return pause(durationMs, signal);
     }
     return new Promise((resolve) => {

@@ -60,7 +60,8 @@ it.each([
   ['deploy/grafana/dashboard.json', /"query": "label_values\((\w+)/g],
 ])('%s uses only metrics that exist', (file, query) => {
   const used = [...read(file).matchAll(query)].flatMap(([, text = '']) => [
-    ...text.matchAll(/\b(?:trunkline|process|nodejs)_\w+/g),
+    // A name before = or != is that of a label.
+    ...text.matchAll(/\b(?:trunkline|process|nodejs)_\w+\b(?!!?=")/g),
   ]);
   expect(used.length).toBeGreaterThan(1);
   expect(used.map(([name]) => name).filter((name) => !names.includes(name))).toEqual([]);

@@ -234,6 +234,11 @@ export async function exerciseConsole(call: Call): Promise<void> {
     ['queues/seen/pause-group', { messageGroupId: 'group' }],
     ['queues/seen/paused-groups', undefined],
     ['queues/seen/resume-group', { messageGroupId: 'group' }],
+    ['tenants/pause', { name: 'Acme Ltd', queueNames: ['seen.fifo'] }],
+    ['tenants/paused', undefined],
+    ['tenants/queues', undefined],
+    ['tenants/resume', { name: 'Acme Ltd', queueNames: ['seen.fifo'] }],
+    ['workers', undefined],
     ['queues/seen/limits', { maxInFlight: 10 }],
     ['actions/SendMessage', { QueueUrl: 'seen', MessageBody: 'body' }],
     ['queues/seen/messages/expedite', { filter: {}, isDryRun: false }],
@@ -247,7 +252,10 @@ export async function exerciseConsole(call: Call): Promise<void> {
   const deadLetterTargetArn = (await call('queues/seen')).body.arn;
   const Attributes = { RedrivePolicy: JSON.stringify({ deadLetterTargetArn, maxReceiveCount: 1 }) };
   await call('actions/CreateQueue', { body: { QueueName: 'failing', Attributes } });
-  await call('actions/SendMessage', { body: { QueueUrl: 'seen', MessageBody: 'body' } });
+  const sent = await call('actions/SendMessage', {
+    body: { QueueUrl: 'seen', MessageBody: 'body' },
+  });
+  expect((await call(`messages/${sent.body.MessageId}/details`)).body.stored).not.toBeNull();
   expect((await call('queues/failing')).body.deadLettersWaiting).toBe(1);
 }
 
