@@ -41,6 +41,3 @@ alter type trunkline.traced_message add attribute total_attempts integer;
 
 -- The run before last_message_id. Plain schedules now have both.
 alter table trunkline.schedules add column previous_message_id uuid;
-
--- Null until the run has been sent.
-alter type trunkline.schedule_run add attribute message_id uuid;

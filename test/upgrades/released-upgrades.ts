@@ -1,4 +1,5 @@
 import { execFileSync } from 'node:child_process';
+import { compareVersions } from 'compare-versions';
 import { beforeAll, expect, it, onTestFinished } from 'vitest';
 import { version } from '../../src/config/package.ts';
 import { migrate } from '../../src/postgres/migrate/migrate.ts';
@@ -113,6 +114,7 @@ export function testUpgradeFrom(previous: Released): void {
       `change_message_visibility_batch('jobs', '{}', '{}')`,
       `tag_queue('jobs', '{"a": "b"}')`,
       `_check_due_messages('{1, 2}')`,
+      ...(compareVersions(previous.version, '0.15.0') >= 0 ? ['_send_due_schedules(10)'] : []),
     ].map((call) => `select from trunkline.${call}`);
     const callers = [];
     for (const call of calls) {
@@ -125,7 +127,7 @@ export function testUpgradeFrom(previous: Released): void {
     await busy.pool.query(`
     create function pause() returns trigger language plpgsql set lock_timeout = 0 as $$
     begin
-      lock table trunkline.queues;
+      lock table trunkline.queues, trunkline.schedules;
       perform pg_advisory_xact_lock(1);
       return null;
     end $$;
@@ -150,9 +152,7 @@ export function testUpgradeFrom(previous: Released): void {
     upgrade.catch(() => {});
     await expect.poll(() => countWaiting(`locktype = 'advisory'`), { timeout: 60_000 }).toBe(1);
     const settled = Promise.allSettled([upgrade, ...callers.map((call) => call())]);
-    await expect
-      .poll(() => countWaiting(`relation = 'trunkline.queues'::regclass`))
-      .toBe(calls.length);
+    await expect.poll(() => countWaiting(`locktype = 'relation'`)).toBe(calls.length);
     await gate.query('select pg_advisory_unlock(1)');
     const results = await settled;
     expect(results.filter(({ status }) => status === 'rejected')).toEqual([]);
