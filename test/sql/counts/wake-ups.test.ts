@@ -1,11 +1,13 @@
 import type { PoolClient } from 'pg';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { useDatabase } from '../../support/database.ts';
+import { openSession } from '../../support/sessions.ts';
 
 // Long polls watch only the count deltas, so every change that makes a message due must write one. This applies each
 // change to each state in which a receive returns nothing, and then looks at what a receive returns.
 
-const { pool } = useDatabase();
+const database = useDatabase();
+const { pool } = database;
 let client: PoolClient;
 
 beforeAll(async () => {
@@ -167,6 +169,34 @@ it('writes a count delta with every change that makes a message due', async () =
   }
   expect(silent).toEqual([]);
   expect(changes.filter((change) => !effective.has(change))).toEqual([]);
+});
+
+// The next changes make nothing due at once, but polls must still learn of them.
+
+async function writesDelta(scene: Scene, change: string): Promise<boolean> {
+  const newest = async () =>
+    (await client.query('select max(id) from trunkline.count_deltas')).rows[0].max;
+  const before = await newest();
+  await call(scene, change);
+  return (await newest()) !== before;
+}
+
+const sendJob = (mode: string) => `send_keyed_job(:queue, 'key', '{}'::text, '${mode}', 0)`;
+const fail = `fail_message(:queue, :handle, 'failed', 0)`;
+
+it.each([
+  ['a send locks a due retry', [sendJob('keep'), receive, fail], sendJob('keep')],
+  ['a group is paused', [send('a')], `pause_group(:queue, 'group', 1)`],
+  ['a queue is deleted', [], 'delete_queue(:queue)'],
+])('writes a count delta when %s', async (_, calls, change) => {
+  expect(await writesDelta(await arrange(false, calls), change)).toBe(true);
+});
+
+it('writes a count delta when a superseded job has to wait for its locked successor', async () => {
+  const scene = await arrange(false, [sendJob('replace'), receive, sendJob('replace')]);
+  const sender = await openSession(database);
+  await sender.query('begin; select from trunkline.messages where received_at is null for update');
+  expect(await writesDelta(scene, `dead_letter_message(:queue, :handle, 'invalid')`)).toBe(true);
 });
 
 it('covers every public function that changes a queue', async () => {
