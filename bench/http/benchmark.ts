@@ -33,7 +33,7 @@ const sendersOnly: readonly string[] = [bareFastify, batchedInserts];
 
 /** Every request over HTTP: one message and ten at a time, with one and with many connections. */
 export const http: Benchmark = {
-  seconds: 0.5,
+  seconds: 2,
   quickSeconds: 0.1,
   async run(run) {
     const databaseUrl = await run.postgres.createDatabase('http');
@@ -117,7 +117,6 @@ class HttpBench {
   readonly generatorMicroseconds: number[] = [];
   readonly #run: Run;
   readonly #servers: Servers;
-  #queues = 0;
 
   constructor(run: Run, servers: Servers) {
     this.#run = run;
@@ -214,8 +213,8 @@ class HttpBench {
       () => new SqsConnection(server.url, key),
     );
     const owner = sendersOnly.includes(name) ? undefined : connections[0];
-    this.#queues += 1;
-    const queueName = `bench-${this.#queues}${isFifo ? '.fifo' : ''}`;
+    // All rounds use the same queue, because a new one has no in-flight sample and so makes receives slower.
+    const queueName = isFifo ? 'bench.fifo' : 'bench';
     const url = (await owner?.createQueue(queueName, isFifo ? { FifoQueue: 'true' } : {})) ?? '';
     const result: Partial<Throughput> & Pick<Throughput, 'messagesPerSecond'> = await (fill
       ? runDrains(
@@ -226,13 +225,16 @@ class HttpBench {
     if (name === trunkline && workload === sendOne && key === undefined) {
       this.generatorMicroseconds.push(result.generatorMicroseconds ?? Number.NaN);
     }
-    // Nothing is left for the next measurement.
-    await owner?.deleteQueue(url);
-    const [client] = this.#servers.clients;
-    if (name === trunkline) {
-      await truncateMessages(client);
-    } else if (name === batchedInserts) {
-      await client.query('truncate batched_inserts');
+    // A truncation makes PostgreSQL plan its statements again, so it follows only the rounds that leave a backlog.
+    if (fill === undefined && workload !== cycle) {
+      const [client] = this.#servers.clients;
+      if (name === trunkline) {
+        await truncateMessages(client);
+      } else if (name === batchedInserts) {
+        await client.query('truncate batched_inserts');
+      } else {
+        await owner?.purgeQueue(url);
+      }
     }
     for (const connection of connections) {
       connection.close();

@@ -59,8 +59,8 @@ export class SqsConnection {
     return NextToken;
   }
 
-  async deleteQueue(queueUrl: string): Promise<void> {
-    await this.#call('DeleteQueue', JSON.stringify({ QueueUrl: queueUrl }));
+  async purgeQueue(queueUrl: string): Promise<void> {
+    await this.#call('PurgeQueue', JSON.stringify({ QueueUrl: queueUrl }));
   }
 
   async sendMessage(queueUrl: string): Promise<number> {
