@@ -10,6 +10,7 @@ import type { Benchmark, Report, Run } from './harness/benchmark.ts';
 import { closingAfter, createClosers } from './harness/closers.ts';
 import { describeMachine } from './harness/machine.ts';
 import { readOptions, reasonOf, UsageError } from './harness/options.ts';
+import { describeOtherLoad, observePause } from './harness/other-load.ts';
 import { openPostgres } from './harness/postgres.ts';
 import { createProgress } from './harness/progress.ts';
 import { formatTable } from './harness/table.ts';
@@ -109,6 +110,15 @@ async function attempt<Result>(what: string, work: Promise<Result>): Promise<Res
   }
 }
 
+/** Every caption is marked, because tables are copied without the notes below them. */
+function markAsBusy(report: Report, warning: string): Report {
+  return {
+    ...report,
+    tables: report.tables.map((table) => ({ ...table, caption: `BUSY MACHINE: ${table.caption}` })),
+    notes: [...(report.notes ?? []), warning],
+  };
+}
+
 /** Runs a benchmark, closes what it opened, and prints its tables. */
 async function measure(
   name: string,
@@ -117,10 +127,13 @@ async function measure(
   seconds = run.isQuick ? benchmark.quickSeconds : benchmark.seconds,
 ): Promise<Report> {
   progress.show(`Benchmark ${name}`);
-  const report = await closingAfter(closeAtEnd, (closeAfter) =>
+  const before = await observePause();
+  const measured = await closingAfter(closeAtEnd, (closeAfter) =>
     benchmark.run({ ...run, seconds, closeAtEnd: closeAfter }),
   );
   await run.postgres.dropDatabases();
+  const warning = describeOtherLoad(before, await observePause());
+  const report = warning === undefined ? measured : markAsBusy(measured, warning);
   progress.clear();
   for (const table of report.tables) {
     say(`${formatTable(table)}\n`);
