@@ -21,7 +21,7 @@ function proseOf(file: string): string {
   return readFileSync(file, 'utf8').replace(/^( *)(```+)[\s\S]*?^\1\2$/gm, '');
 }
 
-/** The anchors that GitHub gives to the headings of a file. */
+/** The anchors that GitHub gives to the headings of a file, and those that keep links to former headings working. */
 function anchorsOf(file: string): Set<string> {
   const anchors = new Set<string>();
   for (const [, heading = ''] of proseOf(file).matchAll(/^#{1,6} +(.+)$/gm)) {
@@ -35,6 +35,9 @@ function anchorsOf(file: string): Set<string> {
       unique = `${anchor}-${nth}`;
     }
     anchors.add(unique);
+  }
+  for (const [, id = ''] of proseOf(file).matchAll(/<a id="([^"]+)"><\/a>/g)) {
+    anchors.add(id);
   }
   return anchors;
 }
