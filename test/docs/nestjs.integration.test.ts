@@ -29,6 +29,16 @@ async function build(): Promise<string> {
   return directory;
 }
 
+it('is the source of the excerpts in the guide', async () => {
+  const guide = await readFile(join(repository, 'docs/guides/larger-applications.md'), 'utf8');
+  const source = await readFile(join(example, 'src/worker/main.ts'), 'utf8');
+  const squeeze = (code: string) => code.replaceAll(/\s/g, '');
+  const [, section = ''] = guide.split('\n## NestJS\n');
+  const excerpts = [...section.matchAll(/^```ts\n(.*?)^```$/gms)].map(([, code = '']) => code);
+  expect(excerpts).not.toEqual([]);
+  expect(excerpts.filter((code) => !squeeze(source).includes(squeeze(code)))).toEqual([]);
+});
+
 it('depends on the versions that are tested', async () => {
   const [own, tested] = await Promise.all(
     [example, repository].map(async (directory) => {
