@@ -107,5 +107,11 @@ export async function checkSchedules({ pool, viewer }: CheckedDatabase): Promise
   }
   return findings.length > 0
     ? findings
-    : [{ level: 'ok', about, text: 'None failing or overdue.' }];
+    : [
+        {
+          level: 'ok',
+          about,
+          text: 'None failing or overdue. This checks that they send, not whether their runs succeed.',
+        },
+      ];
 }

@@ -19,7 +19,9 @@ async function gauges(): Promise<(number | undefined)[]> {
 it('reports failing and overdue schedules in doctor and the metrics', async () => {
   const [queue_name, deleted] = [await createQueue(pool), await createQueue(pool)];
   await createSchedule(pool, { schedule_name: 'orphan', queue_name: deleted });
-  expect(await examine()).toMatchObject([{ level: 'ok' }]);
+  expect(await examine()).toMatchObject([
+    { level: 'ok', text: expect.stringContaining('not whether their runs succeed') },
+  ]);
   expect(await gauges()).toEqual([0, 0]);
 
   await pool.query('select trunkline.delete_queue($1)', [deleted]);
