@@ -14,6 +14,8 @@ const pauseMs = 5000;
 /** A worker reports at least once a minute. */
 const lateSeconds = 80;
 
+const isLate = ({ silentSeconds }: ListedWorker): boolean => silentSeconds > lateSeconds;
+
 export function WorkersPage() {
   useTitle('Workers');
   useRowKeys();
@@ -134,13 +136,14 @@ function WorkerRow({ worker }: { worker: ListedWorker }) {
       </td>
       <td data-label="Last seen">
         {formatDuration(silentSeconds)} ago
-        {silentSeconds > lateSeconds && <small class="dead">It may have crashed.</small>}
+        {isLate(worker) && <small class="dead">It may have crashed.</small>}
       </td>
     </tr>
   );
 }
 
-function RunningJobs({ runningJobs, totals }: WorkerList) {
+function RunningJobs({ workers, runningJobs, totals }: WorkerList) {
+  const lateIds = new Set(workers.filter(isLate).map(({ workerId }) => workerId));
   return (
     <section class="workers" aria-labelledby="running-jobs">
       <h2 id="running-jobs">Running jobs, longest first</h2>
@@ -149,7 +152,11 @@ function RunningJobs({ runningJobs, totals }: WorkerList) {
           <Headings names={['Job', 'ID', 'Running for', 'Worker']} />
           <tbody>
             {runningJobs.map((job, index) => (
-              <JobRow key={`${job.workerId} ${job.messageId ?? index}`} job={job} />
+              <JobRow
+                key={`${job.workerId} ${job.messageId ?? index}`}
+                job={job}
+                isWorkerLate={lateIds.has(job.workerId)}
+              />
             ))}
           </tbody>
         </table>
@@ -165,7 +172,7 @@ function RunningJobs({ runningJobs, totals }: WorkerList) {
   );
 }
 
-function JobRow({ job }: { job: RunningJob }) {
+function JobRow({ job, isWorkerLate }: { job: RunningJob; isWorkerLate: boolean }) {
   const { queueName, messageId, startedAt } = job;
   return (
     <tr>
@@ -186,6 +193,7 @@ function JobRow({ job }: { job: RunningJob }) {
       </td>
       <td data-label="Worker">
         <Identity {...job} />
+        {isWorkerLate && <small class="dead">It may have crashed.</small>}
       </td>
     </tr>
   );

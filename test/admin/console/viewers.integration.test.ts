@@ -156,6 +156,16 @@ it.runIf(hasBrowser)(
       expect.stringMatching(`^${recent.name}–1\\d min.*host-2`),
     ]);
     expect(await page.getByRole('main').textContent()).not.toContain('host-3');
+
+    await pool.query(
+      "update trunkline.worker_reports set seen_at = now() - interval '90 seconds' where host = 'host-1'",
+    );
+    await page.reload();
+    await jobs.first().waitFor();
+    expect(await jobs.allTextContents()).toEqual([
+      expect.stringContaining('may have crashed'),
+      expect.not.stringContaining('may have crashed'),
+    ]);
     await expectNoBarriers(page);
     await jobs.first().getByRole('link').click();
     await page.getByRole('article').getByText('hung').waitFor();
