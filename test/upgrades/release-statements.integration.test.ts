@@ -17,6 +17,7 @@ import { callerOf, startAdminPort } from '../admin/console/console-port.ts';
 import { useDatabase } from '../support/database.ts';
 import { everyService } from '../support/maintenance-services.ts';
 import { useServer } from '../support/server.ts';
+import { exerciseLibrary, libraryStatements } from './library-statements.ts';
 import { readSupportedStatements, recordStatements, type Statement } from './records.ts';
 import {
   collectStatements,
@@ -40,11 +41,12 @@ const client = new Client({ connectionString: database.url });
 
 const present: Statement[] = [];
 
-/** Of servers: the library calls only public functions, and commands and tests need their own version's schema. */
-function readServerSource(): string {
+/** Leaves out the commands and the test helpers, which need their own version's schema. */
+function readSource(part: 'server' | 'library'): string {
   const root = resolve(import.meta.dirname, '../../src');
   return readdirSync(root, { recursive: true, encoding: 'utf8' })
-    .filter((file) => file.endsWith('.ts') && !/^(client|cli|testing)\//.test(file))
+    .filter((file) => file.endsWith('.ts') && !/^(cli|testing)\//.test(file))
+    .filter((file) => file.startsWith('client/') === (part === 'library'))
     .map((file) => readFileSync(join(root, file), 'utf8'))
     .filter((source) => !source.startsWith('// Generated'))
     .join('\n');
@@ -63,6 +65,7 @@ beforeAll(async () => {
   await migrate(database.url);
   const job = new Trunkline(database.pool).defineJob('job', { cron: '@yearly', handler() {} });
   await applyQueues(database.url, { jobs: [job] });
+  await exerciseLibrary(database, job);
   await exerciseServer(server.url);
   await exerciseSns(server.url);
   const statements = new StatementRunner(database.pool);
@@ -89,8 +92,11 @@ beforeAll(async () => {
   // Services of maintenance run for the first time just after the start.
   await vi.waitFor(async () => {
     const said = [...recorder.texts].join('\n').replaceAll('"', '');
-    const mentions = await findMentions(database.pool, readServerSource());
+    const mentions = await findMentions(database.pool, readSource('server'));
     expect(mentions.filter((mention) => !said.includes(mention))).toEqual([]);
+    const all = [said, ...libraryStatements].join('\n');
+    const ofLibrary = await findMentions(database.pool, readSource('library'));
+    expect(ofLibrary.filter((mention) => !all.includes(mention))).toEqual([]);
   }, 20_000);
   recorder.stop();
   for (const text of await collectStatements(client, recorder.texts)) {

@@ -2,8 +2,6 @@ import { randomUUID } from 'node:crypto';
 import type { SQS } from '@aws-sdk/client-sqs';
 import { Client, type ClientBase, type Pool } from 'pg';
 import { expect } from 'vitest';
-import { statements as libraryStatements } from '../../src/client/requests/statements.ts';
-import { statements as topicStatements } from '../../src/client/requests/topics/statements.ts';
 import { mapDatabases, onlyDatabase } from '../../src/config/database-settings.ts';
 import {
   forwardMessagesService,
@@ -23,6 +21,7 @@ import { defaults } from '../../src/sqs/defaults.ts';
 import type { Call } from '../admin/console/console-port.ts';
 import { jsonClient } from '../support/clients.ts';
 import { requireDefined } from '../support/values.ts';
+import { libraryStatements } from './library-statements.ts';
 
 /** Notes what servers of this process say to the schema `trunkline`, from now on until it is stopped. */
 export class StatementRecorder {
@@ -193,8 +192,7 @@ export async function collectStatements(
   client: ClientBase,
   serverStatements: Iterable<string>,
 ): Promise<string[]> {
-  const library = Object.values({ ...libraryStatements, ...topicStatements });
-  const all = [...serverStatements, ...library, ...(await readPublicStatements(client))];
+  const all = [...serverStatements, ...libraryStatements, ...(await readPublicStatements(client))];
   return [...new Set(all)].sort();
 }
 
@@ -260,7 +258,7 @@ export async function exerciseConsole(call: Call): Promise<void> {
 }
 
 /**
- * What the source of servers mentions of the schema: private functions that it calls, tables that it reads or writes.
+ * What source code mentions of the schema: private functions that it calls, tables that it reads or writes.
  */
 export async function findMentions(pool: Pool, source: string): Promise<string[]> {
   const { rows } = await pool.query<{ name: string }>(
