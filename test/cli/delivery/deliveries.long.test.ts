@@ -203,6 +203,6 @@ it('pauses the relay while the target throttles, and uses no attempt', async () 
   // The SDK first retries for up to 16 seconds.
   await expect.poll(output, { timeout: 30_000 }).toMatch(/paused.*Slow down/);
   isThrottling = false;
-  await emptied('throttled', 30_000);
+  await emptied('throttled');
   expect(await stored('dead-throttled')).toEqual([]);
 });

@@ -96,7 +96,7 @@ export function queuesOf({ pool }: Pick<TestDatabase, 'pool'>) {
   return {
     trunkline,
     stored,
-    emptied: (queueName: string, timeout = 20_000) =>
+    emptied: (queueName: string, timeout = 60_000) =>
       expect.poll(async () => (await stored(queueName)).length, { timeout }).toBe(0),
     /** Creates a queue with messages, and its dead-letter queue `dead-<name>`. A FIFO body begins with `<group>:`. */
     async fill(

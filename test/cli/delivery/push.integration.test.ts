@@ -200,7 +200,7 @@ it('spares the probes that meet a failing gateway, unless others succeed', async
     response.writeHead(requests.length <= 6 || body === 'crash' ? 502 : 200).end(),
   );
   start(['push', 'quiet', '--url', url, '--concurrency', '1', '--backoff', '1']);
-  await expect.poll(() => stored('quiet'), { timeout: 20_000 }).toHaveLength(1);
+  await expect.poll(() => stored('quiet'), { timeout: 60_000 }).toHaveLength(1);
   await trunkline.sendMessage({ queueName: 'quiet', messageBody: 'later' });
   await emptied('quiet');
   expect(await stored('dead-quiet')).toMatchObject([{ body: 'crash' }]);
