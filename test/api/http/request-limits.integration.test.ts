@@ -1,6 +1,6 @@
 import { connect } from 'node:net';
 import { SQS } from '@aws-sdk/client-sqs';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { Config, RequestLimit } from '../../../src/config/config.ts';
 import { encryptionKey, rootKey, TestKeys } from '../../access/access-keys.ts';
 import { refusal } from '../../support/both-protocols.ts';
@@ -58,6 +58,9 @@ describe('Requests of an address', () => {
       { address: { requestsPerSecond: 1 } },
       { trustedProxies: ['127.0.0.1'] },
     );
+    // On a busy machine, the first requests can outlast the limit's window of a second.
+    const clock = vi.spyOn(Date, 'now').mockReturnValue(Date.now());
+    onTestFinished(() => clock.mockRestore());
     const sendFrom = async (address: string) =>
       (await sendJson(url, 'ListQueues', {}, { 'x-forwarded-for': address })).status;
     expect(
