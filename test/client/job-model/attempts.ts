@@ -81,7 +81,7 @@ function recordStart(model: Model, id: string): ModeledJob {
 function recordOutcome(model: Model, job: ModeledJob, outcome: Outcome): void {
   const dueAt = [model.now + backoff];
   const orCanceled = job.isSurplus ? (['canceled'] as const) : [];
-  job.totalAttempts -= Number(outcome === 'postpone' && !job.supersededBy);
+  job.totalAttempts -= Number(outcome === 'postpone');
   if (outcome === 'succeed') {
     model.end(job, 'done', 'A job is done when its handler returns');
   } else if (job.supersededBy) {
