@@ -9,8 +9,10 @@ import { Empty, Failure, Loading } from '../parts/states.tsx';
 import { useTitle } from '../parts/title.ts';
 import { sourceOf } from '../phases.ts';
 import { MessageDetails } from './queue/message-details.tsx';
+import { WaitNotice } from './queue/wait-notice.tsx';
 
 const pauseMs = 2000;
+const queuePauseMs = 5000;
 /** Looking for a message that is gone can take a scan. */
 const endedPauseMs = 15_000;
 
@@ -26,7 +28,10 @@ export function MessagePage() {
   const isArchived = Boolean(stored?.message.archivedAt);
   useEffect(() => setHasEnded(data?.stored === null || isArchived), [data]);
   const holder = stored?.queueName ?? name;
-  const queue = useLive<QueueDetails>(stored && `queues/${encodeURIComponent(holder)}`);
+  const queue = useLive<QueueDetails>(
+    stored && `queues/${encodeURIComponent(holder)}`,
+    hasEnded ? endedPauseMs : queuePauseMs,
+  );
   const jobName = (stored && sourceOf(stored.message)) ?? holder;
   const failure = error ?? queue.error;
   useTitle(`${jobName} ${messageId.slice(0, 8)}`);
@@ -55,6 +60,7 @@ export function MessagePage() {
       ) : (
         <Loading data={queue.data} error={failure} />
       )}
+      {stored && queue.data && <WaitNotice queue={queue.data} stored={stored} />}
       {stored && queue.data && (
         <MessageDetails
           key={messageId}

@@ -3,6 +3,7 @@ import type { Databases } from '../../engine/routing/databases.ts';
 import { isPossible } from '../../sqs/queue-address.ts';
 import { isAllowed } from './console-app.ts';
 import { locateMessage } from './locate-message.ts';
+import { listPausedGroups } from './message-groups.ts';
 import { hasArchive, readMessages } from './messages.ts';
 import type { FollowedMessage } from './shapes.ts';
 
@@ -46,7 +47,12 @@ export async function followMessage(
       from trunkline._look_for_message(trunkline._require_queue($1), $2, $3, $3, statement_timestamp())`,
       [queue.id, message.messageId, message.id],
     );
-    return totals ? { queueName, message, ...totals } : null;
+    const { messageGroupId } = message;
+    const [groupPause = null] =
+      messageGroupId && !isArchived
+        ? await listPausedGroups(statements, queue, messageGroupId)
+        : [];
+    return totals ? { queueName, message, ...totals, groupPause } : null;
   };
 
   for (let tries = 1; ; tries += 1) {

@@ -86,6 +86,7 @@ export async function listLargestGroups(
 export async function listPausedGroups(
   statements: StatementRunner,
   { accountId, name }: Queue,
+  onlyGroupId?: string,
 ): Promise<PausedGroups['groups']> {
   const groups = await statements.typed
     .selectFrom('trunkline.paused_groups')
@@ -96,6 +97,9 @@ export async function listPausedGroups(
     ])
     .where('account_id', '=', accountId)
     .where('queue_name', '=', name)
+    .$if(onlyGroupId !== undefined, (query) =>
+      query.where('message_group_id', '=', onlyGroupId ?? ''),
+    )
     .orderBy('paused_at')
     .limit(1_000)
     .$narrowType<{ messageGroupId: NotNull; pausedBy: NotNull }>()

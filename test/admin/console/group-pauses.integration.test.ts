@@ -82,6 +82,22 @@ describe.skipIf(!hasBrowser)('The console in a browser', () => {
     await page.getByRole('rowheader', { name: 'Initech Corp' }).waitFor();
   });
 
+  it('says on the page of a job that its tenant or its queue is paused', async () => {
+    const job = await jobHarness(database).deploy();
+    const held = await job.send('held', { messageGroupId: 'wayne' });
+    await job.pauseGroup('stark');
+    await job.pauseGroup('wayne');
+    const page = await browser.open(
+      `${await consoleUrl(database)}queues/${job.name}/messages/${held}`,
+    );
+    await page.getByText(/Its tenant is paused by .* the group wayne/).waitFor();
+    await job.pause();
+    await page.getByText('Its queue has been paused').waitFor();
+    await expectNoBarriers(page);
+    await job.resumeGroup('wayne');
+    await page.getByText('Its tenant is paused').waitFor({ state: 'detached' });
+  });
+
   it('does not call a queue paused when only a tenant is', async () => {
     const queue = await PausableQueue.of(database.pool, 'standard');
     await queue.send('held', { group: 'forgotten' });
