@@ -35,8 +35,35 @@ begin
 end
 $$;
 
+-- Returns how many deliveries seem to have a live consumer. A job's worker sends heartbeats. In other queues, a consumer
+-- may have given up silently, so a delivery counts only if that would show within a minute.
+create or replace function trunkline._running_deliveries(p_queue trunkline.queues, p_now timestamptz)
+returns bigint
+language plpgsql
+stable
+set search_path = pg_catalog, pg_temp
+as $$
+declare
+  v_until constant timestamptz := case
+    when trunkline._is_job(p_queue) then trunkline._in_flight_until(p_now)
+    else p_now + interval '1 minute'
+  end;
+begin
+  return (
+    select count(receipt_nonce)
+    from (
+      select receipt_nonce from trunkline.messages
+      where queue_id = p_queue.id and visible_at > '-infinity' and visible_at > p_now and visible_at <= v_until
+      order by visible_at
+      limit 5000
+    ) as hidden
+  );
+end
+$$;
+
 -- Returns a row if a queue is failing: at least three of its latest deliveries, and over 60 % of them, failed or timed
--- out. Half would not do, because after a crash each message counts one timeout and then one delete.
+-- out. Half would not do, because after a crash each message counts one timeout and then one delete. A long job's
+-- delete is far off, so each timeout that has left its message in the queue lets one running delivery count as a success.
 --
 -- It tries each period that ends now and lasts between one minute and _recent_period, so a new incident shows soon and
 -- one good minute does not hide it. Long timeouts and backoffs leave gaps between failures, so a queue that still holds
@@ -59,6 +86,8 @@ declare
   v_uncounted constant timestamptz[] := trunkline._uncounted_timeouts(v_latest, p_now);
   v_unsampled record;
   v_row record;
+  v_dead_lettered bigint;
+  v_running bigint;
   v_is_failing boolean := false;
 begin
   select
@@ -68,6 +97,7 @@ begin
     ) as failed,
     timeouts.unsampled as timed_out,
     totals.deleted - coalesce((v_latest.outcome_totals).deleted, 0) as deleted,
+    totals.dead_lettered - coalesce((v_latest.outcome_totals).dead_lettered, 0) as dead_lettered,
     totals.failed + totals.dead_lettered + timeouts.total as all_failures
   into v_unsampled
   from trunkline._outcome_totals(p_queue.id, p_progress) as totals,
@@ -78,6 +108,7 @@ begin
   failed := v_unsampled.failed;
   timed_out := v_unsampled.timed_out;
   deleted := v_unsampled.deleted;
+  v_dead_lettered := v_unsampled.dead_lettered;
   since := case when failed + timed_out > deleted then greatest(v_latest.sampled_at, p_now - interval '1 minute') end;
 
   for v_row in
@@ -85,16 +116,28 @@ begin
       sample.sampled_at,
       greatest((sample.outcomes).failed, (sample.outcomes).dead_lettered - sample.timed_out, 0) as failed,
       coalesce(sample.timed_out, 0) as timed_out,
-      coalesce((sample.outcomes).deleted, 0) as deleted
+      coalesce((sample.outcomes).deleted, 0) as deleted,
+      coalesce((sample.outcomes).dead_lettered, 0) as dead_lettered
     from trunkline.queue_statistics as sample
     where sample.account_id = p_queue.account_id and sample.queue_name = p_queue.name and sample.queue_id = p_queue.id
       and sample.sampled_at > p_now - interval '1 hour'
     union all
-    select unnest(v_uncounted), 0, 1, 0
+    select unnest(v_uncounted), 0, 1, 0, 0
+    union all
+    -- This row ends the longest period.
+    select '-infinity', 0, 0, 0, 0
     order by sampled_at desc
   loop
-    v_is_failing := v_is_failing
-      or v_row.sampled_at <= p_now - interval '1 minute' and failed + timed_out > greatest(1.5 * deleted, 2);
+    if not v_is_failing
+      and v_row.sampled_at <= p_now - interval '1 minute' and failed + timed_out > greatest(1.5 * deleted, 2)
+    then
+      if timed_out <= v_dead_lettered then
+        v_is_failing := true;
+      else
+        v_running := coalesce(v_running, trunkline._running_deliveries(p_queue, p_now));
+        v_is_failing := failed + timed_out > 1.5 * (deleted + least(v_running, timed_out - v_dead_lettered));
+      end if;
+    end if;
     if v_is_failing then
       -- The remaining samples only tell when it began.
       exit when v_row.deleted > v_row.failed + v_row.timed_out;
@@ -104,12 +147,13 @@ begin
       failed := failed + v_row.failed;
       timed_out := timed_out + v_row.timed_out;
       deleted := deleted + v_row.deleted;
+      v_dead_lettered := v_dead_lettered + v_row.dead_lettered;
     end if;
     if v_row.failed + v_row.timed_out > v_row.deleted then
       since := v_row.sampled_at - interval '1 minute';
     end if;
   end loop;
-  if failed + timed_out > greatest(1.5 * deleted, 2) then
+  if v_is_failing then
     return next;
   end if;
 end

@@ -2,13 +2,15 @@ import { describe, expect, it } from 'vitest';
 import { Consumer, DatabaseSource, Trunkline } from '../../../src/client/index.ts';
 import { exclusively } from '../../../src/testing/exclusively.ts';
 import { advanceTime } from '../../../src/testing/time.ts';
+import { jobHarness } from '../../client/job-harness.ts';
 import { expireMessages } from '../../support/background-work.ts';
 import { useDatabase } from '../../support/database.ts';
 import { until } from '../../support/server-events.ts';
 import { call, createQueue, deleteMessage, receive, send } from '../../support/sql-api-calls.ts';
 import { pass } from './passing-time.ts';
 
-const { pool } = useDatabase();
+const database = useDatabase();
+const { pool } = database;
 
 async function rowsOf(queue: string, on = pool) {
   const { rows } = await on.query(
@@ -100,6 +102,46 @@ describe('A queue is failing', () => {
     await pass(pool, 31);
     await handle(queue, 10);
     expect(await rowsOf(queue)).toEqual([]);
+  });
+
+  it.each([
+    { isJob: false, backlog: 0, timeout: 30 },
+    { isJob: false, backlog: 30, timeout: 30 },
+    { isJob: true, backlog: 0, timeout: 600 },
+  ])(
+    'after the second crash of long handlers, but not the first, with %o',
+    async ({ isJob, backlog, timeout }) => {
+      const queue = isJob ? (await jobHarness(database).deploy()).name : await createQueue(pool);
+      await fill(queue, 5 + backlog);
+      const request = { max_number_of_messages: 5, visibility_timeout: timeout };
+      await receive(pool, queue, request);
+      await pass(pool, timeout + 1);
+      const handles = (await receive(pool, queue, request)).map((each) => each.receipt_handle);
+      for (let beat = 0; beat < 6; beat += 1) {
+        expect(await problemsOf(queue)).not.toContain('failing');
+        await pass(pool, 20);
+        await pool.query(
+          'select trunkline.change_message_visibility($1, unnest($2::text[]), $3::integer)',
+          [queue, handles, timeout],
+        );
+      }
+      await pass(pool, timeout + 1);
+      await receive(pool, queue, request);
+      expect(await problemsOf(queue)).toContain('failing');
+    },
+  );
+
+  it('after the first timeouts, if they were long or have dead-lettered their messages', async () => {
+    const RedrivePolicy = { deadLetterTargetArn: await createQueue(pool), maxReceiveCount: 1 };
+    for (const attributes of [{ VisibilityTimeout: 900 }, { RedrivePolicy }]) {
+      const queue = await createQueue(pool, attributes);
+      await fill(queue, 5);
+      await receive(pool, queue, { max_number_of_messages: 5 });
+      await pass(pool, 901);
+      await fill(queue, 5);
+      expect(await receive(pool, queue, { max_number_of_messages: 10 })).not.toEqual([]);
+      expect(await problemsOf(queue)).toContain('failing');
+    }
   });
 
   it('while a Consumer throws, and then has dead letters until they are purged', async () => {
