@@ -104,6 +104,7 @@ function WorkerRow({ worker }: { worker: ListedWorker }) {
   const { queues, queueCount, silentSeconds, startedAt } = worker;
   const busy = queues.filter(({ running }) => running > 0);
   const idle = queues.filter(({ running }) => running === 0);
+  const waiting = queues.filter(({ isWaitingAfterCrash }) => isWaitingAfterCrash);
   const unnamed = queueCount - queues.length;
   return (
     <tr>
@@ -128,6 +129,15 @@ function WorkerRow({ worker }: { worker: ListedWorker }) {
           ))}
           {unnamed > 0 && `and ${formatCount(unnamed)} more`}
         </div>
+        {waiting.length > 0 && (
+          <small>
+            <b>Waiting after a crash:</b>{' '}
+            {waiting.length === queues.length
+              ? 'all jobs'
+              : waiting.map(({ name }) => name).join(', ')}
+            . A last attempt does not run beside an interrupted job.
+          </small>
+        )}
       </td>
       <td data-label="Running">{formatCount(worker.running)}</td>
       <td data-label="Longest">{formatDuration(worker.longestSeconds)}</td>

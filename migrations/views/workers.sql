@@ -1,6 +1,6 @@
 -- A worker reports once a minute, so this allows for one lost report.
 create or replace view trunkline._live_workers as
-select id, started_at, seen_at, pid, is_stopping, account_id, role_name, host, label, jobs
+select id, started_at, seen_at, pid, is_stopping, account_id, role_name, host, label, jobs, waiting_queue_names
 from trunkline.worker_reports
 where seen_at > statement_timestamp() - interval '150 seconds';
 
@@ -31,7 +31,8 @@ select
   job.concurrency,
   job.running,
   job.message_ids as running_message_ids,
-  array(select worker.seen_at - unnest(job.durations_ms) * interval '1 millisecond') as running_since
+  array(select worker.seen_at - unnest(job.durations_ms) * interval '1 millisecond') as running_since,
+  (job.queue_name = any (worker.waiting_queue_names)) is true as is_waiting_after_crash
 from trunkline._live_workers as worker
 cross join lateral unnest(worker.jobs) as job;
 
@@ -60,3 +61,5 @@ comment on column trunkline.worker_jobs.concurrency is 'The most handlers of thi
 comment on column trunkline.worker_jobs.running is 'Running handlers, sampled every ten seconds.';
 comment on column trunkline.worker_jobs.running_message_ids is 'The 20 messages that have run longest, in that order.';
 comment on column trunkline.worker_jobs.running_since is 'When the handler of each of those messages started.';
+comment on column trunkline.worker_jobs.is_waiting_after_crash is
+  'Whether the worker receives none of this job for now, to keep last attempts apart from the jobs of a crash.';

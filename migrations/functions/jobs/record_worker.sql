@@ -15,6 +15,9 @@ declare
     from jsonb_populate_recordset(null::trunkline.reported_job, p_report -> 'jobs') as job
     where trunkline._is_granted(v_account_id, job.queue_name, 'receive')
   );
+  v_waiting constant text[] := array(
+    select queue_name from unnest(v_jobs) where p_report -> 'waitingQueueNames' @> to_jsonb(queue_name)
+  );
 begin
   if current_setting('transaction_read_only') = 'on' then
     return false;
@@ -29,7 +32,7 @@ begin
   end if;
 
   update trunkline.worker_reports
-  set seen_at = v_now, is_stopping = (p_report -> 'isStopping')::boolean, jobs = v_jobs
+  set seen_at = v_now, is_stopping = (p_report -> 'isStopping')::boolean, jobs = v_jobs, waiting_queue_names = v_waiting
   where id = p_id and role_name = v_role;
   if found then
     return true;
@@ -44,11 +47,12 @@ begin
     for update skip locked
   ));
   insert into trunkline.worker_reports (
-    id, started_at, seen_at, pid, is_stopping, account_id, role_name, host, label, jobs
+    id, started_at, seen_at, pid, is_stopping, account_id, role_name, host, label, jobs, waiting_queue_names
   )
   values (
     p_id, v_now - (p_report -> 'uptimeMs')::bigint * interval '1 millisecond', v_now, (p_report -> 'pid')::integer,
-    (p_report -> 'isStopping')::boolean, v_account_id, v_role, p_report ->> 'host', p_report ->> 'label', v_jobs
+    (p_report -> 'isStopping')::boolean, v_account_id, v_role, p_report ->> 'host', p_report ->> 'label', v_jobs,
+    v_waiting
   )
   on conflict do nothing;
   return true;

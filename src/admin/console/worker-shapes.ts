@@ -22,7 +22,12 @@ const worker = Type.Object({
   queueCount: Type.Integer(),
   /** Up to 50, the busiest first. */
   queues: Type.Array(
-    Type.Object({ name: Type.String(), running: Type.Integer(), concurrency: Type.Integer() }),
+    Type.Object({
+      name: Type.String(),
+      running: Type.Integer(),
+      concurrency: Type.Integer(),
+      isWaitingAfterCrash: Type.Boolean(),
+    }),
   ),
 });
 

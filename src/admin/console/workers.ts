@@ -27,8 +27,11 @@ const workersStatement = `select
       date_part('epoch', statement_timestamp() - min(running_since[1])) as "longestSeconds",
       count(*)::integer as "queueCount",
       to_json((array_agg(
-        json_build_object('name', queue_name, 'running', running, 'concurrency', concurrency)
-        order by running desc, queue_name
+        json_build_object(
+          'name', queue_name, 'running', running, 'concurrency', concurrency,
+          'isWaitingAfterCrash', is_waiting_after_crash
+        )
+        order by running desc, is_waiting_after_crash desc, queue_name
       ))[:${maxQueuesPerWorker}]) as queues
     from (${viewableJobs}) as job
     group by worker_id

@@ -3,6 +3,7 @@ export interface Activity {
   queueName: string;
   concurrency: number;
   isStopping: boolean;
+  isWaitingAfterCrash: boolean;
   /** The times are those of `performance.now()`. */
   running: { messageId: string; startedAtMs: number }[];
 }

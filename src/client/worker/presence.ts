@@ -35,6 +35,7 @@ interface Report {
   label: string | undefined;
   uptimeMs: number;
   isStopping: boolean;
+  waitingQueueNames: string[];
   /** Each is a `trunkline.reported_job`. */
   jobs: {
     queue_name: string;
@@ -157,6 +158,9 @@ class WorkerRow {
       label: this.#label,
       uptimeMs: Math.round(nowMs - this.#startedAtMs),
       isStopping: activities.every(({ isStopping }) => isStopping),
+      waitingQueueNames: activities
+        .filter(({ isWaitingAfterCrash }) => isWaitingAfterCrash)
+        .map(({ queueName }) => queueName),
       jobs: activities.map(({ queueName, concurrency, running }) => {
         const longest = running
           .toSorted((one, other) => one.startedAtMs - other.startedAtMs)
