@@ -30,8 +30,9 @@ const jobs = {
   report: trunkline.declareJob('report'),
   digest: trunkline.declareJob('digest', { attempts: 1, cron: '@yearly' }),
   oversized: trunkline.declareJob('oversized'),
+  crop: trunkline.defineJob('crop', { attempts: 2, handler() {} }),
 };
-const { zip, sync, index, report, oversized } = jobs;
+const { zip, sync, index, report, oversized, crop } = jobs;
 const boundZip = zip.withHandler({
   async handler({ key }, { progress, signal }) {
     if (key === 'running') {
@@ -42,7 +43,7 @@ const boundZip = zip.withHandler({
     return 'a\u0000\ud800';
   },
 });
-const worker = new Worker([boundZip], { concurrency: 3, label: 'v1', maintenance: false });
+const worker = new Worker([boundZip, crop], { concurrency: 3, label: 'v1', maintenance: false });
 
 async function fail(queueName: string, retryInSeconds: number): Promise<void> {
   const [message] = await trunkline.receiveMessages({ queueName });
@@ -111,6 +112,11 @@ await record<Fixture>(fixtureFile, { format_7: pool }, async () => {
   worker.start();
   try {
     await zip.wait(done.id);
+    // This job looks as if it had crashed, so its last attempt waits for the running one.
+    await trunkline.transaction(async (transaction) => {
+      await trunkline.sendMessage({ queueName: crop.name, messageBody: '{}' }, transaction);
+      await trunkline.receiveMessages({ queueName: crop.name, visibilityTimeout: 0 }, transaction);
+    });
     // The worker reports again after ten seconds.
     await sleep(12_000);
     const late = await index.send({}, { key: 'a' });

@@ -34,6 +34,7 @@ it('shows a worker and the job that it runs', async () => {
     running: 1,
     running_message_ids: [jobIds.running],
     running_since: [expect.any(Date)],
+    is_waiting_after_crash: true,
   });
 });
 
