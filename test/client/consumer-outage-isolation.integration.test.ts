@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { sql } from 'drizzle-orm';
 import { drizzle } from 'drizzle-orm/node-postgres';
 import { expect, it, onTestFinished, vi } from 'vitest';
@@ -62,7 +63,7 @@ it('still isolates a message from a crash before the outage', async () => {
   const queueName = await openWithAttempts(3);
   await send(queueName, ['suspect']);
   await trunkline.receiveMessages({ queueName, visibilityTimeout: 0 });
-  await database.pool.query('select pg_sleep(1)');
+  await sleep(1_000);
   const { started, consume, single } = await interrupt({});
   consume(queueName);
   await expect.poll(() => started).toContain('suspect');
@@ -70,3 +71,53 @@ it('still isolates a message from a crash before the outage', async () => {
   await expect.poll(() => receive.mock.settledResults[0]).toEqual({ type: 'fulfilled', value: [] });
   expect(await counts(single)).toEqual({ visible: 1, inFlight: 0 });
 });
+
+it.each([
+  { failed: 0, expected: ['export', 'export', 'charge'] },
+  { failed: 1, expected: ['export'] },
+])(
+  'runs $expected after an idle consumer has hung, if $failed of three attempts had failed',
+  async ({ failed, expected }) => {
+    const [queueName, single] = [await openWithAttempts(3), await openWithAttempts(1)];
+    await send(queueName, ['export', 'export']);
+    const request = { queueName, maxNumberOfMessages: 2 };
+    if (failed) {
+      await trunkline.receiveMessages({ ...request, visibilityTimeout: 0 });
+    }
+    const held = await trunkline.receiveMessages({ ...request, visibilityTimeout: 600 });
+    const [network, finish] = [gate(), gate()];
+    const query = vi.fn(async (text: string, values: unknown[]) => {
+      await network.opened;
+      return await database.pool.query(text, values);
+    });
+    class Hanging extends Trunkline {
+      override receiveMessages(given: Parameters<Trunkline['receiveMessages']>[0]) {
+        return super.receiveMessages(given, { query });
+      }
+    }
+    const started: string[] = [];
+    function consume(name: string) {
+      const source = new DatabaseSource(new Hanging(database.pool), name);
+      vi.spyOn(source, 'explainDelay').mockRejectedValue(new Error('timeout expired'));
+      startConsumer({
+        source,
+        maintenance: false,
+        requestTimeoutMs: 1_000,
+        handler: async ({ body }) => started.push(body) && finish.opened,
+      });
+      onTestFinished(() => finish.open());
+    }
+    consume(queueName);
+    await expect.poll(() => query).toHaveBeenCalled();
+    await sleep(1_500);
+    for (const { receiptHandle } of held) {
+      await trunkline.changeMessageVisibility({ queueName, receiptHandle, visibilityTimeout: 0 });
+    }
+    network.open();
+    await expect.poll(() => started).toEqual(expected.slice(0, 2));
+    await send(single, ['charge']);
+    consume(single);
+    await sleep(500);
+    await expect.poll(() => started).toEqual(expected);
+  },
+);

@@ -1,35 +1,34 @@
-import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { Outages } from '../../src/client/consumer/outages.ts';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { Outages, startCall } from '../../src/client/consumer/outages.ts';
 
-beforeEach(() => void vi.useFakeTimers());
-afterEach(() => void vi.useRealTimers());
-
-function fail(outages: Outages, ...pausesMs: number[]) {
+function fail(...pausesMs: number[]) {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const outages = new Outages();
   for (const pauseMs of pausesMs) {
-    outages.noteFailure(new Error('Connection terminated unexpectedly'));
     vi.advanceTimersByTime(pauseMs);
+    outages.noteFailure(new Error('Connection terminated unexpectedly'));
   }
+  return outages;
 }
 
 it('remembers an outage for a day, however many connections break afterwards', () => {
-  const outages = new Outages();
-  fail(outages, 20_000, 20_000);
-  outages.noteSuccess(5_000);
-  for (let count = 0; count < 20; count += 1) {
-    fail(outages, 100);
-    outages.noteSuccess(5_000);
-  }
-  expect(outages.periods).toEqual([{ sinceMs: 0, untilMs: 45_000 }]);
-  vi.advanceTimersByTime(25 * 3_600_000);
+  const outages = fail(0, 5_000, 5_000, ...Array(20).fill(60_000));
+  expect(outages.periods).toEqual([{ sinceMs: 0, untilMs: 17_000 }]);
+  vi.advanceTimersByTime(24 * 3_600_000);
   expect(outages.periods).toEqual([]);
 });
 
-it('does not take the quiet time between two failures for an outage', () => {
-  const outages = new Outages();
-  fail(outages, 600_000, 600_000);
-  outages.noteSuccess(5_000);
-  expect(outages.periods).toEqual([
-    { sinceMs: 0, untilMs: 30_000 },
-    { sinceMs: 600_000, untilMs: 630_000 },
+it('keeps two outages apart', () => {
+  expect(fail(0, 2_000, 58_000, 2_000).periods).toEqual([
+    { sinceMs: 0, untilMs: 9_000 },
+    { sinceMs: 60_000, untilMs: 69_000 },
   ]);
+});
+
+it('does not take a blocked event loop for an outage', () => {
+  const [outages, start] = [new Outages(), startCall()];
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1_100);
+  expect(outages.noteResponse(start, 500)).toBe(false);
+  expect(outages.periods).toEqual([]);
 });

@@ -42,10 +42,10 @@ export function PauseButton({ queue }: TabProps) {
   );
 }
 
-export function PauseNotice({ queue, subject = 'Paused' }: TabProps & { subject?: string }) {
+export function PauseNotice({ queue }: TabProps) {
   return queue.pausedAt === null ? null : (
     <p class="notice problem">
-      <b>{subject}</b> by {queue.pausedBy} since {formatTime(queue.pausedAt)}.{' '}
+      <b>Paused</b> by {queue.pausedBy} since {formatTime(queue.pausedAt)}.{' '}
       {retentionWarning(queue)}
     </p>
   );

@@ -1,8 +1,9 @@
+import { performance as nodePerformance } from 'node:perf_hooks';
 import { isRefusal } from './refusal.ts';
 
-/** Calls are retried within this time, so a longer silence means that none was needed. */
-const maxGapMs = 30_000;
-/** Anything shorter is a broken connection, which costs no message its visibility timeout. */
+/** A failed call is retried within this time, so an outage can outlast its last failure by as much. */
+const retryGapMs = 7_000;
+/** Anything shorter is a broken connection, which makes no message time out. */
 const minDurationMs = 1_000;
 /** A message that has timed out can wait behind a backlog for hours. */
 const retentionMs = 86_400_000;
@@ -14,53 +15,54 @@ export interface Period {
   untilMs: number;
 }
 
-/** The periods in which the receives and heartbeats on a pool failed. A timeout in one of them is no sign of a crash. */
+export interface CallStart {
+  atMs: number;
+  idleMs: number;
+}
+
+export function startCall(): CallStart {
+  return { atMs: performance.now(), idleMs: nodePerformance.nodeTiming?.idleTime };
+}
+
+/** The periods in which the receives and heartbeats on a pool failed or hung, so a timeout does not indicate a crash. */
 export class Outages {
   #periods: Period[] = [];
-  #current: Period | undefined;
 
-  get periods(): readonly Period[] {
-    const oldest = this.#periods[0];
-    if (oldest !== undefined && performance.now() - oldest.untilMs > retentionMs) {
-      this.#periods.shift();
-    }
-    return this.#periods;
+  get periods(): Period[] {
+    return this.#periods.filter(
+      ({ sinceMs, untilMs }) =>
+        untilMs - retryGapMs - sinceMs >= minDurationMs &&
+        performance.now() - untilMs < retentionMs,
+    );
   }
 
-  noteFailure(error: unknown, sinceMs: number = performance.now()): void {
-    if (isRefusal(error)) {
-      return;
-    }
-    if (this.#current === undefined || sinceMs > this.#current.untilMs) {
-      this.#current = { sinceMs, untilMs: sinceMs };
-      this.#periods = [...this.#periods, this.#current].slice(-maxOutages);
-    }
-    this.#current.untilMs = performance.now() + maxGapMs;
-  }
-
-  /** @param graceMs how long it can take until every message has had its next heartbeat */
-  noteSuccess(graceMs: number): void {
-    const current = this.#current;
-    if (current === undefined) {
-      return;
-    }
-    this.#current = undefined;
-    const nowMs = performance.now();
-    current.untilMs = Math.min(current.untilMs, nowMs + graceMs);
-    if (nowMs - current.sinceMs < minDurationMs) {
-      this.#periods.pop();
+  /** @param pauseMs how long before this call the previous one was made, if they come at intervals */
+  noteFailure(error: unknown, start: CallStart = startCall(), pauseMs = 0): void {
+    if (!isRefusal(error)) {
+      this.#add(start, pauseMs);
     }
   }
 
-  async observe<Result>(heartbeat: Promise<Result>, graceMs: number): Promise<Result> {
-    const sentAtMs = performance.now();
-    try {
-      const result = await heartbeat;
-      this.noteSuccess(graceMs);
-      return result;
-    } catch (error) {
-      this.noteFailure(error, sentAtMs);
-      throw error;
+  /** Returns whether the call has hung. */
+  noteResponse(start: CallStart, timeoutMs: number): boolean {
+    return performance.now() - start.atMs > timeoutMs && this.#add(start, 0);
+  }
+
+  #add(start: CallStart, pauseMs: number): boolean {
+    const now = startCall();
+    const durationMs = now.atMs - start.atMs;
+    // A handler that blocks the event loop delays calls too, and its message does have to be isolated.
+    if (durationMs >= minDurationMs && now.idleMs - start.idleMs < durationMs / 10) {
+      return false;
     }
+    const untilMs = now.atMs + retryGapMs;
+    const latest = this.#periods.at(-1);
+    if (latest !== undefined && start.atMs - pauseMs <= latest.untilMs) {
+      latest.sinceMs = Math.min(latest.sinceMs, start.atMs);
+      latest.untilMs = untilMs;
+    } else {
+      this.#periods = [...this.periods, { sinceMs: start.atMs, untilMs }].slice(-maxOutages);
+    }
+    return true;
   }
 }
