@@ -1,2 +1,2 @@
--- The jobs that a worker does not receive for now, in order to keep last attempts apart from the messages of a crash.
+-- The queues that a worker is holding back while it retries the jobs that a crash interrupted.
 alter table trunkline.worker_reports add column waiting_queue_names text[];

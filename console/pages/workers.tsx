@@ -135,7 +135,7 @@ function WorkerRow({ worker }: { worker: ListedWorker }) {
             {waiting.length === queues.length
               ? 'all jobs'
               : waiting.map(({ name }) => name).join(', ')}
-            . A last attempt does not run beside an interrupted job.
+            . Interrupted jobs are retried apart from others.
           </small>
         )}
       </td>

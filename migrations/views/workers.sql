@@ -62,4 +62,4 @@ comment on column trunkline.worker_jobs.running is 'Running handlers, sampled ev
 comment on column trunkline.worker_jobs.running_message_ids is 'The 20 messages that have run longest, in that order.';
 comment on column trunkline.worker_jobs.running_since is 'When the handler of each of those messages started.';
 comment on column trunkline.worker_jobs.is_waiting_after_crash is
-  'Whether the worker receives none of this job for now, to keep last attempts apart from the jobs of a crash.';
+  'Whether the worker is holding this job back while it retries the jobs that a crash interrupted.';

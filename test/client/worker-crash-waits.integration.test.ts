@@ -14,7 +14,7 @@ const { deploy, work, trunkline } = jobHarness(database);
 const afterSample = { timeout: 30_000 };
 
 /** Sends a job whose first attempt has crashed, and a job with a single attempt. They share a pool of their own. */
-async function prepare(attempts: number, finished: Promise<unknown>) {
+async function prepare(attempts: number, finished: Promise<unknown>, count = 1) {
   const pool = createTestPool({ connectionString: database.url });
   onTestFinished(() => pool.end());
   async function add(options: { attempts: number }) {
@@ -24,7 +24,12 @@ async function prepare(attempts: number, finished: Promise<unknown>) {
     return { name, job, handler, id: await send('a') };
   }
   const [crashed, single] = [await add({ attempts }), await add({ attempts: 1 })];
-  await trunkline.receiveMessages({ queueName: crashed.name, visibilityTimeout: 0 });
+  await Promise.all(Array.from({ length: count - 1 }, () => crashed.job.send('a')));
+  await trunkline.receiveMessages({
+    queueName: crashed.name,
+    maxNumberOfMessages: count,
+    visibilityTimeout: 0,
+  });
   return { crashed, single };
 }
 
@@ -41,7 +46,7 @@ it('explains each wait after a crash, until it has ended', async () => {
   onTestFinished(() => log.mockRestore());
   const finish = gate();
   const [beside, aside] = [await prepare(3, finish.opened), await prepare(3, finish.opened)];
-  const [alone, draining] = [await prepare(2, finish.opened), await prepare(2, finish.opened)];
+  const [alone, draining] = [await prepare(2, finish.opened), await prepare(2, finish.opened, 5)];
   const forgotten = await deploy();
   await forgotten.send('a');
   await pass(database.pool, 180);
@@ -63,10 +68,17 @@ it('explains each wait after a crash, until it has ended', async () => {
     RegExp(`${beside.single.name} is held up.* beside message ${beside.crashed.id}`),
   );
   expect(lines).toMatch(RegExp(`${aside.crashed.id}.* last attempt of message ${aside.single.id}`));
-  expect(lines).toMatch(RegExp(`All queues.*${alone.crashed.id}.* runs its last attempt alone`));
-  expect(lines).toMatch(RegExp(`All queues.*${draining.crashed.name} that a crash`));
+  expect(lines).toMatch(
+    RegExp(`All queues.*${alone.crashed.id}.* is running its last attempt alone`),
+  );
+  expect(lines).toMatch(RegExp(`All queues.*${draining.crashed.name} may have caused`));
 
-  const waiting = [beside.single, ...Object.values(alone), ...Object.values(draining)];
+  const waiting = [
+    beside.single,
+    aside.crashed,
+    ...Object.values(alone),
+    ...Object.values(draining),
+  ];
   await expect.poll(waitingNames, afterSample).toEqual(new Set(waiting.map(({ name }) => name)));
   const problems = await trunkline.transaction(async (transaction, executor) => {
     await executor.query('set local role trunkline_report', []);
@@ -74,6 +86,7 @@ it('explains each wait after a crash, until it has ended', async () => {
   });
   const detailOf = (name: string) => problems.find(({ queueName }) => queueName === name)?.detail;
   expect(detailOf(beside.single.name)).toMatch(/^A worker is waiting after a crash/);
+  expect(problems.filter(({ problem }) => problem === 'failing')).toEqual([]);
   expect(detailOf(forgotten.name)).toMatch(/have stopped or are all busy\.$/);
 
   if (hasBrowser) {

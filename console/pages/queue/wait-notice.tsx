@@ -1,9 +1,9 @@
 import type { FollowedMessage, QueueDetails } from '../../../src/admin/console/shapes.ts';
 import type { ProblemName } from '../../../src/admin/problem-names.ts';
 import { tenantsAddress } from '../../addresses.ts';
+import { formatTime } from '../../format.ts';
 import { phaseOf } from '../../phases.ts';
 import { describePause } from './group-pauses.tsx';
-import { PauseNotice, retentionWarning } from './pause.tsx';
 
 const causesOfWaits: readonly ProblemName[] = ['unattended', 'limited', 'behind'];
 
@@ -21,12 +21,16 @@ export function WaitNotice({ queue, stored: { message, groupPause } }: WaitNotic
   const cause = isReady && queue.problems.find(({ problem }) => causesOfWaits.includes(problem));
   return (
     <>
-      <PauseNotice queue={queue} subject="Its queue has been paused" />
+      {queue.pausedAt !== null && (
+        <p class="notice problem">
+          <b>This queue is paused.</b> It was paused by {queue.pausedBy} on{' '}
+          {formatTime(queue.pausedAt)}.
+        </p>
+      )}
       {groupPause && (
         <p class="notice problem">
-          <b>Its tenant is {describePause(groupPause)}.</b> No message of the group{' '}
-          <code>{groupPause.messageGroupId}</code> is delivered during the pause.{' '}
-          {retentionWarning(queue)} <a href={tenantsAddress()}>Show the paused tenants</a>
+          <b>This message's tenant is paused.</b> The group <code>{groupPause.messageGroupId}</code>{' '}
+          was {describePause(groupPause)}. <a href={tenantsAddress()}>Show the paused tenants</a>
         </p>
       )}
       {cause && (

@@ -36,7 +36,8 @@ end
 $$;
 
 -- Returns how many deliveries seem to have a live consumer. A job's worker sends heartbeats. In other queues, a consumer
--- may have given up silently, so a delivery counts only if that would show within a minute.
+-- may have given up silently, so a delivery counts only if that would show within a minute. A worker that is waiting
+-- after a crash runs its retries one at a time, so the result is then the maximum.
 create or replace function trunkline._running_deliveries(p_queue trunkline.queues, p_now timestamptz)
 returns bigint
 language plpgsql
@@ -44,18 +45,24 @@ stable
 set search_path = pg_catalog, pg_temp
 as $$
 declare
+  v_limit constant integer := 5000;
   v_until constant timestamptz := case
     when trunkline._is_job(p_queue) then trunkline._in_flight_until(p_now)
-    else p_now + interval '1 minute'
+    when p_queue.visibility_timeout_seconds <= 60 then p_now + interval '1 minute'
   end;
 begin
+  if trunkline._is_job(p_queue)
+    and (p_queue.account_id, p_queue.name) in (select * from trunkline._report_queues_waiting_after_crash())
+  then
+    return v_limit;
+  end if;
   return (
     select count(receipt_nonce)
     from (
       select receipt_nonce from trunkline.messages
       where queue_id = p_queue.id and visible_at > '-infinity' and visible_at > p_now and visible_at <= v_until
       order by visible_at
-      limit 5000
+      limit v_limit
     ) as hidden
   );
 end

@@ -90,12 +90,12 @@ describe.skipIf(!hasBrowser)('The console in a browser', () => {
     const page = await browser.open(
       `${await consoleUrl(database)}queues/${job.name}/messages/${held}`,
     );
-    await page.getByText(/Its tenant is paused by .* the group wayne/).waitFor();
+    await page.getByText('The group wayne was paused by').waitFor();
     await job.pause();
-    await page.getByText('Its queue has been paused').waitFor();
+    await page.getByText('This queue is paused').waitFor();
     await expectNoBarriers(page);
     await job.resumeGroup('wayne');
-    await page.getByText('Its tenant is paused').waitFor({ state: 'detached' });
+    await page.getByText('tenant is paused').waitFor({ state: 'detached' });
   });
 
   it('does not call a queue paused when only a tenant is', async () => {

@@ -141,6 +141,8 @@ describe('A queue is failing', () => {
       await fill(queue, 5);
       expect(await receive(pool, queue, { max_number_of_messages: 10 })).not.toEqual([]);
       expect(await problemsOf(queue)).toContain('failing');
+      await pass(pool, 870);
+      expect(await problemsOf(queue)).toContain('failing');
     }
   });
 
