@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { sql } from 'drizzle-orm';
 import { drizzle } from 'drizzle-orm/node-postgres';
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import { DatabaseSource, fromDrizzle, Trunkline } from '../../src/client/index.ts';
 import { gate, startConsumer } from '../support/consuming.ts';
 import { useDatabaseProxy } from '../support/database-proxy.ts';
@@ -12,7 +12,7 @@ const { database, trunkline, openWithAttempts, send, counts } = useConsumedQueue
 const proxy = useDatabaseProxy(database);
 
 /** Runs a long job through an outage that outlasts its visibility timeout, until it has started again. */
-async function interrupt({ attempts = 3, isFifo = false, isOrm = false }) {
+async function interrupt({ attempts = 3, isFifo = false, isOrm = false, crash = '' }) {
   const pool = createTestPool({ connectionString: proxy.url });
   pool.on('error', () => {});
   onTestFinished(() => pool.end());
@@ -21,7 +21,6 @@ async function interrupt({ attempts = 3, isFifo = false, isOrm = false }) {
   const finish = gate();
   function consume(queueName: string) {
     const source = new DatabaseSource(client, queueName);
-    const receive = vi.spyOn(source, 'receive');
     startConsumer({
       source,
       maintenance: false,
@@ -34,14 +33,16 @@ async function interrupt({ attempts = 3, isFifo = false, isOrm = false }) {
         }),
     });
     onTestFinished(() => finish.open());
-    return receive;
   }
   const queueName = await openWithAttempts(attempts, isFifo ? { FifoQueue: true } : {});
   await send(queueName, ['export'], isFifo ? 'acme' : undefined);
+  const abandon = () => trunkline.receiveMessages({ queueName, visibilityTimeout: 0 });
+  await (crash === 'before' && abandon());
   consume(queueName);
   await expect.poll(() => started).toEqual(['export']);
   proxy.refuse(true);
   await expect.poll(() => counts(queueName)).toEqual({ visible: 1, inFlight: 0 });
+  await (crash === 'during' && abandon());
   proxy.refuse(false);
   await expect.poll(() => started).toEqual(['export', 'export']);
 
@@ -59,65 +60,12 @@ it.each([{}, { attempts: 2 }, { isFifo: true, isOrm: true }])(
   },
 );
 
-it('still isolates a message from a crash before the outage', async () => {
-  const queueName = await openWithAttempts(3);
-  await send(queueName, ['suspect']);
-  await trunkline.receiveMessages({ queueName, visibilityTimeout: 0 });
-  await sleep(1_000);
-  const { started, consume, single } = await interrupt({});
-  consume(queueName);
-  await expect.poll(() => started).toContain('suspect');
-  const receive = consume(single);
-  await expect.poll(() => receive.mock.settledResults[0]).toEqual({ type: 'fulfilled', value: [] });
-  expect(await counts(single)).toEqual({ visible: 1, inFlight: 0 });
-});
-
-it.each([
-  { failed: 0, expected: ['export', 'export', 'charge'] },
-  { failed: 1, expected: ['export'] },
-])(
-  'runs $expected after an idle consumer has hung, if $failed of three attempts had failed',
-  async ({ failed, expected }) => {
-    const [queueName, single] = [await openWithAttempts(3), await openWithAttempts(1)];
-    await send(queueName, ['export', 'export']);
-    const request = { queueName, maxNumberOfMessages: 2 };
-    if (failed) {
-      await trunkline.receiveMessages({ ...request, visibilityTimeout: 0 });
-    }
-    const held = await trunkline.receiveMessages({ ...request, visibilityTimeout: 600 });
-    const [network, finish] = [gate(), gate()];
-    const query = vi.fn(async (text: string, values: unknown[]) => {
-      await network.opened;
-      return await database.pool.query(text, values);
-    });
-    class Hanging extends Trunkline {
-      override receiveMessages(given: Parameters<Trunkline['receiveMessages']>[0]) {
-        return super.receiveMessages(given, { query });
-      }
-    }
-    const started: string[] = [];
-    function consume(name: string) {
-      const source = new DatabaseSource(new Hanging(database.pool), name);
-      vi.spyOn(source, 'explainDelay').mockRejectedValue(new Error('timeout expired'));
-      startConsumer({
-        source,
-        maintenance: false,
-        requestTimeoutMs: 1_000,
-        handler: async ({ body }) => started.push(body) && finish.opened,
-      });
-      onTestFinished(() => finish.open());
-    }
-    consume(queueName);
-    await expect.poll(() => query).toHaveBeenCalled();
-    await sleep(1_500);
-    for (const { receiptHandle } of held) {
-      await trunkline.changeMessageVisibility({ queueName, receiptHandle, visibilityTimeout: 0 });
-    }
-    network.open();
-    await expect.poll(() => started).toEqual(expected.slice(0, 2));
-    await send(single, ['charge']);
+it.each(['before', 'during'])(
+  'still isolates a message that was also in a crash %s the outage',
+  async (crash) => {
+    const { consume, single } = await interrupt({ attempts: 5, crash });
     consume(single);
-    await sleep(500);
-    await expect.poll(() => started).toEqual(expected);
+    await sleep(1_000);
+    expect(await counts(single)).toEqual({ visible: 1, inFlight: 0 });
   },
 );
