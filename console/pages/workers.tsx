@@ -131,11 +131,11 @@ function WorkerRow({ worker }: { worker: ListedWorker }) {
         </div>
         {waiting.length > 0 && (
           <small>
-            <b>Waiting after a crash:</b>{' '}
+            <b>Waiting after a crash or an outage:</b>{' '}
             {waiting.length === queues.length
               ? 'all jobs'
               : waiting.map(({ name }) => name).join(', ')}
-            . Interrupted jobs are retried apart from others.
+            . Interrupted jobs are retried separately.
           </small>
         )}
       </td>

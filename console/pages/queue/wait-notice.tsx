@@ -30,7 +30,7 @@ export function WaitNotice({ queue, stored: { message, groupPause } }: WaitNotic
       {groupPause && (
         <p class="notice problem">
           <b>This message's tenant is paused.</b> The group <code>{groupPause.messageGroupId}</code>{' '}
-          was {describePause(groupPause)}. <a href={tenantsAddress()}>Show the paused tenants</a>
+          is {describePause(groupPause)}. <a href={tenantsAddress()}>Show the paused tenants</a>
         </p>
       )}
       {cause && (

@@ -35,42 +35,50 @@ begin
 end
 $$;
 
--- Returns how many deliveries seem to have a live consumer. A job's worker sends heartbeats. In other queues, a consumer
--- may have given up silently, so a delivery counts only if that would show within a minute. A worker that is waiting
--- after a crash runs its retries one at a time, so the result is then the maximum.
-create or replace function trunkline._running_deliveries(p_queue trunkline.queues, p_now timestamptz)
+-- Returns how many of a job's timeouts a single crash explains, if its workers have recovered from it: one for each
+-- running delivery, and those that a worker is holding back. Timeouts at different times mean several crashes.
+create or replace function trunkline._timeouts_of_one_crash(p_queue trunkline.queues, p_now timestamptz)
 returns bigint
 language plpgsql
 stable
 set search_path = pg_catalog, pg_temp
 as $$
 declare
-  v_limit constant integer := 5000;
-  v_until constant timestamptz := case
-    when trunkline._is_job(p_queue) then trunkline._in_flight_until(p_now)
-    when p_queue.visibility_timeout_seconds <= 60 then p_now + interval '1 minute'
-  end;
+  v_until constant timestamptz := trunkline._in_flight_until(p_now);
+  v_timed_out record;
+  v_running bigint;
 begin
-  if trunkline._is_job(p_queue)
+  select count(*), max(visible_at) - min(visible_at) as spread into v_timed_out
+  from (
+    select visible_at, receipt_nonce from trunkline.messages
+    where queue_id = p_queue.id and visible_at > '-infinity' and visible_at between p_now - interval '1 hour' and p_now
+    order by visible_at desc
+    limit 5000
+  ) as visible
+  where receipt_nonce is not null;
+  if v_timed_out.spread > make_interval(secs => p_queue.visibility_timeout_seconds) then
+    return 0;
+  end if;
+  select count(receipt_nonce) into v_running
+  from (
+    select receipt_nonce from trunkline.messages
+    where queue_id = p_queue.id and visible_at > '-infinity' and visible_at > p_now and visible_at <= v_until
+    order by visible_at
+    limit 5000
+  ) as hidden;
+  if v_timed_out.count > 0
     and (p_queue.account_id, p_queue.name) in (select * from trunkline._report_queues_waiting_after_crash())
   then
-    return v_limit;
+    return v_running + v_timed_out.count;
   end if;
-  return (
-    select count(receipt_nonce)
-    from (
-      select receipt_nonce from trunkline.messages
-      where queue_id = p_queue.id and visible_at > '-infinity' and visible_at > p_now and visible_at <= v_until
-      order by visible_at
-      limit v_limit
-    ) as hidden
-  );
+  return v_running;
 end
 $$;
 
 -- Returns a row if a queue is failing: at least three of its latest deliveries, and over 60 % of them, failed or timed
 -- out. Half would not do, because after a crash each message counts one timeout and then one delete. A long job's
--- delete is far off, so each timeout that has left its message in the queue lets one running delivery count as a success.
+-- delete is far off, so a job's timeouts do not count if one crash explains them. In other queues, a delivery that is in
+-- flight proves nothing, because an SQS client fails by staying silent.
 --
 -- It tries each period that ends now and lasts between one minute and _recent_period, so a new incident shows soon and
 -- one good minute does not hide it. Long timeouts and backoffs leave gaps between failures, so a queue that still holds
@@ -94,7 +102,7 @@ declare
   v_unsampled record;
   v_row record;
   v_dead_lettered bigint;
-  v_running bigint;
+  v_explained bigint;
   v_is_failing boolean := false;
 begin
   select
@@ -138,11 +146,10 @@ begin
     if not v_is_failing
       and v_row.sampled_at <= p_now - interval '1 minute' and failed + timed_out > greatest(1.5 * deleted, 2)
     then
-      if timed_out <= v_dead_lettered then
-        v_is_failing := true;
-      else
-        v_running := coalesce(v_running, trunkline._running_deliveries(p_queue, p_now));
-        v_is_failing := failed + timed_out > 1.5 * (deleted + least(v_running, timed_out - v_dead_lettered));
+      v_is_failing := failed > greatest(1.5 * deleted, 2) or v_dead_lettered > 0 or not trunkline._is_job(p_queue);
+      if not v_is_failing then
+        v_explained := coalesce(v_explained, trunkline._timeouts_of_one_crash(p_queue, p_now));
+        v_is_failing := v_explained = 0 or timed_out > v_explained + deleted;
       end if;
     end if;
     if v_is_failing then

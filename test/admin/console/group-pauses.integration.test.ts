@@ -90,7 +90,7 @@ describe.skipIf(!hasBrowser)('The console in a browser', () => {
     const page = await browser.open(
       `${await consoleUrl(database)}queues/${job.name}/messages/${held}`,
     );
-    await page.getByText('The group wayne was paused by').waitFor();
+    await page.getByText('The group wayne is paused by').waitFor();
     await job.pause();
     await page.getByText('This queue is paused').waitFor();
     await expectNoBarriers(page);

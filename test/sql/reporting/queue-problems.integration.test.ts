@@ -104,44 +104,36 @@ describe('A queue is failing', () => {
     expect(await rowsOf(queue)).toEqual([]);
   });
 
-  it.each([
-    { isJob: false, backlog: 0, timeout: 30 },
-    { isJob: false, backlog: 30, timeout: 30 },
-    { isJob: true, backlog: 0, timeout: 600 },
-  ])(
-    'after the second crash of long handlers, but not the first, with %o',
-    async ({ isJob, backlog, timeout }) => {
-      const queue = isJob ? (await jobHarness(database).deploy()).name : await createQueue(pool);
+  it.each([0, 2, 40])(
+    'from the second crash of long jobs on, with a backlog of %i',
+    async (backlog) => {
+      const { name: queue } = await jobHarness(database).deploy();
       await fill(queue, 5 + backlog);
-      const request = { max_number_of_messages: 5, visibility_timeout: timeout };
-      await receive(pool, queue, request);
-      await pass(pool, timeout + 1);
-      const handles = (await receive(pool, queue, request)).map((each) => each.receipt_handle);
-      for (let beat = 0; beat < 6; beat += 1) {
-        expect(await problemsOf(queue)).not.toContain('failing');
-        await pass(pool, 20);
-        await pool.query(
-          'select trunkline.change_message_visibility($1, unnest($2::text[]), $3::integer)',
-          [queue, handles, timeout],
-        );
+      const isFailing = async () => (await problemsOf(queue)).includes('failing');
+      const take = (count: number, seconds: number) =>
+        receive(pool, queue, { max_number_of_messages: count, visibility_timeout: seconds });
+      await take(5, 20);
+      for (let crashes = 1; crashes <= 4; crashes += 1) {
+        // The new worker starts while the deliveries of the dead one are still hidden.
+        const { length } = await take(5, 150);
+        expect(await isFailing()).toBe(crashes > 2);
+        await pass(pool, 21);
+        await (length < 5 && take(5 - length, 129));
+        expect(await isFailing()).toBe(crashes > 1);
+        await pass(pool, 109);
+        expect(await isFailing()).toBe(crashes > 1);
       }
-      await pass(pool, timeout + 1);
-      await receive(pool, queue, request);
-      expect(await problemsOf(queue)).toContain('failing');
     },
   );
 
-  it('after the first timeouts, if they were long or have dead-lettered their messages', async () => {
-    const RedrivePolicy = { deadLetterTargetArn: await createQueue(pool), maxReceiveCount: 1 };
-    for (const attributes of [{ VisibilityTimeout: 900 }, { RedrivePolicy }]) {
-      const queue = await createQueue(pool, attributes);
+  it("after the first timeouts, unless it is a job's and has kept its messages", async () => {
+    const job = await jobHarness(database).deploy({ attempts: 1 });
+    for (const queue of [await createQueue(pool), job.name]) {
       await fill(queue, 5);
       await receive(pool, queue, { max_number_of_messages: 5 });
-      await pass(pool, 901);
+      await pass(pool, 31);
       await fill(queue, 5);
       expect(await receive(pool, queue, { max_number_of_messages: 10 })).not.toEqual([]);
-      expect(await problemsOf(queue)).toContain('failing');
-      await pass(pool, 870);
       expect(await problemsOf(queue)).toContain('failing');
     }
   });
