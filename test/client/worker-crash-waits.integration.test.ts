@@ -68,10 +68,8 @@ it('explains each wait after a crash, until it has ended', async () => {
     RegExp(`${beside.single.name} is held up.* beside message ${beside.crashed.id}`),
   );
   expect(lines).toMatch(RegExp(`${aside.crashed.id}.* last attempt of message ${aside.single.id}`));
-  expect(lines).toMatch(
-    RegExp(`All queues.*${alone.crashed.id}.* is running its last attempt alone`),
-  );
-  expect(lines).toMatch(RegExp(`All queues.*${draining.crashed.name} may have caused`));
+  expect(lines).toMatch(RegExp(`All queues.*${alone.crashed.name} was interrupted`));
+  expect(lines).toMatch(RegExp(`All queues.*${draining.crashed.name} was interrupted`));
 
   const waiting = [
     beside.single,

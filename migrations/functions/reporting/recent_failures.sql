@@ -35,50 +35,8 @@ begin
 end
 $$;
 
--- Returns how many of a job's timeouts a single crash explains, if its workers have recovered from it: one for each
--- running delivery, and those that a worker is holding back. Timeouts at different times mean several crashes.
-create or replace function trunkline._timeouts_of_one_crash(p_queue trunkline.queues, p_now timestamptz)
-returns bigint
-language plpgsql
-stable
-set search_path = pg_catalog, pg_temp
-as $$
-declare
-  v_until constant timestamptz := trunkline._in_flight_until(p_now);
-  v_timed_out record;
-  v_running bigint;
-begin
-  select count(*), max(visible_at) - min(visible_at) as spread into v_timed_out
-  from (
-    select visible_at, receipt_nonce from trunkline.messages
-    where queue_id = p_queue.id and visible_at > '-infinity' and visible_at between p_now - interval '1 hour' and p_now
-    order by visible_at desc
-    limit 5000
-  ) as visible
-  where receipt_nonce is not null;
-  if v_timed_out.spread > make_interval(secs => p_queue.visibility_timeout_seconds) then
-    return 0;
-  end if;
-  select count(receipt_nonce) into v_running
-  from (
-    select receipt_nonce from trunkline.messages
-    where queue_id = p_queue.id and visible_at > '-infinity' and visible_at > p_now and visible_at <= v_until
-    order by visible_at
-    limit 5000
-  ) as hidden;
-  if v_timed_out.count > 0
-    and (p_queue.account_id, p_queue.name) in (select * from trunkline._report_queues_waiting_after_crash())
-  then
-    return v_running + v_timed_out.count;
-  end if;
-  return v_running;
-end
-$$;
-
 -- Returns a row if a queue is failing: at least three of its latest deliveries, and over 60 % of them, failed or timed
--- out. Half would not do, because after a crash each message counts one timeout and then one delete. A long job's
--- delete is far off, so a job's timeouts do not count if one crash explains them. In other queues, a delivery that is in
--- flight proves nothing, because an SQS client fails by staying silent.
+-- out. Half would not do, because after a crash each message counts one timeout and then one delete.
 --
 -- It tries each period that ends now and lasts between one minute and _recent_period, so a new incident shows soon and
 -- one good minute does not hide it. Long timeouts and backoffs leave gaps between failures, so a queue that still holds
@@ -101,8 +59,6 @@ declare
   v_uncounted constant timestamptz[] := trunkline._uncounted_timeouts(v_latest, p_now);
   v_unsampled record;
   v_row record;
-  v_dead_lettered bigint;
-  v_explained bigint;
   v_is_failing boolean := false;
 begin
   select
@@ -112,7 +68,6 @@ begin
     ) as failed,
     timeouts.unsampled as timed_out,
     totals.deleted - coalesce((v_latest.outcome_totals).deleted, 0) as deleted,
-    totals.dead_lettered - coalesce((v_latest.outcome_totals).dead_lettered, 0) as dead_lettered,
     totals.failed + totals.dead_lettered + timeouts.total as all_failures
   into v_unsampled
   from trunkline._outcome_totals(p_queue.id, p_progress) as totals,
@@ -123,7 +78,6 @@ begin
   failed := v_unsampled.failed;
   timed_out := v_unsampled.timed_out;
   deleted := v_unsampled.deleted;
-  v_dead_lettered := v_unsampled.dead_lettered;
   since := case when failed + timed_out > deleted then greatest(v_latest.sampled_at, p_now - interval '1 minute') end;
 
   for v_row in
@@ -131,27 +85,16 @@ begin
       sample.sampled_at,
       greatest((sample.outcomes).failed, (sample.outcomes).dead_lettered - sample.timed_out, 0) as failed,
       coalesce(sample.timed_out, 0) as timed_out,
-      coalesce((sample.outcomes).deleted, 0) as deleted,
-      coalesce((sample.outcomes).dead_lettered, 0) as dead_lettered
+      coalesce((sample.outcomes).deleted, 0) as deleted
     from trunkline.queue_statistics as sample
     where sample.account_id = p_queue.account_id and sample.queue_name = p_queue.name and sample.queue_id = p_queue.id
       and sample.sampled_at > p_now - interval '1 hour'
     union all
-    select unnest(v_uncounted), 0, 1, 0, 0
-    union all
-    -- This row ends the longest period.
-    select '-infinity', 0, 0, 0, 0
+    select unnest(v_uncounted), 0, 1, 0
     order by sampled_at desc
   loop
-    if not v_is_failing
-      and v_row.sampled_at <= p_now - interval '1 minute' and failed + timed_out > greatest(1.5 * deleted, 2)
-    then
-      v_is_failing := failed > greatest(1.5 * deleted, 2) or v_dead_lettered > 0 or not trunkline._is_job(p_queue);
-      if not v_is_failing then
-        v_explained := coalesce(v_explained, trunkline._timeouts_of_one_crash(p_queue, p_now));
-        v_is_failing := v_explained = 0 or timed_out > v_explained + deleted;
-      end if;
-    end if;
+    v_is_failing := v_is_failing
+      or v_row.sampled_at <= p_now - interval '1 minute' and failed + timed_out > greatest(1.5 * deleted, 2);
     if v_is_failing then
       -- The remaining samples only tell when it began.
       exit when v_row.deleted > v_row.failed + v_row.timed_out;
@@ -161,13 +104,12 @@ begin
       failed := failed + v_row.failed;
       timed_out := timed_out + v_row.timed_out;
       deleted := deleted + v_row.deleted;
-      v_dead_lettered := v_dead_lettered + v_row.dead_lettered;
     end if;
     if v_row.failed + v_row.timed_out > v_row.deleted then
       since := v_row.sampled_at - interval '1 minute';
     end if;
   end loop;
-  if v_is_failing then
+  if failed + timed_out > greatest(1.5 * deleted, 2) then
     return next;
   end if;
 end
