@@ -35,8 +35,44 @@ begin
 end
 $$;
 
+-- Returns whether the last hour's timeouts came in a single burst, as after one crash, and dead-lettered nothing.
+-- The burst can straddle two samples. A retry that waited behind a backlog is counted later, but then beside a delete.
+create or replace function trunkline._has_timed_out_once(
+  p_queue trunkline.queues, p_has_unsampled_burst boolean, p_now timestamptz
+)
+returns boolean
+language plpgsql
+stable
+set search_path = pg_catalog, pg_temp
+as $$
+begin
+  return (
+    select max(seen_at) - min(seen_at) <= interval '90 seconds' and sum(dead_lettered) = 0
+    from (
+      select sampled_at, coalesce((outcomes).dead_lettered, 0)
+      from trunkline.queue_statistics
+      where account_id = p_queue.account_id and queue_name = p_queue.name and queue_id = p_queue.id
+        and sampled_at > p_now - interval '1 hour' and timed_out > coalesce((outcomes).deleted, 0)
+      union all
+      select p_now, 0 where p_has_unsampled_burst
+      union all
+      select visible_at, 0
+      from (
+        select visible_at, receipt_nonce from trunkline.messages
+        where queue_id = p_queue.id
+          and visible_at > '-infinity' and visible_at between p_now - interval '1 hour' and p_now
+        order by visible_at desc
+        limit 5000
+      ) as latest
+      where receipt_nonce is not null
+    ) as timeout (seen_at, dead_lettered)
+  );
+end
+$$;
+
 -- Returns a row if a queue is failing: at least three of its latest deliveries, and over 60 % of them, failed or timed
--- out. Half would not do, because after a crash each message counts one timeout and then one delete.
+-- out. Half would not do, because after a crash each message counts one timeout and then one delete. A long job's
+-- delete is far off, so one burst of timeouts does not count for a job. It does for SQS clients, which fail silently.
 --
 -- It tries each period that ends now and lasts between one minute and _recent_period, so a new incident shows soon and
 -- one good minute does not hide it. Long timeouts and backoffs leave gaps between failures, so a queue that still holds
@@ -68,6 +104,7 @@ begin
     ) as failed,
     timeouts.unsampled as timed_out,
     totals.deleted - coalesce((v_latest.outcome_totals).deleted, 0) as deleted,
+    totals.dead_lettered - coalesce((v_latest.outcome_totals).dead_lettered, 0) as dead_lettered,
     totals.failed + totals.dead_lettered + timeouts.total as all_failures
   into v_unsampled
   from trunkline._outcome_totals(p_queue.id, p_progress) as totals,
@@ -110,6 +147,11 @@ begin
     end if;
   end loop;
   if failed + timed_out > greatest(1.5 * deleted, 2) then
+    if trunkline._is_job(p_queue) and failed + v_unsampled.dead_lettered = 0
+      and trunkline._has_timed_out_once(p_queue, v_unsampled.timed_out > v_unsampled.deleted, p_now)
+    then
+      return;
+    end if;
     return next;
   end if;
 end

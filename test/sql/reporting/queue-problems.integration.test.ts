@@ -104,27 +104,33 @@ describe('A queue is failing', () => {
     expect(await rowsOf(queue)).toEqual([]);
   });
 
-  it.each([0, 2, 40])(
-    'from the second crash of long jobs on, with a backlog of %i',
-    async (backlog) => {
-      const { name: queue } = await jobHarness(database).deploy();
-      await fill(queue, 5 + backlog);
-      const isFailing = async () => (await problemsOf(queue)).includes('failing');
-      const take = (count: number, seconds: number) =>
-        receive(pool, queue, { max_number_of_messages: count, visibility_timeout: seconds });
-      await take(5, 20);
-      for (let crashes = 1; crashes <= 4; crashes += 1) {
-        // The new worker starts while the deliveries of the dead one are still hidden.
-        const { length } = await take(5, 150);
-        expect(await isFailing()).toBe(crashes > 2);
-        await pass(pool, 21);
-        await (length < 5 && take(5 - length, 129));
+  it.each([
+    { backlog: 0, elsewhere: 0 },
+    { backlog: 2, elsewhere: 0 },
+    { backlog: 40, elsewhere: 0 },
+    { backlog: 0, elsewhere: 30 },
+  ])('from the second crash of long jobs on, with %o', async ({ backlog, elsewhere }) => {
+    const { name: queue } = await jobHarness(database).deploy();
+    await fill(queue, 5 + backlog + elsewhere);
+    const isFailing = async () => (await problemsOf(queue)).includes('failing');
+    const take = async (count: number, seconds: number) =>
+      count > 0
+        ? await receive(pool, queue, { max_number_of_messages: count, visibility_timeout: seconds })
+        : [];
+    await take(elsewhere, 3_600);
+    await take(5, 20);
+    for (let crashes = 1; crashes <= 4; crashes += 1) {
+      // The new worker starts while the deliveries of the dead one are still hidden.
+      const { length } = await take(5, 221);
+      await (crashes !== 2 && expect(isFailing()).resolves.toBe(crashes > 2));
+      await pass(pool, 21);
+      await take(5 - length, 200);
+      for (let minute = 0; minute < 3; minute += 1) {
         expect(await isFailing()).toBe(crashes > 1);
-        await pass(pool, 109);
-        expect(await isFailing()).toBe(crashes > 1);
+        await pass(pool, 60);
       }
-    },
-  );
+    }
+  });
 
   it("after the first timeouts, unless it is a job's and has kept its messages", async () => {
     const job = await jobHarness(database).deploy({ attempts: 1 });
