@@ -45,6 +45,14 @@ language plpgsql
 stable
 set search_path = pg_catalog, pg_temp
 as $$
+declare
+  -- Deletes leave dead rows in the index, so messages are read only since the last minute that had many.
+  v_from constant timestamptz := (
+    select coalesce(max(sampled_at), p_now - interval '1 hour')
+    from trunkline.queue_statistics
+    where account_id = p_queue.account_id and queue_name = p_queue.name and queue_id = p_queue.id
+      and sampled_at > p_now - interval '1 hour' and (outcomes).deleted > 100
+  );
 begin
   return (
     select max(seen_at) - min(seen_at) <= interval '90 seconds' and sum(dead_lettered) = 0
@@ -60,7 +68,7 @@ begin
       from (
         select visible_at, receipt_nonce from trunkline.messages
         where queue_id = p_queue.id
-          and visible_at > '-infinity' and visible_at between p_now - interval '1 hour' and p_now
+          and visible_at > '-infinity' and visible_at between v_from and p_now
         order by visible_at desc
         limit 5000
       ) as latest
