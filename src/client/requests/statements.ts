@@ -148,6 +148,17 @@ from unnest(trunkline._extend_for_consumer(
 select is_locked::text as result
 from unnest(trunkline._find_locked_for_consumer($1::text, string_to_array($2::text, ','))) as is_locked`,
 
+  recordOutageLosses: `
+select trunkline._record_outage_losses(
+  $1::text, string_to_array($2::text, ','), string_to_array($3::text, ',')::integer[]
+)::text as result`,
+
+  findOutageLosses: `
+select was_lost::text as result
+from unnest(trunkline._find_outage_losses(
+  $1::text, string_to_array($2::text, ','), string_to_array($3::text, ',')::integer[]
+)) as was_lost`,
+
   // The schema of 0.14.0 reports locks only in a heartbeat, which changes nothing if no queue allows its timeout.
   findLockedInOlderSchema: `
 select (outcome = 'busy')::text as result
