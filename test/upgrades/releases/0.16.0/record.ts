@@ -13,7 +13,7 @@ import { type Fixture, fixtureFile } from './fixture.ts';
 os.hostname = () => 'example';
 syncBuiltinESMExports();
 
-const { Trunkline, Worker } = await importLibrary();
+const { DatabaseSource, Trunkline, Worker } = await importLibrary();
 const { migrate }: typeof Setup = await import(join(checkout, 'dist/setup/migrate.js'));
 const url = urlOf('format_7');
 const pool = new Pool({ connectionString: url, options: '-c search_path=trunkline' });
@@ -104,6 +104,12 @@ await record<Fixture>(fixtureFile, { format_7: pool }, async () => {
 
   await index.send({}, { key: 'a' });
   await fail('index', 3_600);
+
+  await trunkline.createQueue({ queueName: 'interrupted' });
+  await trunkline.sendMessage({ queueName: 'interrupted', messageBody: 'a' });
+  await new DatabaseSource(trunkline, 'interrupted').recordOutageLosses(
+    await trunkline.receiveMessages({ queueName: 'interrupted', visibilityTimeout: 0 }),
+  );
 
   const done = await sendFailedZip('done');
   const running = await sendFailedZip('running');

@@ -1,6 +1,6 @@
 import { beforeAll, expect, it } from 'vitest';
 import { z } from 'zod';
-import { Trunkline } from '../../../../src/client/index.ts';
+import { DatabaseSource, Trunkline } from '../../../../src/client/index.ts';
 import { migrate } from '../../../../src/postgres/migrate/migrate.ts';
 import { useDatabase } from '../../../support/database.ts';
 import { readShifted, restoreDump } from '../../fixtures.ts';
@@ -36,6 +36,12 @@ it('shows a worker and the job that it runs', async () => {
     running_since: [expect.any(Date)],
     is_waiting_after_crash: true,
   });
+});
+
+it('remembers that a message was lost in an outage', async () => {
+  const messages = await trunkline.receiveMessages({ queueName: 'interrupted' });
+  const source = new DatabaseSource(trunkline, 'interrupted');
+  expect(await source.findOutageLosses(messages)).toEqual([true]);
 });
 
 it('keeps the key and the result of a finished job', async () => {
