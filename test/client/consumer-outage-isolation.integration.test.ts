@@ -5,6 +5,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { DatabaseSource, fromDrizzle, Trunkline } from '../../src/client/index.ts';
 import { gate, startConsumer } from '../support/consuming.ts';
 import { useDatabaseProxy } from '../support/database-proxy.ts';
+import { openSession } from '../support/sessions.ts';
 import { createTestPool } from '../support/test-pool.ts';
 import { onlyItem } from '../support/values.ts';
 import { useConsumedQueues } from './consumed-queues.ts';
@@ -105,6 +106,19 @@ it.each([{}, { attempts: 2 }, { isFifo: true, isOrm: true }, { hangs: true }])(
     await expect.poll(() => worker.started).toContain('charge');
   },
 );
+
+it('records a loss after a table lock that outlasts the retries of a call', async () => {
+  const worker = startProcess(database.url);
+  const queueName = await openWith(3, ['export']);
+  const source = worker.consume(queueName, { requestTimeoutMs: 1_000 });
+  const record = vi.spyOn(source, 'recordOutageLosses');
+  await expect.poll(() => worker.started).toEqual(['export']);
+  const blocker = await openSession(database);
+  await blocker.query('begin; lock table trunkline.messages');
+  await expect.poll(() => record.mock.calls.length, { timeout: 30_000 }).toBeGreaterThan(4);
+  await blocker.query('rollback');
+  await expect.poll(() => losses(queueName)).toEqual([1]);
+});
 
 describe('A message that another consumer lost in an outage', () => {
   async function lose(attempts: number, bodies: string[], fails = false) {

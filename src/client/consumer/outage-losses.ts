@@ -1,6 +1,7 @@
 import type { Message } from '../requests/message.ts';
 import type { Delivery } from './delivery.ts';
 import { holdUpLimitMs } from './isolation.ts';
+import { isRefusal } from './refusal.ts';
 import type { Scope } from './scope.ts';
 import type { CallOptions } from './source.ts';
 
@@ -60,7 +61,7 @@ export class OutageLosses {
     this.#isRunning = false;
   }
 
-  /** Errors are ignored, because other calls report an outage, and a missing record only makes a message a suspect. */
+  /** Errors are not reported, because heartbeats and receives already report the outage. */
   async #recordLosses(): Promise<void> {
     const { source, calls } = this.#scope;
     let lost = this.#findLost();
@@ -69,7 +70,14 @@ export class OutageLosses {
         lost = this.#findLost();
         await source.recordOutageLosses?.(messagesOf(lost), call);
       };
-      await calls.retry(record, () => {}).catch(() => {});
+      try {
+        await calls.retry(record, () => {});
+      } catch (error) {
+        // A retry gives up on a table lock, which can be the very cause of the outage.
+        if (!isRefusal(error)) {
+          return;
+        }
+      }
     }
     for (const delivery of lost) {
       this.#endangered.delete(delivery);
