@@ -55,7 +55,15 @@ declare
   );
 begin
   return (
+    with latest as (
+      select visible_at, receipt_nonce from trunkline.messages
+      where queue_id = p_queue.id and visible_at > '-infinity' and visible_at between v_from and p_now
+      order by visible_at desc
+      limit 5000
+    )
     select max(seen_at) - min(seen_at) <= interval '90 seconds' and sum(dead_lettered) = 0
+      -- A longer backlog could hide earlier bursts.
+      and (select count(*) from latest) < 5000
     from (
       select sampled_at, coalesce((outcomes).dead_lettered, 0)
       from trunkline.queue_statistics
@@ -64,15 +72,7 @@ begin
       union all
       select p_now, 0 where p_has_unsampled_burst
       union all
-      select visible_at, 0
-      from (
-        select visible_at, receipt_nonce from trunkline.messages
-        where queue_id = p_queue.id
-          and visible_at > '-infinity' and visible_at between v_from and p_now
-        order by visible_at desc
-        limit 5000
-      ) as latest
-      where receipt_nonce is not null
+      select visible_at, 0 from latest where receipt_nonce is not null
     ) as timeout (seen_at, dead_lettered)
   );
 end

@@ -132,6 +132,19 @@ describe('A queue is failing', () => {
     }
   });
 
+  it('in a crash loop of jobs whose backlog grows fast', async () => {
+    const { name: queue } = await jobHarness(database).deploy();
+    await fill(queue, 10);
+    for (let crashes = 0; crashes < 2; crashes += 1) {
+      await receive(pool, queue, { max_number_of_messages: 5, visibility_timeout: 119 });
+      await pass(pool, 60);
+      await fill(queue, 5_000);
+      await pass(pool, 60);
+    }
+    expect(await problemsOf(queue)).toContain('failing');
+    await pool.query('select trunkline.delete_queue($1)', [queue]);
+  });
+
   it("after the first timeouts, unless it is a job's and has kept its messages", async () => {
     const job = await jobHarness(database).deploy({ attempts: 1 });
     for (const queue of [await createQueue(pool), job.name]) {
