@@ -176,7 +176,10 @@ begin
           when (candidate.sample).queue_id = (candidate.queue).id then (candidate.sample).first_message_id
         end)
       ),
-      oldest.ids
+      oldest.ids,
+      case when (candidate.queue).has_group_pauses then
+        coalesce(trunkline._oldest_unpaused(candidate.queue, mark.visible_from, p_now, p_now), 'infinity')
+      end
     )::trunkline.queue_statistics
     from trunkline._queues_to_sample(p_horizon, p_delta_id, p_queue_id, p_now) as candidate
     left join carried on carried.queue_id = (candidate.queue).id
@@ -225,7 +228,7 @@ begin
     union all
     select row(
       carried.account_id, carried.queue_name, p_now, 0, 0, 0, 0, 0, 0, '-infinity', null, 0, carried.outcomes, null, null,
-      0, null, null, null
+      0, null, null, null, null
     )::trunkline.queue_statistics
     from carried
     where carried.queue_id is null

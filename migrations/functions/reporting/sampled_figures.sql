@@ -17,7 +17,7 @@ returns table (
   delayed bigint,
   added bigint,
   removed bigint,
-  -- When the oldest visible message became visible. Without one it means nothing.
+  -- When the oldest visible message outside paused groups became visible. Without one it means nothing.
   visible_from timestamptz
 )
 language plpgsql
@@ -34,7 +34,7 @@ begin
   (
     select
       p_first_step - 1, sample.queue_id, sample.visible, sample.in_flight, sample.delayed, sample.added_total,
-      sample.removed_total, nullif(sample.visible_from, '-infinity')
+      sample.removed_total, nullif(nullif(coalesce(sample.unpaused_from, sample.visible_from), '-infinity'), 'infinity')
     from trunkline.queue_statistics as sample
     where sample.account_id = p_account_id and sample.queue_name = p_queue_name and sample.sampled_at < v_start
     order by sample.sampled_at desc
@@ -44,7 +44,7 @@ begin
   (
     select distinct on (taken.step)
       taken.step, sample.queue_id, sample.visible, sample.in_flight, sample.delayed, sample.added_total,
-      sample.removed_total, nullif(sample.visible_from, '-infinity')
+      sample.removed_total, nullif(nullif(coalesce(sample.unpaused_from, sample.visible_from), '-infinity'), 'infinity')
     from trunkline.queue_statistics as sample
     cross join lateral (select floor(date_part('epoch', sample.sampled_at) / p_step_seconds)::bigint as step) as taken
     where sample.account_id = p_account_id and sample.queue_name = p_queue_name and sample.sampled_at >= v_start
