@@ -68,7 +68,7 @@ export function useSteps<Step extends Position>(
   const state: State<Step> = stored.path === path ? stored : initial;
   const running = useRef<AbortController | undefined>(undefined);
 
-  /** @param kept shown until the run has come as far */
+  /** @param kept shown until the run has come as far, which it does without stopping */
   const run = async (earlier: readonly Step[], kept: readonly Step[] = []): Promise<void> => {
     running.current?.abort();
     running.current = new AbortController();
@@ -80,7 +80,8 @@ export function useSteps<Step extends Position>(
         const url = `${path}${path.includes('?') ? '&' : '?'}cursor=${cursor}`;
         const step = await call<Step>('GET', url, undefined, signal);
         const steps: Step[] = [...next.steps, step];
-        const status = isEnough(steps.slice(earlier.length)) ? 'stopped' : 'running';
+        const mayStop = steps.length >= kept.length && isEnough(steps.slice(earlier.length));
+        const status = mayStop ? 'stopped' : 'running';
         next = { steps, status: step.cursor === null ? 'done' : status };
       } catch (error) {
         next = { ...next, status: 'stopped', ...(error instanceof ApiError && { error }) };

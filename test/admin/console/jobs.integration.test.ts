@@ -308,6 +308,38 @@ describe.skipIf(!hasBrowser)('The console for someone with jobs', () => {
     await trunkline.purgeQueue({ queueName: job });
   });
 
+  it('returns from a job to a search that had been continued', async () => {
+    const job = await deploy();
+    await job.sendBatch(Array.from({ length: 120 }, (_, index) => `letter ${index}`));
+    const page = await browser.open(
+      `${await consoleUrl(database)}queues/${job.name}/messages?text=letter`,
+    );
+    await press(page, 'Continue search');
+    await page.getByRole('link', { name: 'letter 95' }).click();
+    await page.getByRole('article').waitFor();
+    const secondStep = page.waitForResponse(/messages\?.*cursor=(?!start)/);
+    await page.goBack();
+    await secondStep;
+    await page.getByRole('button', { name: 'Continue search' }).waitFor();
+    expect(await page.locator('table.messages tbody tr').count()).toBe(100);
+    await trunkline.purgeQueue({ queueName: job });
+  });
+
+  it('lists a retried job with all its attempts', async () => {
+    const job = await deploy({ attempts: 2 });
+    const id = await job.send('victim');
+    await failNext(job, 'Bad deploy', 0);
+    await failNext(job, 'Bad deploy', 0);
+    await job.retry(id);
+    const { receiptHandle } = await start(job);
+    const url = `${await consoleUrl(database)}queues/${job.name}`;
+    const page = await browser.open(`${url}/messages`);
+    await page.getByRole('cell', { name: '3', exact: true }).waitFor();
+    await trunkline.deleteMessage({ queueName: job, receiptHandle });
+    await page.goto(`${url}/archive`);
+    await page.getByRole('cell', { name: '3', exact: true }).waitFor();
+  });
+
   it('gives a job a page that follows it, and returns to the search results', async () => {
     const job = await deploy({ attempts: 1 });
     const id = await job.send('parcel 4711');

@@ -76,6 +76,7 @@ export interface DescribedMessage {
   archivedAt: string | null;
   firstReceivedAt: string | null;
   receiveCount: number;
+  totalAttempts: number;
   receiveCountOnArrival: number;
   senderId: string;
   messageGroupId: string | null;
