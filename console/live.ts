@@ -47,6 +47,8 @@ export interface Live<Answer> {
 
 /** A call that takes long is repeated less often: at most a tenth of the time goes into it. */
 const pausePerDuration = 9;
+/** A call that is otherwise made once is retried after this pause while the server or the database is down. */
+const retryPauseMs = 3_000;
 
 interface State<Answer> {
   key: string | undefined;
@@ -94,6 +96,7 @@ export function useRepeated<Answer>(
     const { signal } = stopping;
     let timer: ReturnType<typeof setTimeout> | undefined;
     let isFirst = true;
+    let isDown = false;
     const repeat = async () => {
       const begin = performance.now();
       // A page that is opened in the background is there when somebody comes to it.
@@ -101,14 +104,16 @@ export function useRepeated<Answer>(
         isFirst = false;
         await loadOnce();
       }
-      if (pauseMs !== undefined && !signal.aborted) {
+      const nextMs = pauseMs ?? (isDown ? retryPauseMs : undefined);
+      if (nextMs !== undefined && !signal.aborted) {
         timer = setTimeout(
           repeat,
-          Math.max(pauseMs, (performance.now() - begin) * pausePerDuration),
+          Math.max(nextMs, (performance.now() - begin) * pausePerDuration),
         );
       }
     };
     const loadOnce = async () => {
+      isDown = false;
       try {
         const data = await load(signal);
         if (pauseMs !== undefined) {
@@ -117,6 +122,7 @@ export function useRepeated<Answer>(
         setState({ key, data, error: undefined });
       } catch (error) {
         if (error instanceof ApiError) {
+          isDown = [0, 502, 503, 504].includes(error.status);
           // Somebody else has signed in, or a policy has changed.
           const isRefused = error.status === 401 || error.status === 403;
           if (isRefused) {

@@ -1,19 +1,23 @@
+import { isTenantPause, listIncidents } from '../../src/admin/console/queue-selection.ts';
 import type { Schedule, ScheduleList } from '../../src/admin/console/schedule-shapes.ts';
 import type { QueueList, QueueSummary } from '../../src/admin/console/shapes.ts';
-import { failingSchedulesAddress, useFilters } from '../addresses.ts';
+import { failingSchedulesAddress, tenantsAddress, useFilters } from '../addresses.ts';
 import { plural } from '../format.ts';
 import { useLive } from '../live.ts';
 import { causeOf } from '../problems.ts';
 
 const pauseMs = 10_000;
 
-/** The queues with the longest-standing problems, failing schedules, and then queues that have only notices. */
-export function Attention({ list: { mostUrgent, totals } }: { list: QueueList }) {
+/** The queues with the longest-standing problems, failing schedules, queues that have only notices, and paused tenants. */
+export function Attention({ list: { queues, mostUrgent, totals } }: { list: QueueList }) {
   const { setFilters } = useFilters();
   const { data: failing } = useLive<ScheduleList>('schedules?kind=failing&limit=3', pauseMs);
   // The failures have a table of their own, and a mark in the row of each queue.
-  const urgent = mostUrgent.filter(({ problems: [first] }) => first?.problem !== 'dead_letters');
-  if (urgent.length === 0 && !failing?.schedules.length) {
+  const urgent = mostUrgent.filter((queue) => listIncidents(queue).length > 0);
+  const hasPausedTenants = [...mostUrgent, ...queues].some((queue) =>
+    queue.problems.some((row) => isTenantPause(row, queue)),
+  );
+  if (urgent.length === 0 && !hasPausedTenants && !failing?.schedules.length) {
     return null;
   }
   return (
@@ -23,6 +27,12 @@ export function Attention({ list: { mostUrgent, totals } }: { list: QueueList })
         {urgent.map((queue) => queueItem(queue, 'problem'))}
         {failing?.schedules.map(scheduleItem)}
         {urgent.map((queue) => queueItem(queue, 'notice'))}
+        {hasPausedTenants && (
+          <li data-severity="notice">
+            <p>At least one tenant has been paused for more than five minutes.</p>
+            <a href={tenantsAddress()}>Show the paused tenants</a>
+          </li>
+        )}
       </ul>
       <div class="row">
         {totals.queuesWithProblems > mostUrgent.length && (
@@ -42,7 +52,7 @@ export function Attention({ list: { mostUrgent, totals } }: { list: QueueList })
 
 /** Returns the most urgent row of a queue, if it has the given severity. */
 function queueItem(queue: QueueSummary, severity: 'problem' | 'notice') {
-  const [first] = queue.problems;
+  const [first] = listIncidents(queue);
   if (first?.severity !== severity) {
     return null;
   }

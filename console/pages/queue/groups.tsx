@@ -82,7 +82,7 @@ function FifoGroups({ queue }: TabProps) {
       )}
       {ids.length > 0 && (
         <div class="scroll">
-          <table class="groups">
+          <table class="groups cards">
             <thead>
               <tr>
                 <th scope="col">Message group</th>
@@ -139,11 +139,13 @@ function GroupRow({ id, group, pause, queueName, children }: GroupRowProps) {
           {id}
         </a>
       </th>
-      <td class="number">{depth === 1000 ? '1,000 or more' : formatCount(depth)}</td>
-      <td class="number">
+      <td class="number" data-label="Messages">
+        {depth === 1000 ? '1,000 or more' : formatCount(depth)}
+      </td>
+      <td class="number" data-label="Age of first">
         {oldestSentAt === null ? none : formatDuration(secondsSince(oldestSentAt))}
       </td>
-      <td>
+      <td class="wide">
         {pause ? describePause(pause) : group && <Blockage group={group} queueName={queueName} />}
       </td>
       {children}

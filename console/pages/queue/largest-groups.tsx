@@ -42,7 +42,7 @@ export function LargestGroups({ queue }: TabProps) {
       )}
       {ids.length > 0 && (
         <div class="scroll">
-          <table class="groups">
+          <table class="groups cards">
             <thead>
               <tr>
                 <th scope="col">Largest groups</th>
@@ -98,13 +98,15 @@ function Limit({ group, pause }: { group: Group | undefined; pause: Pause | unde
 function Counts({ group }: { group: Group | undefined }) {
   return (
     <>
-      {(['visible', 'inFlight', 'delayed'] as const).map((state) => (
-        <td key={state} class="number">
+      {(['visible', 'inFlight', 'delayed'] as const).map((state, index) => (
+        <td key={state} class="number" data-label={columns[index]}>
           {group?.isEstimate && group[state] > 0 && '≈'}
           {formatCount(group?.[state] ?? null)}
         </td>
       ))}
-      <td class="number">{formatDuration(group?.oldestVisibleSeconds ?? null)}</td>
+      <td class="number" data-label={columns[3]}>
+        {formatDuration(group?.oldestVisibleSeconds ?? null)}
+      </td>
     </>
   );
 }

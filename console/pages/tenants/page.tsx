@@ -19,6 +19,8 @@ import { ResumeDialog } from './resume-dialog.tsx';
 
 const pauseMs = 5000;
 const limit = 500;
+/** The queues are paused one after another, so the ends of a single pause differ a little. */
+const sameEndMs = 60_000;
 
 export function TenantsPage() {
   useTitle('Tenants');
@@ -117,6 +119,10 @@ export function TenantsPage() {
 
 function TenantCells({ tenant }: { tenant: PausedTenant }) {
   const { name, messageGroupId: group, queues, queueCount, expiringCount, pausedUntil } = tenant;
+  const { firstEndsAt } = tenant;
+  const endsEarlier =
+    firstEndsAt !== null &&
+    (pausedUntil === null || Date.parse(pausedUntil) - Date.parse(firstEndsAt) > sameEndMs);
   const expiring = queues.filter(({ isExpiring }) => isExpiring).map(describeRetention);
   return (
     <>
@@ -150,6 +156,11 @@ function TenantCells({ tenant }: { tenant: PausedTenant }) {
           'When resumed'
         ) : (
           <time dateTime={pausedUntil}>{formatTime(pausedUntil)}</time>
+        )}
+        {endsEarlier && (
+          <small>
+            In some queues as early as <time dateTime={firstEndsAt}>{formatTime(firstEndsAt)}</time>
+          </small>
         )}
       </td>
     </>

@@ -54,6 +54,8 @@ const pausedTenant = Type.Object({
   pausedAt: time,
   /** When its last pause ends. Null means when it is resumed. */
   pausedUntil: nullableTime,
+  /** When its first pause ends. Null means when it is resumed. */
+  firstEndsAt: nullableTime,
   /** Who asked for the pause that ends last. */
   pausedBy: Type.String(),
   queueCount: Type.Integer(),

@@ -146,6 +146,7 @@ function readPausedTenants(
       coalesce(max(key), case when group_id = trunkline._key_as_group_id($2) then $2 end, group_id) as name,
       trunkline._iso_time(min(paused_at)) as "pausedAt",
       trunkline._iso_time(nullif(max(ends_at), 'infinity')) as "pausedUntil",
+      trunkline._iso_time(nullif(min(ends_at), 'infinity')) as "firstEndsAt",
       (array_agg(paused_by order by ends_at desc, paused_at desc))[1] as "pausedBy",
       count(*)::integer as "queueCount",
       (count(*) filter (where is_expiring))::integer as "expiringCount",
@@ -171,6 +172,7 @@ function merge(a: PausedTenant, b: PausedTenant): PausedTenant {
     ...endsLast,
     name: a.name === a.messageGroupId ? b.name : a.name,
     pausedAt: (a.pausedAt < b.pausedAt ? a : b).pausedAt,
+    firstEndsAt: [a, b].flatMap(({ firstEndsAt }) => firstEndsAt ?? []).sort()[0] ?? null,
     queueCount: a.queueCount + b.queueCount,
     expiringCount: a.expiringCount + b.expiringCount,
     queues: [...a.queues, ...b.queues]

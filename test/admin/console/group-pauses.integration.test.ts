@@ -1,7 +1,9 @@
 import { describe, expect, it } from 'vitest';
+import type { History } from '../../../src/admin/console/shapes.ts';
 import { encryptionKey, policyOf, rootKey, TestKeys } from '../../access/access-keys.ts';
 import { jobHarness } from '../../client/job-harness.ts';
 import { PausableQueue } from '../../sql/lanes/pausable-queue.ts';
+import { pass } from '../../sql/reporting/passing-time.ts';
 import { hasBrowser, useBrowser } from '../../support/browser.ts';
 import { useDatabase } from '../../support/database.ts';
 import { openConsole } from './console-port.ts';
@@ -9,6 +11,28 @@ import { consoleUrl, createQueue, expectNoBarriers } from './pages.ts';
 
 const database = useDatabase();
 const browser = useBrowser();
+
+it.each(['standard', 'fifo'] as const)(
+  'plots the wait of a %s queue without its paused groups',
+  async (type) => {
+    const queue = await PausableQueue.of(database.pool, type);
+    await queue.pause('soylent');
+    await queue.send('held', { group: 'soylent' });
+    const call = await openConsole(database);
+    const longestWait = async () => {
+      await pass(database.pool, 120);
+      await pass(database.pool, 120);
+      const { points }: History = (await call(`queues/${queue.name}/history?hours=1`)).body;
+      return Math.max(...points.slice(0, -1).map((point) => point.oldestVisibleSeconds ?? 0));
+    };
+    expect(await longestWait()).toBe(0);
+    await queue.send('free', { group: 'globex' });
+    const seconds = await longestWait();
+    expect(seconds).toBeGreaterThan(60);
+    expect(seconds).toBeLessThan(300);
+    await database.pool.query('select trunkline.delete_queue($1)', [queue.name]);
+  },
+);
 
 describe.skipIf(!hasBrowser)('The console in a browser', () => {
   it.each(['standard', 'fifo'] as const)(
@@ -107,6 +131,31 @@ describe.skipIf(!hasBrowser)('The console in a browser', () => {
     );
     const page = await browser.open(await consoleUrl(database));
     await page.getByRole('row', { name: queue.name }).getByText('tenant paused').waitFor();
+  });
+
+  it('says when the pause of a tenant ends in only some queues', async () => {
+    const [first, second] = [
+      await PausableQueue.of(database.pool, 'standard'),
+      await PausableQueue.of(database.pool, 'standard'),
+    ];
+    await Promise.all([first.pause('cyberdyne'), second.pause('cyberdyne', 300)]);
+    await Promise.all([first.pause('tyrell', 300), second.pause('tyrell', 301)]);
+    const page = await browser.open(`${await consoleUrl(database)}tenants`);
+    const endOf = (name: string) =>
+      page.getByRole('row', { name }).locator('[data-label=Ends]').textContent();
+    expect(await endOf('cyberdyne')).toMatch(/^When resumed.*In some queues as early as/);
+    expect(await endOf('tyrell')).not.toMatch(/some queues/);
+  });
+
+  it('offers the form once an outage has ended', async () => {
+    await PausableQueue.of(database.pool, 'standard');
+    const page = await browser.open(await consoleUrl(database));
+    const down = { status: 503, json: { code: 'ServiceUnavailable', message: 'It is down.' } };
+    await page.route(/tenants\/queues/, (route) => route.fulfill(down), { times: 1 });
+    await page.getByRole('link', { name: 'Tenants', exact: true }).click();
+    await page.getByText('It is down.').waitFor();
+    await page.getByRole('form', { name: 'Pause a tenant' }).waitFor();
+    expect(await page.getByText('It is down.').count()).toBe(0);
   });
 
   it('names the queues in which a pause has failed, and tries them again', async () => {

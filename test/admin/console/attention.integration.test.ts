@@ -1,0 +1,37 @@
+import { expect, it } from 'vitest';
+import { jobHarness } from '../../client/job-harness.ts';
+import { pass } from '../../sql/reporting/passing-time.ts';
+import { hasBrowser, useBrowser } from '../../support/browser.ts';
+import { useDatabase } from '../../support/database.ts';
+import { consoleUrl } from './pages.ts';
+
+const database = useDatabase();
+const browser = useBrowser();
+
+it.skipIf(!hasBrowser)(
+  'puts a new failure before old dead letters and paused tenants, also on a phone',
+  async () => {
+    const { deploy, failNext } = jobHarness(database);
+    const mail = await deploy({ finishWithin: '15m' });
+    await mail.pauseGroup('umbrella');
+    for (let count = 0; count < 5; count += 1) {
+      const [paused, failed] = [await deploy(), await deploy({ attempts: 1 })];
+      await paused.pauseGroup('umbrella');
+      await failed.send('a');
+      await failNext(failed);
+    }
+    await pass(database.pool, 600);
+    for (const id of await mail.sendBatch([1, 2, 3])) {
+      await failNext(mail, `No template for ${id}`);
+    }
+    await pass(database.pool, 60);
+    const page = await browser.open(await consoleUrl(database));
+    const items = page.getByRole('region', { name: 'Needs attention' }).getByRole('listitem');
+    await items.getByText('3 of the last 3 deliveries failed.').waitFor();
+    expect(await items.getByText('has been paused').count()).toBe(1);
+
+    await page.setViewportSize({ width: 390, height: 2_000 });
+    const figures = page.getByRole('row', { name: mail.name }).locator('small');
+    await expect.poll(() => figures.textContent()).toMatch(/^failing3 retrying/);
+  },
+);
