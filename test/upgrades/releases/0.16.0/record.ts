@@ -77,6 +77,9 @@ await record<Fixture>(fixtureFile, { format_7: pool }, async () => {
     queueName: oversized,
     attributes: { MaximumMessageSize: 1_024 },
   });
+  await trunkline.createQueue({ queueName: 'held' });
+  await trunkline.pauseGroup({ queueName: 'held', messageGroupId: 'acme' });
+  await trunkline.sendMessage({ queueName: 'held', messageBody: 'a', messageGroupId: 'acme' });
   await sleep(due.getTime() + 100 - Date.now());
   await trunkline.runMaintenance();
 

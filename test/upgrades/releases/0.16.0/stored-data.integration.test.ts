@@ -44,6 +44,13 @@ it('remembers that a message was lost in an outage', async () => {
   expect(await source.findOutageLosses(messages)).toEqual([true]);
 });
 
+it('has sampled no wait for the message of a paused group', async () => {
+  const { rows } = await pool.query(
+    `select visible::integer, visible_from from trunkline._sampled_figures('000000000000', 'held', 0, 60)`,
+  );
+  expect(rows.at(-1)).toEqual({ visible: 1, visible_from: null });
+});
+
 it('keeps the key and the result of a finished job', async () => {
   expect(await zip.status(jobIds.done)).toMatchObject({ phase: 'done', key: 'done' });
   expect(await zip.wait(jobIds.done)).toBe('a\u0000\ud800');
