@@ -15,7 +15,7 @@ begin
     raise exception 'Row-level security hides the rows of the schema trunkline. The console''s Health page or `trunkline doctor` shows how to turn it off.'
       using errcode = 'TQ017';
   end if;
-  raise exception 'The schema trunkline lacks its initial rows, as after a schema-only dump or a truncation of its tables. Call the library''s migrate() or run `trunkline migrate` to restore them. If there are no queues or topics, the SQL script also does that, as does create_queue when the schema''s owner calls it.'
+  raise exception 'The schema trunkline lacks its initial rows, as after a schema-only dump or a truncation of its tables. Run `trunkline migrate` to restore them, or call the library''s migrate(). If there are no queues or topics, the SQL script also does that, as does create_queue when the schema''s owner calls it.'
     using errcode = 'TQ017', hint = 'Exclude the schema trunkline from tools that empty tables between tests.';
 end
 $$;
