@@ -177,9 +177,7 @@ begin
         end)
       ),
       oldest.ids,
-      case when (candidate.queue).has_group_pauses then
-        coalesce(trunkline._oldest_unpaused(candidate.queue, mark.visible_from, p_now, p_now), 'infinity')
-      end
+      unpaused.visible_from
     )::trunkline.queue_statistics
     from trunkline._queues_to_sample(p_horizon, p_delta_id, p_queue_id, p_now) as candidate
     left join carried on carried.queue_id = (candidate.queue).id
@@ -201,6 +199,12 @@ begin
         )
       ) as visible_from
     ) as mark
+    cross join lateral (
+      select case when (candidate.queue).has_group_pauses then
+        coalesce(trunkline._oldest_unpaused(candidate.queue, mark.visible_from, p_now, p_now), 'infinity')
+      end as visible_from
+      offset 0
+    ) as unpaused
     cross join lateral trunkline._sample_oldest_ids(
       (candidate.queue).id,
       (candidate.sample).oldest_ids,
@@ -222,6 +226,7 @@ begin
       or (own.outcomes).failed + timeouts.unsampled > 0
       or carried.queue_id is not null
       or oldest.ids is distinct from (candidate.sample).oldest_ids
+      or stored.visible > 0 and unpaused.visible_from is distinct from (candidate.sample).unpaused_from
       -- _queue_counts needs a new sample.
       or counted.hidden > trunkline._max_counted_hidden()
       or mark.visible_from < (candidate.sample).visible_from
@@ -309,6 +314,8 @@ begin
       <> coalesce(examined.failures, 0)
     or (latest.sample).in_flight > 0
     or (latest.sample).delayed > 0
+    -- A pause or a resume changes no count.
+    or (latest.sample).visible > 0 and ((known.queue).has_group_pauses or (latest.sample).unpaused_from is not null)
     or (
       select true
       from trunkline.messages as message

@@ -18,6 +18,7 @@ returns table (
   added bigint,
   removed bigint,
   -- When the oldest visible message outside paused groups became visible. Without one it means nothing.
+  -- If all are paused, it is a finite time in the future, which every release plots as no wait.
   visible_from timestamptz
 )
 language plpgsql
@@ -34,7 +35,7 @@ begin
   (
     select
       p_first_step - 1, sample.queue_id, sample.visible, sample.in_flight, sample.delayed, sample.added_total,
-      sample.removed_total, nullif(nullif(coalesce(sample.unpaused_from, sample.visible_from), '-infinity'), 'infinity')
+      sample.removed_total, nullif(least(coalesce(sample.unpaused_from, sample.visible_from), '3000-01-01'), '-infinity')
     from trunkline.queue_statistics as sample
     where sample.account_id = p_account_id and sample.queue_name = p_queue_name and sample.sampled_at < v_start
     order by sample.sampled_at desc
@@ -44,7 +45,7 @@ begin
   (
     select distinct on (taken.step)
       taken.step, sample.queue_id, sample.visible, sample.in_flight, sample.delayed, sample.added_total,
-      sample.removed_total, nullif(nullif(coalesce(sample.unpaused_from, sample.visible_from), '-infinity'), 'infinity')
+      sample.removed_total, nullif(least(coalesce(sample.unpaused_from, sample.visible_from), '3000-01-01'), '-infinity')
     from trunkline.queue_statistics as sample
     cross join lateral (select floor(date_part('epoch', sample.sampled_at) / p_step_seconds)::bigint as step) as taken
     where sample.account_id = p_account_id and sample.queue_name = p_queue_name and sample.sampled_at >= v_start

@@ -46,9 +46,10 @@ it('remembers that a message was lost in an outage', async () => {
 
 it('has sampled no wait for the message of a paused group', async () => {
   const { rows } = await pool.query(
-    `select visible::integer, visible_from from trunkline._sampled_figures('000000000000', 'held', 0, 60)`,
+    `select visible::integer, visible_from < now() as has_waited
+    from trunkline._sampled_figures('000000000000', 'held', 0, 60)`,
   );
-  expect(rows.at(-1)).toEqual({ visible: 1, visible_from: null });
+  expect(rows.at(-1)).toEqual({ visible: 1, has_waited: false });
 });
 
 it('keeps the key and the result of a finished job', async () => {
