@@ -1,5 +1,5 @@
 import { useCallback, useEffect, useState } from 'preact/hooks';
-import { ApiError, call, changed } from './api.ts';
+import { ApiError, call, changed, isOutage, retryPauseMs } from './api.ts';
 
 /** The latest answers, so that a page that was open before shows its figures at once. */
 const latest = new Map<string, unknown>();
@@ -47,8 +47,6 @@ export interface Live<Answer> {
 
 /** A call that takes long is repeated less often: at most a tenth of the time goes into it. */
 const pausePerDuration = 9;
-/** A call that is otherwise made once is retried after this pause while the server or the database is down. */
-const retryPauseMs = 3_000;
 
 interface State<Answer> {
   key: string | undefined;
@@ -122,7 +120,7 @@ export function useRepeated<Answer>(
         setState({ key, data, error: undefined });
       } catch (error) {
         if (error instanceof ApiError) {
-          isDown = [0, 502, 503, 504].includes(error.status);
+          isDown = isOutage(error);
           // Somebody else has signed in, or a policy has changed.
           const isRefused = error.status === 401 || error.status === 403;
           if (isRefused) {

@@ -1,5 +1,5 @@
 import { useCallback, useEffect, useRef, useState } from 'preact/hooks';
-import { ApiError, call, changed } from './api.ts';
+import { ApiError, call, changed, isOutage, retryPauseMs } from './api.ts';
 import { findKept, keep } from './live.ts';
 
 type Parameters = Record<string, string | undefined>;
@@ -105,6 +105,13 @@ export function useSteps<Step extends Position>(
       running.current?.abort();
     };
   }, [refresh]);
+  useEffect(() => {
+    if (state.error && isOutage(state.error)) {
+      const timer = setTimeout(() => void run(state.steps), retryPauseMs);
+      return () => clearTimeout(timer);
+    }
+    return undefined;
+  }, [state.error]);
 
   return {
     ...state,

@@ -33,5 +33,7 @@ it.skipIf(!hasBrowser)(
     await page.setViewportSize({ width: 390, height: 2_000 });
     const figures = page.getByRole('row', { name: mail.name }).locator('small');
     await expect.poll(() => figures.textContent()).toMatch(/^failing3 retrying/);
+    await page.goto(`${page.url()}?show=problems`);
+    await figures.getByText('tenant paused').waitFor();
   },
 );

@@ -11,25 +11,27 @@ import { consoleUrl, createQueue, expectNoBarriers } from './pages.ts';
 
 const database = useDatabase();
 const browser = useBrowser();
+const down = { status: 503, json: { code: 'ServiceUnavailable', message: 'It is down.' } };
 
 it.each(['standard', 'fifo'] as const)(
   'plots the wait of a %s queue without its paused groups',
   async (type) => {
     const queue = await PausableQueue.of(database.pool, type);
-    await queue.pause('soylent');
     await queue.send('held', { group: 'soylent' });
     const call = await openConsole(database);
-    const longestWait = async () => {
+    const latestWait = async () => {
       await pass(database.pool, 120);
       await pass(database.pool, 120);
       const { points }: History = (await call(`queues/${queue.name}/history?hours=1`)).body;
-      return Math.max(...points.slice(0, -1).map((point) => point.oldestVisibleSeconds ?? 0));
+      return points.at(-2)?.oldestVisibleSeconds;
     };
-    expect(await longestWait()).toBe(0);
+    expect(await latestWait()).toBeGreaterThan(60);
+    await queue.pause('soylent');
+    expect(await latestWait()).toBe(0);
     await queue.send('free', { group: 'globex' });
-    const seconds = await longestWait();
-    expect(seconds).toBeGreaterThan(60);
-    expect(seconds).toBeLessThan(300);
+    expect(await latestWait()).toSatisfy((seconds) => seconds > 60 && seconds < 300);
+    await queue.resume('soylent');
+    expect(await latestWait()).toBeGreaterThan(700);
     await database.pool.query('select trunkline.delete_queue($1)', [queue.name]);
   },
 );
@@ -150,12 +152,21 @@ describe.skipIf(!hasBrowser)('The console in a browser', () => {
   it('offers the form once an outage has ended', async () => {
     await PausableQueue.of(database.pool, 'standard');
     const page = await browser.open(await consoleUrl(database));
-    const down = { status: 503, json: { code: 'ServiceUnavailable', message: 'It is down.' } };
     await page.route(/tenants\/queues/, (route) => route.fulfill(down), { times: 1 });
     await page.getByRole('link', { name: 'Tenants', exact: true }).click();
     await page.getByText('It is down.').waitFor();
     await page.getByRole('form', { name: 'Pause a tenant' }).waitFor();
     expect(await page.getByText('It is down.').count()).toBe(0);
+  });
+
+  it('lists the messages once an outage has ended', async () => {
+    const queue = await PausableQueue.of(database.pool, 'standard');
+    await queue.send('survivor', { group: 'acme' });
+    const page = await browser.open(`${await consoleUrl(database)}queues/${queue.name}`);
+    await page.route(/messages\?.*cursor=/, (route) => route.fulfill(down), { times: 2 });
+    await page.getByRole('link', { name: 'Messages', exact: true }).click();
+    await page.getByText('It is down.').waitFor();
+    await page.getByRole('link', { name: 'survivor' }).waitFor();
   });
 
   it('names the queues in which a pause has failed, and tries them again', async () => {
