@@ -65,7 +65,11 @@ const abandon = (queueName: string) =>
   trunkline.receiveMessages({ queueName, visibilityTimeout: 0 });
 
 async function cutOff(queueName: string, { hangs = false, onCut = () => {} } = {}) {
-  onTestFinished(reconnect);
+  onTestFinished(() => {
+    // A pool cannot end while one of its connections hangs.
+    proxy.refuse(true);
+    reconnect();
+  });
   if (hangs) {
     proxy.forNewConnections = 'swallows';
     proxy.swallowPresent();
@@ -125,7 +129,7 @@ describe('A message that another consumer lost in an outage', () => {
     const loser = startProcess(proxy.url);
     const queueName = await openWith(attempts, bodies);
     const source = loser.consume(queueName, { concurrency: bodies.length });
-    await expect.poll(() => loser.started).toEqual(bodies);
+    await expect.poll(() => loser.started.toSorted()).toEqual(bodies);
     vi.spyOn(source, 'receive').mockRejectedValue(new Error('Leave the messages to the peer.'));
     await cutOff(queueName, { onCut: () => fails && loser.failHandlers() });
     return { queueName, peer: startProcess(database.url) };
