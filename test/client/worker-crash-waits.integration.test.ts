@@ -69,7 +69,9 @@ it('explains each wait after a crash, until it has ended', async () => {
   );
   expect(lines).toMatch(RegExp(`${aside.crashed.id}.* last attempt of message ${aside.single.id}`));
   expect(lines).toMatch(RegExp(`All queues.*${alone.crashed.name} was interrupted`));
-  expect(lines).toMatch(RegExp(`All queues.*${draining.crashed.name} was interrupted`));
+  expect(lines).toMatch(
+    RegExp(`${draining.crashed.name} is held up.* waiting for message ${draining.single.id}`),
+  );
 
   const waiting = [
     beside.single,
