@@ -128,6 +128,16 @@ it("does not report the servers' access keys as unusable", async () => {
   expect(findings).not.toContain('TRUNKLINE_ENCRYPTION_KEY');
 });
 
+it("does not plan connections for a server's pools", async () => {
+  const response = await (await startApplication(database.url)).call('health');
+  const { findings } = (await response.json()) as { findings: unknown[] };
+  expect(findings).toContainEqual({
+    level: 'ok',
+    about: 'connections',
+    text: expect.stringMatching(/in use \(max_connections\), \d+ by other clients\.$/),
+  });
+});
+
 /** Returns a queue whose download is too large for the buffers on its way. */
 async function createLargeQueue(): Promise<string> {
   const queue = await createQueue(pool);

@@ -27,14 +27,19 @@ export function addOperatorRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): 
       const access = accessOf(request);
       access.require('ListQueues', healthResource(config));
       const viewer = access.user && (await readViewer(engine.databases, access));
+      const isApplication = access.applicationUser !== undefined;
       const examinations = await engine.databases.queryAll(({ name, pools }) =>
-        examineOne(config.databases && name, { config, pool: pools.requests, viewer }),
+        examineOne(config.databases && name, {
+          config,
+          pool: pools.requests,
+          viewer,
+          isApplication,
+        }),
       );
       // An application does not have the servers' encryption key, so it cannot tell whether access keys work.
-      const applies = ({ about }: Finding): boolean =>
-        access.applicationUser === undefined || about !== 'access keys';
+      const applies = ({ about }: Finding): boolean => !isApplication || about !== 'access keys';
       const findings = joinFindings(examinations, viewer).filter(applies);
-      return { findings: access.applicationUser ? findings.map(adviseWithoutCommands) : findings };
+      return { findings: isApplication ? findings.map(adviseWithoutCommands) : findings };
     },
   );
 

@@ -8,6 +8,8 @@ export interface CheckedDatabase {
   pool: Pool;
   /** Findings may count, but must not name, what the viewer may not see. */
   viewer?: Viewer | undefined;
+  /** Whether an application is asking. It has no server's settings, so `config` holds only the defaults. */
+  isApplication?: boolean;
 }
 
 /** What `trunkline doctor` has found out about one thing. */

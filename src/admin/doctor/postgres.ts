@@ -141,13 +141,19 @@ async function isBehindPooler(pool: Pool): Promise<boolean> {
   }
 }
 
-export async function checkConnections({ pool, config }: CheckedDatabase): Promise<Finding[]> {
+export async function checkConnections(database: CheckedDatabase): Promise<Finding[]> {
+  const { pool, config, isApplication } = database;
   const about = 'connections';
   const { rows } = await pool.query<ConnectionLimit>(connectionLimitsQuery);
   const isPooled = await isBehindPooler(pool);
   const { workerCount, poolSize } = config;
   return rows.map(({ name, available, used, others, processes }): Finding => {
     const inUse = `${used} of ${available} are in use (${name}), ${others} by other clients.`;
+    if (isApplication) {
+      return used > 0.9 * available
+        ? { level: 'problem', about, text: `${inUse} Use smaller pools, or raise ${name}.` }
+        : { level: 'ok', about, text: inUse };
+    }
     if (isPooled) {
       // A pooled backend keeps the name of its last client, so names say nothing about server processes.
       const text = `${inUse} A connection pooler is in between, so its pool size limits the servers' connections.`;
