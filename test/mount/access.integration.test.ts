@@ -148,6 +148,15 @@ it('accepts changes from the option origin, and from no other site', async () =>
   ]) {
     expect((await create(headers)).status, JSON.stringify(headers)).toBe(403);
   }
+  const refusal = await create({ origin: `${origin}:8080` });
+  expect(await refusal.text()).toContain(`That option is now ${origin}.`);
+});
+
+it('warns of a misspelled option', async () => {
+  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  onTestFinished(() => warn.mockRestore());
+  await startApplication(database.url, undefined, { orign: 'http://jobs.example' } as never);
+  expect(warn.mock.calls.join()).toContain('createConsole ignores the option orign.');
 });
 
 it('names the option path to a request outside of it', async () => {

@@ -295,3 +295,10 @@ it('rejects invalid options', async () => {
   expect(() => open(undefined, 1_001)).toThrow('queueLimit');
   await expect(open().addTo({} as never)).rejects.toThrow('needs a Registry');
 });
+
+it('warns of a misspelled option', async () => {
+  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  onTestFinished(() => warn.mockRestore());
+  await createMetrics({ databaseUrl: database.url, queuelimit: 5 } as never).close();
+  expect(warn.mock.calls.join()).toContain('queuelimit. Did you mean queueLimit?');
+});

@@ -30,15 +30,17 @@ export function requireSameSite(request: FastifyRequest): void {
   const { server, host } = request;
   const origin = header(request, 'origin');
   const isMounted = server.hasDecorator(publicOrigin);
-  if (isMounted && origin === server.getDecorator(publicOrigin)) {
+  const allowed = isMounted ? server.getDecorator<string | null>(publicOrigin) : null;
+  if (origin === allowed) {
     return;
   }
   const option = isMounted
     ? ", or set the option origin of createConsole to the console's public origin"
     : '';
+  const current = allowed === null ? '' : ` That option is now ${allowed}.`;
   throw new SqsError(
     'AccessDenied',
-    `${refusal} The request comes from ${origin}, but the Host header is ${host}. Behind a proxy, pass on the browser's Host header${option}.`,
+    `${refusal} The request comes from ${origin}, but the Host header is ${host}. Behind a proxy, pass on the browser's Host header${option}.${current}`,
   );
 }
 
