@@ -1,8 +1,9 @@
 import fc from 'fast-check';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { Delivery } from '../../src/client/consumer/delivery.ts';
-import { holdUpLimitMs, Isolation } from '../../src/client/consumer/isolation.ts';
+import { Isolation } from '../../src/client/consumer/isolation.ts';
 import type { ExchangeReport } from '../../src/client/consumer/source.ts';
+import { holdUpLimitMs, Turn } from '../../src/client/consumer/turn.ts';
 import type { Message } from '../../src/client/index.ts';
 
 beforeEach(() => {
@@ -16,90 +17,109 @@ afterEach(() => {
 
 const stepMs = 250;
 const suspectsFromMs = 10_000;
+const quick = { durationMs: stepMs };
 
 interface Queue {
   /** How long each message of its endless backlog takes. */
   durationMs: number;
   /** When its backlog begins. */
   fromMs?: number;
-  /** How many interrupted last attempts come to its front, each of which takes one step. */
+  /** How long its last handler took before the simulation. */
+  latestMs?: number;
+  /** How many interrupted last attempts come to its front, and how long each takes. */
   suspects?: number;
+  suspectMs?: number;
+  /** The least time between its receives, as when other jobs hold all of a worker's permits. */
+  receiveEveryMs?: number;
 }
 
-/** Runs the queues on one pool until the last suspect has started. Each has a spare ticket when the suspects come. */
-async function simulate(queues: Queue[], limitMs: number) {
-  const pool = {};
-  const startMs = performance.now();
-  const consumers = queues.map((queue) => ({
-    fromMs: 0,
-    suspects: 0,
-    ...queue,
-    running: new Map<Delivery, number>(),
-    isHeld: false,
-    startedAtMs: queue.fromMs ?? 0,
-    longestGapMs: 0,
-    isolation: new Isolation({
-      pool,
-      queueName: 'jobs',
-      startTimeoutMs: 1_000,
-      stopping: new AbortController().signal,
-      endWaits() {},
-      onSuspect() {},
-      onPauseChanged() {},
-    }),
-  }));
+function openConsumer(pool: object, queue: Queue) {
+  const calls = new Set<{
+    deliveries: Delivery[];
+    isRunning: true;
+    startedAtMs: number;
+    ms: number;
+  }>();
+  const isolation = new Isolation({
+    pool,
+    queueName: 'jobs',
+    startTimeoutMs: 1_000,
+    stopping: new AbortController().signal,
+    calls,
+    endWaits() {},
+    onSuspect() {},
+    onPauseChanged() {},
+  });
+  if (queue.latestMs !== undefined) {
+    isolation.recordHandler(queue.latestMs);
+  }
+  const { durationMs, fromMs = 0, suspectMs = stepMs, receiveEveryMs = 0 } = queue;
+  const state = { calls, suspects: queue.suspects ?? 0, longestGapMs: 0 };
+  let [isHeld, nextReceiveMs, lastStartMs] = [false, fromMs, fromMs];
 
-  function receive(consumer: (typeof consumers)[number], nowMs: number) {
-    const { isolation } = consumer;
-    const isSuspect = consumer.suspects > 0 && nowMs >= suspectsFromMs;
+  function receive(nowMs: number) {
+    const isSuspect = state.suspects > 0 && nowMs >= suspectsFromMs;
     const isReceived = !isSuspect || !(isolation.isActive || isolation.isBusy);
     const message = { receiveCount: isSuspect ? 2 : 1 } as Message;
     const deliveries = isReceived ? [new Delivery(message, performance.now(), 43_200)] : [];
-    for (const delivery of deliveries) {
-      consumer.running.set(delivery, nowMs + (isSuspect ? stepMs : consumer.durationMs));
-      consumer.suspects -= Number(isSuspect);
-      consumer.startedAtMs = nowMs;
-    }
     const report = {
       waitUntil: isSuspect ? 'ended' : null,
       hasLastAttempt: isSuspect && isReceived,
     };
     const wait = isolation.onReceived(deliveries, report as ExchangeReport);
-    consumer.isHeld = wait !== undefined;
+    isHeld = wait !== undefined;
     void wait?.then(() => {
-      consumer.isHeld = false;
+      isHeld = false;
     });
+    nextReceiveMs = nowMs + receiveEveryMs;
+    if (isReceived) {
+      const ms = isSuspect ? suspectMs : durationMs;
+      calls.add({ deliveries, isRunning: true, startedAtMs: performance.now(), ms });
+      state.suspects -= Number(isSuspect);
+      lastStartMs = nowMs;
+    }
   }
 
+  function step(nowMs: number) {
+    for (const call of calls) {
+      if (call.startedAtMs + call.ms <= performance.now()) {
+        calls.delete(call);
+        isolation.recordHandler(call.ms);
+        isolation.onEnd(call.deliveries);
+      }
+    }
+    // A spare ticket lets the consumer find the suspects while its own handlers run.
+    const tickets = nowMs < suspectsFromMs ? 2 : 3;
+    if (nowMs >= nextReceiveMs && calls.size < tickets && !isHeld && !isolation.isPaused) {
+      receive(nowMs);
+    }
+    state.longestGapMs = Math.max(state.longestGapMs, nowMs - lastStartMs);
+  }
+  return Object.assign(state, { step, isolation });
+}
+
+/** Runs the queues on one pool until the last suspect has started, and checks that each runs alone. */
+async function simulate(queues: Queue[], limitMs: number) {
+  const pool = {};
+  const startMs = performance.now();
+  const consumers = queues.map((queue) => openConsumer(pool, queue));
   let nowMs = 0;
-  let overlaps = 0;
   while (nowMs < limitMs && consumers.some(({ suspects }) => suspects > 0)) {
     for (const consumer of consumers) {
-      const { running, isolation } = consumer;
-      for (const [delivery] of [...running].filter(([, endMs]) => endMs <= nowMs)) {
-        running.delete(delivery);
-        isolation.onEnd([delivery]);
-      }
-      if (
-        nowMs >= consumer.fromMs &&
-        running.size < (nowMs < suspectsFromMs ? 2 : 3) &&
-        !consumer.isHeld &&
-        !isolation.isPaused
-      ) {
-        receive(consumer, nowMs);
-      }
-      consumer.longestGapMs = Math.max(consumer.longestGapMs, nowMs - consumer.startedAtMs);
+      consumer.step(nowMs);
     }
-    const all = consumers.flatMap(({ running }) => [...running.keys()]);
-    overlaps += Number(all.length > 1 && all.some(({ message }) => message.receiveCount > 1));
+    const all = consumers.flatMap(({ calls }) => [...calls].flatMap((call) => call.deliveries));
+    if (all.some(({ message }) => message.receiveCount > 1)) {
+      expect(all).toHaveLength(1);
+    }
     await vi.advanceTimersByTimeAsync(stepMs);
     nowMs = performance.now() - startMs;
   }
   vi.clearAllTimers();
-  return { overlaps, endMs: nowMs, gapsMs: consumers.map(({ longestGapMs }) => longestGapMs) };
+  return { endMs: nowMs, gapsMs: consumers.map(({ longestGapMs }) => longestGapMs) };
 }
 
-it('runs interrupted last attempts alone, after one wait for each slow queue, while quick queues continue', async () => {
+it('runs interrupted last attempts after one wait for each slow queue, while quick queues continue', async () => {
   const slowQueue = fc.record({
     durationMs: fc.integer({ min: 3_000, max: 40_000 }),
     fromMs: fc.integer({ min: 0, max: 40_000 }),
@@ -107,45 +127,102 @@ it('runs interrupted last attempts alone, after one wait for each slow queue, wh
   const crashedQueue = fc.record({
     durationMs: fc.constantFrom(stepMs, 20_000),
     suspects: fc.integer({ min: 1, max: 10 }),
+    suspectMs: fc.constantFrom(stepMs, 4_000),
   });
   await fc.assert(
     fc.asyncProperty(fc.array(slowQueue, { maxLength: 4 }), crashedQueue, async (slow, crashed) => {
-      const queues = [{ durationMs: stepMs }, crashed, ...slow];
+      const queues = [quick, crashed, ...slow];
       const waitsMs = queues.reduce((sum, { durationMs }) => sum + durationMs + 1_000, 0);
-      const limitMs = suspectsFromMs + 1.5 * waitsMs + 1_000 * crashed.suspects;
-      const { overlaps, endMs, gapsMs } = await simulate(queues, limitMs);
-      expect(overlaps).toBe(0);
+      const runsMs = crashed.suspects * (crashed.suspectMs + 1_000);
+      const limitMs = suspectsFromMs + 1.5 * waitsMs + runsMs;
+      const { endMs, gapsMs } = await simulate(queues, limitMs);
       expect(endMs).toBeLessThan(limitMs);
-      expect(gapsMs[0]).toBeLessThan(4_000);
+      expect(gapsMs[0]).toBeLessThan(4_000 + crashed.suspectMs);
     }),
     { numRuns: 40 },
   );
 });
 
-it('runs the last attempts of two queues that wait for the slow handlers of one another', async () => {
-  const crashed = { durationMs: 20_000, suspects: 3, fromMs: 9_500 };
-  const { overlaps, endMs } = await simulate([crashed, crashed, { durationMs: 15_000 }], 120_000);
-  expect(overlaps).toBe(0);
-  expect(endMs).toBeLessThan(120_000);
-});
+const crashed = { ...quick, suspects: 1 };
+const slowCrashed = { durationMs: 20_000, suspects: 3, fromMs: 9_500 };
+const oneAfterAnother = (queue: Partial<Queue>) =>
+  Array.from({ length: 12 }, (_, index) => ({
+    durationMs: 90_000,
+    fromMs: index * 60_000,
+    ...queue,
+  }));
 
-it('waits for its own slow handlers and for those of other queues at the same time', async () => {
-  const { endMs } = await simulate(
-    [{ durationMs: 60_000, suspects: 1 }, { durationMs: 40_000 }],
-    200_000,
-  );
-  expect(endMs).toBeLessThan(65_000);
+it.each<{ beside: string; queues: Queue[]; byMs: number }>([
+  {
+    beside: "another queue's last attempts",
+    queues: [slowCrashed, slowCrashed, { durationMs: 15_000 }],
+    byMs: 70_000,
+  },
+  {
+    beside: 'slow handlers of its own queue and of another',
+    queues: [{ durationMs: 60_000, suspects: 1 }, { durationMs: 40_000 }],
+    byMs: 65_000,
+  },
+  {
+    beside: 'jobs that leave it a permit only every ten seconds',
+    queues: [{ ...crashed, receiveEveryMs: 10_000 }, { durationMs: 45_000 }],
+    byMs: 75_000,
+  },
+  {
+    beside: 'many kinds of job that are known to be slow',
+    queues: [crashed, ...oneAfterAnother({ latestMs: 90_000 })],
+    byMs: 105_000,
+  },
+  {
+    beside: 'many kinds of slow job that have not run yet',
+    queues: [crashed, ...oneAfterAnother({})],
+    byMs: 155_000,
+  },
+  {
+    beside: 'many kinds of slow job that were quick last time',
+    queues: [crashed, ...oneAfterAnother({ latestMs: 10 })],
+    byMs: suspectsFromMs + holdUpLimitMs + 90_000,
+  },
+])('runs an interrupted last attempt in time beside $beside', async ({ queues, byMs }) => {
+  expect((await simulate(queues, byMs)).endMs).toBeLessThan(byMs);
 });
 
 it('does not pause a queue of jobs that take seconds for the whole of a job that takes minutes', async () => {
-  const queues = [{ durationMs: 4_000 }, { durationMs: 120_000 }, { durationMs: 1, suspects: 1 }];
+  const queues = [{ durationMs: 4_000 }, { durationMs: 120_000 }, crashed];
   const { gapsMs, endMs } = await simulate(queues, 200_000);
   expect(gapsMs[0]).toBeLessThan(20_000);
   expect(endMs).toBeLessThan(135_000);
 });
 
-it('starves no slow queue under an endless stream of interrupted last attempts', async () => {
-  const queues = [{ durationMs: 15_000 }, { durationMs: 1, suspects: Number.POSITIVE_INFINITY }];
-  const { gapsMs } = await simulate(queues, holdUpLimitMs + 40_000);
-  expect(gapsMs[0]).toBeLessThan(holdUpLimitMs + 20_000);
+it('starves no slow queue under an endless series of interrupted last attempts', async () => {
+  const queues = [{ durationMs: 15_000 }, { ...quick, suspects: Number.POSITIVE_INFINITY }];
+  const { gapsMs } = await simulate(queues, 2 * holdUpLimitMs + 40_000);
+  expect(gapsMs[0]).toBeLessThan(2 * holdUpLimitMs + 20_000);
+});
+
+it('pauses the quick queues for a last attempt that starts beside a slow urgent message', () => {
+  const pool = {};
+  const [holder, other] = [openConsumer(pool, { durationMs: 60_000 }), openConsumer(pool, quick)];
+  holder.step(0);
+  vi.advanceTimersByTime(10_000);
+  const suspect = new Delivery({ receiveCount: 2 } as Message, performance.now(), 60);
+  const report = { waitUntil: 'ended', hasLastAttempt: true } as ExchangeReport;
+  void holder.isolation.onReceived([suspect], report);
+  expect(other.isolation.isPaused).toBe(true);
+});
+
+it('lets an idle queue continue if a slow job started just as the turn began, as at startup', () => {
+  const consumers = ['holder', 'slow', 'idle'];
+  const turn = new Turn(new Set(consumers), () => {});
+  const paces = (slowMs: number) =>
+    new Map(
+      consumers.map((name) => [
+        name,
+        { runningMs: name === 'slow' ? slowMs : 0, latestMs: undefined },
+      ]),
+    );
+  turn.take('holder', paces(0), false);
+  vi.advanceTimersByTime(5_000);
+  turn.take('holder', paces(4_990), false);
+  expect(consumers.filter((name) => turn.isPaused(name))).toEqual(['slow']);
 });
