@@ -134,7 +134,8 @@ it('runs interrupted last attempts after one wait for each slow queue, while qui
       const queues = [quick, crashed, ...slow];
       const waitsMs = queues.reduce((sum, { durationMs }) => sum + durationMs + 1_000, 0);
       const runsMs = crashed.suspects * (crashed.suspectMs + 1_000);
-      const limitMs = suspectsFromMs + 1.5 * waitsMs + runsMs;
+      // Each slow queue can take as much time from the series as the series takes from it.
+      const limitMs = suspectsFromMs + 1.5 * waitsMs + runsMs * (1 + slow.length);
       const { endMs, gapsMs } = await simulate(queues, limitMs);
       expect(endMs).toBeLessThan(limitMs);
       expect(gapsMs[0]).toBeLessThan(4_000 + crashed.suspectMs);
@@ -179,6 +180,11 @@ it.each<{ beside: string; queues: Queue[]; byMs: number }>([
     byMs: 155_000,
   },
   {
+    beside: 'such kinds and four more last attempts',
+    queues: [{ ...crashed, suspects: 5 }, ...oneAfterAnother({})],
+    byMs: 160_000,
+  },
+  {
     beside: 'many kinds of slow job that were quick last time',
     queues: [crashed, ...oneAfterAnother({ latestMs: 10 })],
     byMs: suspectsFromMs + holdUpLimitMs + 90_000,
@@ -194,11 +200,18 @@ it('does not pause a queue of jobs that take seconds for the whole of a job that
   expect(endMs).toBeLessThan(135_000);
 });
 
-it('starves no slow queue under an endless series of interrupted last attempts', async () => {
-  const queues = [{ durationMs: 15_000 }, { ...quick, suspects: Number.POSITIVE_INFINITY }];
-  const { gapsMs } = await simulate(queues, 2 * holdUpLimitMs + 40_000);
-  expect(gapsMs[0]).toBeLessThan(2 * holdUpLimitMs + 20_000);
-});
+it.each([
+  { durationMs: 3_000, suspectMs: 15_000 },
+  { durationMs: 3_000, suspectMs: stepMs },
+  { durationMs: 15_000, suspectMs: stepMs },
+])(
+  'starves no queue of $durationMs ms jobs under a long series of $suspectMs ms last attempts',
+  async ({ durationMs, suspectMs }) => {
+    const series = { ...quick, suspects: Number.POSITIVE_INFINITY, suspectMs };
+    const { gapsMs } = await simulate([{ durationMs }, series], 120_000);
+    expect(gapsMs[0]).toBeLessThan(3 * durationMs + suspectMs + 2_000);
+  },
+);
 
 it('pauses the quick queues for a last attempt that starts beside a slow urgent message', () => {
   const pool = {};

@@ -23,9 +23,10 @@ export class Turn<Consumer> {
   readonly #onPauseChanged: (consumer: Consumer) => void;
   readonly #consumers: ReadonlySet<Consumer>;
   #holder: Consumer | undefined;
-  #slow = new Set<Consumer>();
-  /** When the first of a series of turns began. */
-  #sinceMs: number | undefined;
+  /** For each slow consumer, how long its handlers take, and for how long turns have been exclusive during its pause. */
+  readonly #slow = new Map<Consumer, { handlerMs: number; exclusiveMs: number }>();
+  /** When the wait for the next last attempt began. */
+  #waitingSinceMs: number | undefined;
   #exclusiveSinceMs: number | undefined;
   #expiry: NodeJS.Timeout | undefined;
 
@@ -60,23 +61,30 @@ export class Turn<Consumer> {
       return;
     }
     const nowMs = performance.now();
-    this.#sinceMs ??= nowMs;
+    this.#waitingSinceMs ??= nowMs;
     const oldestMs = Math.max(0, ...[...paces.values()].map(({ runningMs }) => runningMs));
-    const waitedMs = nowMs - this.#sinceMs;
+    const waitedMs = nowMs - this.#waitingSinceMs;
     const slowMs = Math.max(patienceMs, oldestMs / quickerBy);
     // A consumer without a past handler counts as quick, until a handler that began later has prolonged the wait.
     const untriedMs = oldestMs + patienceMs < waitedMs ? oldestMs : 0;
-    const slow = [...paces].filter(
-      ([other, { runningMs, latestMs = untriedMs }]) =>
-        other !== consumer && Math.max(runningMs, latestMs) > slowMs,
-    );
-    // Consumers that seemed quick can keep starting slow handlers, so their exemption has a limit.
-    const isExclusive = hasStarted || oldestMs <= patienceMs || waitedMs > holdUpLimitMs;
     this.#change(() => {
+      for (const [other, { runningMs, latestMs = untriedMs }] of paces) {
+        const { handlerMs: knownMs = 0, exclusiveMs = 0 } = this.#slow.get(other) ?? {};
+        const handlerMs = Math.min(Math.max(knownMs, runningMs, latestMs), holdUpLimitMs);
+        if (other !== consumer && handlerMs > slowMs) {
+          this.#slow.set(other, { handlerMs, exclusiveMs });
+        } else {
+          this.#slow.delete(other);
+        }
+      }
+      // Consumers that seemed quick can keep starting slow handlers, so their exemption has a limit.
+      const isExclusive = hasStarted || oldestMs <= patienceMs || waitedMs > holdUpLimitMs;
       this.#holder = consumer;
-      this.#slow = new Set(slow.map(([other]) => other));
       this.#exclusiveSinceMs = isExclusive ? (this.#exclusiveSinceMs ?? nowMs) : undefined;
     });
+    if (hasStarted) {
+      this.#waitingSinceMs = undefined;
+    }
     this.#expireAfter(holdUpLimitMs);
   }
 
@@ -85,12 +93,15 @@ export class Turn<Consumer> {
     if (consumer !== this.#holder) {
       return;
     }
-    // An endless series of last attempts must not starve the slow consumers.
-    if (performance.now() - (this.#sinceMs ?? 0) > 2 * holdUpLimitMs) {
-      this.#reset();
-      return;
-    }
+    const nowMs = performance.now();
     this.#change(() => {
+      // A slow consumer resumes once the last attempts have had as much time as its next handler will cost them.
+      for (const [other, pause] of this.#slow) {
+        pause.exclusiveMs += nowMs - (this.#exclusiveSinceMs ?? nowMs);
+        if (pause.exclusiveMs >= pause.handlerMs) {
+          this.#slow.delete(other);
+        }
+      }
       this.#holder = undefined;
       this.#exclusiveSinceMs = undefined;
     });
@@ -107,7 +118,7 @@ export class Turn<Consumer> {
     this.#change(() => {
       this.#holder = undefined;
       this.#slow.clear();
-      this.#sinceMs = undefined;
+      this.#waitingSinceMs = undefined;
       this.#exclusiveSinceMs = undefined;
     });
   }
