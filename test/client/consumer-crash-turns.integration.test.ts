@@ -1,15 +1,16 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { DatabaseSource } from '../../src/client/index.ts';
+import { DatabaseSource, Worker } from '../../src/client/index.ts';
+import { migrate } from '../../src/setup/migrate.ts';
 import { gate, startConsumer } from '../support/consuming.ts';
 import { useConsumedQueues } from './consumed-queues.ts';
 
-const { trunkline, openWithAttempts, send, untilEmpty } = useConsumedQueues();
+const { database, trunkline, openWithAttempts, send, untilEmpty } = useConsumedQueues();
 
 /** Leaves messages on their last attempt, as a crash or a lost response of a receive does. */
-async function abandon(queueName: string, count: number): Promise<void> {
+async function abandon(queueName: string, count: number, messageBody = 'suspect'): Promise<void> {
   await trunkline.transaction(async (transaction) => {
-    const entries = Array.from({ length: count }, () => ({ messageBody: 'suspect' }));
+    const entries = Array.from({ length: count }, () => ({ messageBody }));
     await trunkline.sendMessageBatch({ queueName, entries }, transaction);
     await trunkline.receiveMessages(
       { queueName, maxNumberOfMessages: count, visibilityTimeout: 0 },
@@ -76,4 +77,26 @@ describe('Interrupted last attempts that wait for a slow handler', () => {
     await untilEmpty(charges);
     expect(steps).toEqual(['start export', ...inTurn('mail'), 'end export', ...inTurn('suspect')]);
   });
+});
+
+it("lets each job run between interrupted last attempts under a worker's concurrency", async () => {
+  const started: string[] = [];
+  const define = (name: string, durationMs: number) =>
+    trunkline.defineJob(name, {
+      attempts: 2,
+      async handler() {
+        started.push(name);
+        await sleep(durationMs);
+      },
+    });
+  const [crop, mail, text] = [define('crop', 2_500), define('mail', 20), define('text', 20)];
+  await migrate(database.url, { jobs: [crop, mail, text] });
+  await abandon('crop', 3, '{}');
+  await Promise.all([mail, text].map((job) => job.sendBatch(Array(500).fill({}))));
+  const worker = new Worker([crop, mail, text], { concurrency: 5, maintenance: false });
+  worker.start();
+  onTestFinished(() => worker.stop({ timeoutMs: 0 }));
+  await expect.poll(() => started.filter((name) => name === 'crop')).toHaveLength(3);
+  const between = started.slice(started.indexOf('crop'), started.lastIndexOf('crop'));
+  expect(new Set(between)).toEqual(new Set(['crop', 'mail', 'text']));
 });

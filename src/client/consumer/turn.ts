@@ -23,6 +23,8 @@ export class Turn<Consumer> {
   readonly #onPauseChanged: (consumer: Consumer) => void;
   readonly #consumers: ReadonlySet<Consumer>;
   #holder: Consumer | undefined;
+  /** Whether the holder is between two last attempts, so that another consumer may take over. */
+  #isOpen = false;
   /** For each slow consumer, how long its handlers take, and for how long turns have been exclusive during its pause. */
   readonly #slow = new Map<Consumer, { handlerMs: number; exclusiveMs: number }>();
   /** When the wait for the next last attempt began. */
@@ -57,7 +59,8 @@ export class Turn<Consumer> {
    * @param hasStarted whether the consumer has received its last attempt
    */
   take(consumer: Consumer, paces: ReadonlyMap<Consumer, Pace>, hasStarted: boolean): void {
-    if ((this.#holder ?? consumer) !== consumer || !this.#consumers.has(consumer)) {
+    const isTaken = (this.#holder ?? consumer) !== consumer && !this.#isOpen;
+    if (isTaken || !this.#consumers.has(consumer)) {
       return;
     }
     const nowMs = performance.now();
@@ -80,6 +83,7 @@ export class Turn<Consumer> {
       // Consumers that seemed quick can keep starting slow handlers, so their exemption has a limit.
       const isExclusive = hasStarted || oldestMs <= patienceMs || waitedMs > holdUpLimitMs;
       this.#holder = consumer;
+      this.#isOpen = false;
       this.#exclusiveSinceMs = isExclusive ? (this.#exclusiveSinceMs ?? nowMs) : undefined;
     });
     if (hasStarted) {
@@ -88,8 +92,8 @@ export class Turn<Consumer> {
     this.#expireAfter(holdUpLimitMs);
   }
 
-  /** Does nothing unless the consumer has the turn. */
-  end(consumer: Consumer): void {
+  /** Lets the quick consumers resume after a last attempt. Does nothing unless the consumer has the turn. */
+  open(consumer: Consumer): void {
     if (consumer !== this.#holder) {
       return;
     }
@@ -102,10 +106,17 @@ export class Turn<Consumer> {
           this.#slow.delete(other);
         }
       }
-      this.#holder = undefined;
+      this.#isOpen = true;
       this.#exclusiveSinceMs = undefined;
     });
-    this.#expireAfter(lingerMs);
+  }
+
+  end(consumer: Consumer): void {
+    if (consumer === this.#holder) {
+      this.open(consumer);
+      this.#holder = undefined;
+      this.#expireAfter(lingerMs);
+    }
   }
 
   #expireAfter(durationMs: number): void {
