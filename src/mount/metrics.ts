@@ -3,12 +3,12 @@
 import { Readable } from 'node:stream';
 import { libraryMetrics } from '../admin/metrics/library-metrics.ts';
 import { contentType, type Metric, writeMetrics } from '../admin/metrics/metric.ts';
-import { checkOptions } from '../client/mistakes/unknown-options.ts';
 import { connectionStringProblem } from '../config/connection-string.ts';
 import { serve } from './frameworks.ts';
 import { MetricsDatabase } from './metrics-database.ts';
 import { register } from './metrics-registry.ts';
 import type { MetricsHandler, MetricsOptions, MetricsRegistry } from './metrics-types.ts';
+import { warnOfUnknownOptions } from './unknown-options.ts';
 
 export type { MetricsHandler, MetricsOptions, MetricsRegistry } from './metrics-types.ts';
 
@@ -30,7 +30,7 @@ export function createMetrics(options: MetricsOptions): MetricsHandler {
   if (!Number.isInteger(queueLimit) || queueLimit < 0 || queueLimit > 1_000) {
     throw new TypeError('The queueLimit of createMetrics must be a whole number from 0 to 1000.');
   }
-  checkOptions('createMetrics', options);
+  warnOfUnknownOptions('createMetrics', options, ['databaseUrl', 'queueLimit']);
   const database = new MetricsDatabase(databaseUrl);
   const read = libraryMetrics(database.statements, database.slowStatements, queueLimit);
   const registrations: Promise<() => void>[] = [];

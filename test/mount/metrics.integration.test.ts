@@ -300,5 +300,5 @@ it('warns of a misspelled option', async () => {
   const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   onTestFinished(() => warn.mockRestore());
   await createMetrics({ databaseUrl: database.url, queuelimit: 5 } as never).close();
-  expect(warn.mock.calls.join()).toContain('queuelimit. Did you mean queueLimit?');
+  expect(warn.mock.calls.join()).toContain('queuelimit. It takes databaseUrl, queueLimit.');
 });
