@@ -239,3 +239,28 @@ it('lets an idle queue continue if a slow job started just as the turn began, as
   turn.take('holder', paces(4_990), false);
   expect(consumers.filter((name) => turn.isPaused(name))).toEqual(['slow']);
 });
+
+it("does not make one queue's last attempt wait for the whole series of another", () => {
+  const turn = new Turn(new Set(['first', 'second']), () => {});
+  turn.take('first', new Map(), true);
+  turn.take('second', new Map(), false);
+  expect(turn.holder).toBe('first');
+  turn.open('first');
+  turn.take('second', new Map(), false);
+  expect([turn.holder, turn.isPaused('first')]).toEqual(['second', true]);
+});
+
+it('keeps a queue that has never run paused between quick last attempts', () => {
+  const turn = new Turn(new Set(['holder', 'slow', 'new']), () => {});
+  const paces = (runningMs: number) =>
+    new Map([
+      ['slow', { runningMs, latestMs: 60_000 }],
+      ['new', { runningMs: 0, latestMs: undefined }],
+    ]);
+  turn.take('holder', paces(50_000), false);
+  vi.advanceTimersByTime(40_000);
+  turn.take('holder', paces(30_000), false);
+  turn.take('holder', paces(0), true);
+  turn.open('holder');
+  expect(turn.isPaused('new')).toBe(true);
+});
