@@ -14,3 +14,12 @@ begin
   );
 end
 $$;
+
+-- Returns whether a visible message's last receive ended without an outcome, as it does in a crash. Inlined.
+create or replace function trunkline._is_unanswered(p_message trunkline.messages)
+returns boolean
+language sql
+stable
+return (p_message).receive_count > coalesce((p_message).receive_count_on_arrival, 0)
+  and (p_message).receipt_nonce is not null
+  and not trunkline._was_lost_in_outage((p_message).queue_id, (p_message).id, (p_message).receive_count);
