@@ -212,13 +212,14 @@ it('takes a last attempt during a long poll that began beside a message from a c
   await expect.poll(() => history, { timeout: 15_000 }).toContain('deleted last');
 });
 
-describe('A last attempt after a crash', () => {
+describe('A last attempt after two crashes', () => {
   /** Longer than the consumer's pause between two receives that find a last attempt. */
   const slowMs = 1_500;
 
-  /** Leaves a message whose receive is never answered. Returns what ends its visibility timeout. */
+  /** Leaves a message whose two receives are never answered. Returns what ends its visibility timeout. */
   async function crashOn(queueName: string, body: string): Promise<() => Promise<unknown>> {
     await send(queueName, [body]);
+    await trunkline.receiveMessages({ queueName, visibilityTimeout: 0 });
     const [{ receiptHandle }] = (await trunkline.receiveMessages({ queueName })) as [Message];
     return () =>
       trunkline.changeMessageVisibility({ queueName, receiptHandle, visibilityTimeout: 0 });
@@ -254,7 +255,7 @@ describe('A last attempt after a crash', () => {
   });
 
   it('waits for the running handlers, and then runs alone', async () => {
-    const queueName = await openWithAttempts(2);
+    const queueName = await openWithAttempts(3);
     const bringBack = await crashOn(queueName, 'last');
     await send(queueName, ['earlier']);
     const steps = recordSteps(queueName, {
@@ -266,7 +267,7 @@ describe('A last attempt after a crash', () => {
   });
 
   it('runs alone for no more than five minutes', async () => {
-    const queueName = await openWithAttempts(2);
+    const queueName = await openWithAttempts(3);
     await (await crashOn(queueName, 'last'))();
     await send(queueName, ['later']);
     const finish = gate();
@@ -278,7 +279,7 @@ describe('A last attempt after a crash', () => {
   });
 
   it('runs apart from the handlers of other consumers on its pool', async () => {
-    const [queueName, other] = [await openWithAttempts(2), await openWithAttempts(2)];
+    const [queueName, other] = [await openWithAttempts(3), await openWithAttempts(3)];
     const bringBack = await crashOn(queueName, 'last');
     await send(other, ['earlier']);
     const steps = recordSteps(queueName, {
@@ -291,7 +292,7 @@ describe('A last attempt after a crash', () => {
   });
 
   it('takes turns with one that another consumer finds at the same moment', async () => {
-    const queueNames = [await openWithAttempts(2), await openWithAttempts(2)];
+    const queueNames = [await openWithAttempts(3), await openWithAttempts(3)];
     for (const queueName of queueNames) {
       await (await crashOn(queueName, 'last'))();
     }
@@ -304,7 +305,7 @@ describe('A last attempt after a crash', () => {
   });
 
   it('can wait for a message of another consumer, which resumes after five minutes', async () => {
-    const [queueName, other] = [await openWithAttempts(2), await openWithAttempts(2)];
+    const [queueName, other] = [await openWithAttempts(3), await openWithAttempts(3)];
     await (await crashOn(queueName, 'last'))();
     const handled = gate();
     const steps = recordSteps(queueName, { last: () => handled.opened });
@@ -318,7 +319,7 @@ describe('A last attempt after a crash', () => {
   });
 
   it('holds up no consumer once another has taken it', async () => {
-    const queueName = await openWithAttempts(2);
+    const queueName = await openWithAttempts(3);
     const bringBack = await crashOn(queueName, 'last');
     await send(queueName, ['earlier']);
     await bringBack();
@@ -335,7 +336,7 @@ describe('A last attempt after a crash', () => {
   });
 
   it('is not starved by urgent messages that pass it', async () => {
-    const queueName = await openWithAttempts(2);
+    const queueName = await openWithAttempts(3);
     const bringBack = await crashOn(queueName, 'last');
     await send(queueName, ['earlier']);
     await bringBack();

@@ -1,146 +1,105 @@
 /** How long after its receive a message can hold up others, so that a handler that hangs does not stop the queue. */
 export const holdUpLimitMs = 300_000;
-/** An older handler is slow, so a message from a crash does not hold up all other work while it waits for that one. */
-export const patienceMs = 2_000;
-/** A consumer whose handlers are this many times quicker than the oldest one adds little to the wait. */
-const quickerBy = 5;
-/** How long slow consumers stay paused after a turn, in case another last attempt follows. */
-const lingerMs = 3_000;
-
-/** How long a consumer's handlers take. */
-export interface Pace {
-  /** The age of the oldest one that the last attempt has to wait for, or 0. */
-  runningMs: number;
-  /** The duration of the one that ended last, if any has. */
-  latestMs: number | undefined;
-}
+/** Long enough for the quick jobs of one crash, and short enough to keep other work waiting. */
+export const sliceMs = 5_000;
+/** The time between two turns, in which the others can receive. */
+const breakMs = 400;
+/** Turns that are further apart than this belong to different crashes. */
+const incidentMs = 60_000;
 
 /**
- * Lets one consumer of a pool at a time run an interrupted last attempt alone. While slow handlers are in the way, only
- * the slow consumers are paused. Then the turn becomes exclusive, and pauses them all.
+ * Lets one consumer of a pool at a time run the last attempts of interrupted messages. Meanwhile the others receive no
+ * last attempts, and nothing at all if the turn is exclusive.
  */
 export class Turn<Consumer> {
-  readonly #onPauseChanged: (consumer: Consumer) => void;
-  readonly #consumers: ReadonlySet<Consumer>;
+  readonly #onChanged: () => void;
   #holder: Consumer | undefined;
-  /** Whether the holder is between two last attempts, so that another consumer may take over. */
-  #isOpen = false;
-  /** For each slow consumer, how long its handlers take, and for how long turns have been exclusive during its pause. */
-  readonly #slow = new Map<Consumer, { handlerMs: number; exclusiveMs: number }>();
-  /** When the wait for the next last attempt began. */
-  #waitingSinceMs: number | undefined;
-  #exclusiveSinceMs: number | undefined;
+  #sinceMs = 0;
+  #firstAttemptAtMs: number | undefined;
+  #isCrashLoop = false;
+  /** Runs during the first `sliceMs` after a crash's first turn began. */
+  #firstSlice: NodeJS.Timeout | undefined;
+  #endedAtMs = Number.NEGATIVE_INFINITY;
+  /** The consumer that used up its slice in the previous turn. */
+  #yielder: Consumer | undefined;
   #expiry: NodeJS.Timeout | undefined;
 
-  constructor(consumers: ReadonlySet<Consumer>, onPauseChanged: (consumer: Consumer) => void) {
-    this.#consumers = consumers;
-    this.#onPauseChanged = onPauseChanged;
+  /** @param onChanged is called when `holder` or `isExclusive` may have changed */
+  constructor(onChanged: () => void) {
+    this.#onChanged = onChanged;
   }
 
   get holder(): Consumer | undefined {
     return this.#holder;
   }
 
-  /** Since when all other consumers have been paused, if they are. */
-  get exclusiveSinceMs(): number | undefined {
-    return this.#exclusiveSinceMs;
+  /** Receives that began by this time do not respect the turn. */
+  get sinceMs(): number {
+    return this.#sinceMs;
   }
 
-  isPaused(consumer: Consumer): boolean {
-    return (
-      consumer !== this.#holder &&
-      (this.#exclusiveSinceMs !== undefined || this.#slow.has(consumer))
-    );
+  /** In a crash loop, any message may cause the next crash. A single crash justifies only a short pause. */
+  get isExclusive(): boolean {
+    return this.#holder !== undefined && (this.#isCrashLoop || this.#firstSlice !== undefined);
   }
 
-  /**
-   * A turn expires unless it is taken again, because a consumer without a free ticket makes no receive to end it.
-   *
-   * @param hasStarted whether the consumer has received its last attempt
-   */
-  take(consumer: Consumer, paces: ReadonlyMap<Consumer, Pace>, hasStarted: boolean): void {
-    const isTaken = (this.#holder ?? consumer) !== consumer && !this.#isOpen;
-    if (isTaken || !this.#consumers.has(consumer)) {
+  /** Returns how much of the break is left. The previous holder has a longer one, so that another can go next. */
+  breakLeftMs(consumer: Consumer): number {
+    const breaks = Number(this.#yielder !== undefined) + Number(this.#yielder === consumer);
+    return Math.max(this.#endedAtMs + breaks * breakMs - performance.now(), 0);
+  }
+
+  /** A turn expires unless it is taken again, because a consumer without a free ticket makes no receive to end it. */
+  take(consumer: Consumer, isCrashLoop: boolean): void {
+    if ((this.#holder ?? consumer) !== consumer || this.breakLeftMs(consumer) > 0) {
       return;
     }
-    const nowMs = performance.now();
-    this.#waitingSinceMs ??= nowMs;
-    const oldestMs = Math.max(0, ...[...paces.values()].map(({ runningMs }) => runningMs));
-    const waitedMs = nowMs - this.#waitingSinceMs;
-    const slowMs = Math.max(patienceMs, oldestMs / quickerBy);
-    // A consumer without a past handler counts as quick, until a handler that began later has prolonged the wait.
-    const untriedMs = oldestMs + patienceMs < waitedMs ? oldestMs : 0;
-    this.#change(() => {
-      for (const [other, { runningMs, latestMs = untriedMs }] of paces) {
-        const { handlerMs: knownMs = 0, exclusiveMs = 0 } = this.#slow.get(other) ?? {};
-        const handlerMs = Math.min(Math.max(knownMs, runningMs, latestMs), holdUpLimitMs);
-        if (other !== consumer && handlerMs > slowMs) {
-          this.#slow.set(other, { handlerMs, exclusiveMs });
-        } else {
-          this.#slow.delete(other);
-        }
-      }
-      // Consumers that seemed quick can keep starting slow handlers, so their exemption has a limit.
-      const isExclusive = hasStarted || oldestMs <= patienceMs || waitedMs > holdUpLimitMs;
+    clearTimeout(this.#expiry);
+    this.#expiry = setTimeout(() => this.end(consumer), holdUpLimitMs).unref();
+    const isNew = this.#holder === undefined;
+    if (isNew && performance.now() - this.#endedAtMs > incidentMs) {
+      this.#beginFirstSlice();
+    }
+    if (isNew || (isCrashLoop && !this.#isCrashLoop)) {
       this.#holder = consumer;
-      this.#isOpen = false;
-      this.#exclusiveSinceMs = isExclusive ? (this.#exclusiveSinceMs ?? nowMs) : undefined;
-    });
-    if (hasStarted) {
-      this.#waitingSinceMs = undefined;
+      this.#isCrashLoop = isCrashLoop;
+      this.#sinceMs = performance.now();
+      this.#onChanged();
     }
-    this.#expireAfter(holdUpLimitMs);
   }
 
-  /** Lets the quick consumers resume after a last attempt. Does nothing unless the consumer has the turn. */
-  open(consumer: Consumer): void {
-    if (consumer !== this.#holder) {
-      return;
-    }
-    const nowMs = performance.now();
-    this.#change(() => {
-      // A slow consumer resumes once the last attempts have had as much time as its next handler will cost them.
-      for (const [other, pause] of this.#slow) {
-        pause.exclusiveMs += nowMs - (this.#exclusiveSinceMs ?? nowMs);
-        if (pause.exclusiveMs >= pause.handlerMs) {
-          this.#slow.delete(other);
-        }
+  /** Quick attempts share a turn, or else each of them would wait for a slow handler that had started in between. */
+  onAttemptEnded(consumer: Consumer, startedAtMs: number): void {
+    if (consumer === this.#holder) {
+      this.#firstAttemptAtMs ??= startedAtMs;
+      if (performance.now() - this.#firstAttemptAtMs >= sliceMs) {
+        this.end(consumer);
+        this.#yielder = consumer;
       }
-      this.#isOpen = true;
-      this.#exclusiveSinceMs = undefined;
-    });
+    }
   }
 
   end(consumer: Consumer): void {
     if (consumer === this.#holder) {
-      this.open(consumer);
+      clearTimeout(this.#expiry);
       this.#holder = undefined;
-      this.#expireAfter(lingerMs);
+      this.#yielder = undefined;
+      this.#firstAttemptAtMs = undefined;
+      this.#endedAtMs = performance.now();
+      this.#onChanged();
     }
   }
 
-  #expireAfter(durationMs: number): void {
-    clearTimeout(this.#expiry);
-    this.#expiry = setTimeout(() => this.#reset(), durationMs).unref();
+  /** Makes the next turn a first one. */
+  reset(): void {
+    this.#endedAtMs = Number.NEGATIVE_INFINITY;
   }
 
-  #reset(): void {
-    clearTimeout(this.#expiry);
-    this.#change(() => {
-      this.#holder = undefined;
-      this.#slow.clear();
-      this.#waitingSinceMs = undefined;
-      this.#exclusiveSinceMs = undefined;
-    });
-  }
-
-  #change(apply: () => void): void {
-    const before = [...this.#consumers].map((each) => [each, this.isPaused(each)] as const);
-    apply();
-    for (const [consumer, wasPaused] of before) {
-      if (this.isPaused(consumer) !== wasPaused) {
-        this.#onPauseChanged(consumer);
-      }
-    }
+  #beginFirstSlice(): void {
+    clearTimeout(this.#firstSlice);
+    this.#firstSlice = setTimeout(() => {
+      this.#firstSlice = undefined;
+      this.#onChanged();
+    }, sliceMs).unref();
   }
 }
