@@ -43,7 +43,7 @@ async function startPool() {
   return { started, finish, consume, exports };
 }
 
-it('holds up only last attempts after a single crash', async () => {
+it('holds up only last attempts after a crash of jobs with two attempts', async () => {
   const { started, finish, consume, exports } = await startPool();
   const videos = await openAfterCrashes(1, ['slow video', 'slow video']);
   consume(videos);
@@ -61,7 +61,7 @@ it('holds up only last attempts after a single crash', async () => {
   expect(started.filter((body) => body === 'interrupted')).toHaveLength(90);
 });
 
-it('runs a last attempt alone after two crashes, however long that takes', async () => {
+it('runs the last of three attempts alone, however long that takes', async () => {
   const { started, finish, consume } = await startPool();
   const videos = await openAfterCrashes(2, ['video']);
   await send(videos, ['new']);

@@ -14,15 +14,16 @@ afterEach(() => {
 
 const quick = { durationMs: 200 };
 const slow = { durationMs: 30_000 };
-const repeat = (count: number, kind: 'last' | 'suspect' | 'once' | 'looping') =>
-  Array(count).fill(kind);
+const interrupted = (count: number) => Array(count).fill('both');
+const returning = fc.array(fc.constantFrom('spare', 'last', 'suspect', 'both'), { maxLength: 6 });
 
-const queuesOf = (...kinds: NonNullable<Queue['returning']>) =>
+const queuesOf = (...attempts: number[]) =>
   fc.array(
     fc.record({
       durationMs: fc.constantFrom(200, 1_500, 8_000),
       latencyMs: fc.integer({ min: 1, max: 30 }),
-      returning: fc.array(fc.constantFrom(...kinds), { maxLength: 6 }),
+      attempts: fc.constantFrom(...attempts),
+      returning,
       atMs: fc.integer({ min: 0, max: 10_000 }),
     }),
     { minLength: 1, maxLength: 4 },
@@ -30,29 +31,28 @@ const queuesOf = (...kinds: NonNullable<Queue['returning']>) =>
 
 it('runs every returning message, and no last attempt beside a message from a crash', async () => {
   await fc.assert(
-    fc.asyncProperty(queuesOf('spare', 'last', 'suspect', 'once', 'looping'), async (queues) => {
+    fc.asyncProperty(queuesOf(2, 3), async (queues) => {
       expect(await simulate(queues)).toMatchObject({ left: 0, endangered: 0 });
     }),
     { numRuns: 30 },
   );
 });
 
-it('runs the last attempts of a crash loop alone', async () => {
+it('runs the last of three attempts alone after a crash', async () => {
   await fc.assert(
-    fc.asyncProperty(queuesOf('spare', 'last', 'suspect', 'looping'), async (queues) => {
-      expect((await simulate(queues)).accompanied).not.toContain('looping');
+    fc.asyncProperty(queuesOf(3), async (queues) => {
+      expect((await simulate(queues)).accompanied).not.toContain('both');
     }),
     { numRuns: 30 },
   );
 });
 
-it('stops no quick queue for long after a single crash', async () => {
-  const returning = fc.array(fc.constantFrom('last', 'suspect', 'once'), { maxLength: 6 });
+it('stops no quick queue for long if the interrupted jobs have two attempts', async () => {
   await fc.assert(
-    fc.asyncProperty(returning, queuesOf('last', 'suspect', 'once'), async (returning, others) => {
+    fc.asyncProperty(returning, queuesOf(2), async (returning, others) => {
       const queues = [
         { ...quick, returning, atMs: 15_000 },
-        { ...slow, returning: repeat(2, 'once') },
+        { ...slow, returning: interrupted(2) },
       ];
       const { gapsMs } = await simulate([...queues, ...others]);
       expect(gapsMs[0]).toBeLessThan(sliceMs + 3_000);
@@ -61,40 +61,49 @@ it('stops no quick queue for long after a single crash', async () => {
   );
 });
 
-it('runs the last attempts of quick jobs alone after a single crash', async () => {
-  const { accompanied } = await simulate([quick, { ...quick, returning: repeat(10, 'once') }]);
-  expect(accompanied).not.toContain('once');
+it('runs the last of two attempts alone if the jobs are quick', async () => {
+  const { accompanied } = await simulate([quick, { ...quick, returning: interrupted(10) }]);
+  expect(accompanied).not.toContain('both');
 });
 
 it.each<{ beside: string; queues: Queue[]; concurrency?: number; byMs: number }>([
   {
     beside: 'slow first attempts',
-    queues: [{ ...quick, returning: repeat(20, 'once') }, slow],
+    queues: [{ ...quick, returning: interrupted(20) }, slow],
     byMs: 13_000,
   },
   {
     beside: 'the backlog of their own slow queue',
-    queues: [{ ...slow, returning: repeat(4, 'once'), atMs: 0 }],
+    queues: [{ ...slow, returning: interrupted(4), atMs: 0 }],
     byMs: 95_000,
   },
   {
     beside: 'overlapping slow last attempts',
     queues: [
-      { ...quick, returning: repeat(20, 'once') },
-      { ...slow, backlog: 'last' },
-      { durationMs: 17_000, backlog: 'last' },
+      { ...quick, returning: interrupted(20) },
+      { ...slow, attempts: 1 },
+      { durationMs: 17_000, attempts: 1 },
+    ],
+    byMs: 37_000,
+  },
+  {
+    beside: 'those, if some receives miss them',
+    queues: [
+      { ...quick, returning: interrupted(3), isContended: true },
+      { ...slow, attempts: 1 },
+      { durationMs: 17_000, attempts: 1 },
     ],
     byMs: 37_000,
   },
   {
     beside: "slow jobs that want all of a worker's permits",
-    queues: [{ ...quick, returning: repeat(20, 'once') }, slow, slow],
+    queues: [{ ...quick, returning: interrupted(20) }, slow, slow],
     concurrency: 4,
     byMs: 15_000,
   },
   {
-    beside: 'slow first attempts, in a crash loop',
-    queues: [{ ...quick, returning: repeat(20, 'looping') }, slow],
+    beside: 'slow first attempts, if they must run alone',
+    queues: [{ ...quick, returning: interrupted(20), attempts: 3 }, slow],
     byMs: 37_000,
   },
 ])(
@@ -106,17 +115,25 @@ it.each<{ beside: string; queues: Queue[]; concurrency?: number; byMs: number }>
 
 it("does not make one queue's last attempt wait for the whole series of another", async () => {
   const { lastStartsMs } = await simulate([
-    { ...slow, returning: repeat(3, 'once'), atMs: 0 },
-    { ...quick, returning: ['once'], latencyMs: 30 },
+    { ...slow, returning: interrupted(3), atMs: 0 },
+    { ...quick, returning: ['both'], latencyMs: 30 },
   ]);
   expect(lastStartsMs[1]).toBeLessThan(33_000);
 });
 
 it.each([undefined, 3])(
-  'lets others run between the last attempts of a crash loop (concurrency: %s)',
+  'lets others run between attempts that run alone (concurrency: %s)',
   async (concurrency) => {
-    const series = { durationMs: 8_000, returning: repeat(5, 'looping'), atMs: 0 };
+    const series = { durationMs: 8_000, returning: interrupted(5), attempts: 3, atMs: 0 };
     const { gapsMs } = await simulate([quick, quick, series], concurrency);
     expect(Math.max(...gapsMs)).toBeLessThan(11_000);
   },
 );
+
+it('uses the second of two tickets while interrupted last attempts use the first', async () => {
+  const { started, lastStartsMs } = await simulate([
+    { ...slow, concurrency: 2, returning: interrupted(3), atMs: 0 },
+  ]);
+  expect(started[0]).toBeGreaterThanOrEqual(6);
+  expect(lastStartsMs[0]).toBeLessThan(65_000);
+});

@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import type { Message } from '../../src/client/index.ts';
 import { numbered, useConsumedQueues } from './consumed-queues.ts';
 
 const { database, trunkline, openWithAttempts, send, counts } = useConsumedQueues();
@@ -24,8 +23,10 @@ const interrupt = (queueName: string) =>
   trunkline.receiveMessages({ queueName, maxNumberOfMessages: 1_000, visibilityTimeout: 0 });
 
 async function fail(queueName: string) {
-  const [{ receiptHandle }] = (await trunkline.receiveMessages({ queueName })) as [Message];
-  await trunkline.failMessage({ queueName, receiptHandle, error: 'No.', retryInSeconds: 0 });
+  const messages = await trunkline.receiveMessages({ queueName, maxNumberOfMessages: 10 });
+  for (const { receiptHandle } of messages) {
+    await trunkline.failMessage({ queueName, receiptHandle, error: 'No.', retryInSeconds: 0 });
+  }
 }
 
 /** The group of each message is its body up to the first space. */
@@ -40,7 +41,7 @@ const sendToGroups = (queueName: string, bodies: string[]) =>
   });
 
 describe.each(['single passing', 'batch passing'])('A receive in the mode %s', (mode) => {
-  it.each([{}, { isFifo: true }, { maxInFlightPerGroup: 1 }, { maxInFlight: 100 }])(
+  it.each([{}, { isFifo: true }, { maxInFlightPerGroup: 1 }, { maxInFlight: 50 }])(
     'leaves last attempts as they are, and takes what is behind them, with %o',
     async (options) => {
       const queueName = await open(options);
@@ -53,7 +54,7 @@ describe.each(['single passing', 'batch passing'])('A receive in the mode %s', (
           bodies,
           hasMore: true,
           waitUntil: null,
-          lastAttempts: { interruptions: 1, passed: 40 },
+          lastAttempts: { isInterrupted: true },
         });
       }
       expect((await interrupt(queueName)).map(({ receiveCount }) => receiveCount)).toEqual(
@@ -79,14 +80,27 @@ describe.each(['single passing', 'batch passing'])('A receive in the mode %s', (
   );
 });
 
-it('stays within the limit on messages in flight', async () => {
-  const queueName = await open({ maxInFlight: 4 });
-  await send(queueName, ['last']);
-  await fail(queueName);
-  await send(queueName, numbered(20));
-  await Promise.all(numbered(5).map(() => receive(queueName, 'single passing')));
-  expect((await counts(queueName)).inFlight).toBeOneOf([3, 4]);
-});
+it.each([
+  { isFifo: false, end: fail, inFlight: 4 },
+  { isFifo: true, end: fail, inFlight: 4 },
+  { isFifo: false, end: interrupt, inFlight: 3 },
+  { isFifo: true, end: interrupt, inFlight: 3 },
+])(
+  'fills $inFlight of 4 slots behind 10 last attempts after $end (FIFO: $isFifo)',
+  async ({ isFifo, end, inFlight }) => {
+    const queueName = await open({ isFifo });
+    await sendToGroups(queueName, numbered(10));
+    await end(queueName);
+    await trunkline.setQueueLimits({ queueName, maxInFlight: 4 });
+    await sendToGroups(queueName, [...'abcdefgh']);
+    for (const _ of numbered(3)) {
+      await receive(queueName, 'single passing');
+    }
+    expect(await counts(queueName)).toMatchObject({ inFlight });
+    await Promise.all(numbered(5).map(() => receive(queueName, 'single passing')));
+    expect((await counts(queueName)).inFlight).toBeLessThanOrEqual(4);
+  },
+);
 
 it('looks at no more than 1,000 messages', async () => {
   const queueName = await openWithAttempts(2);
@@ -95,29 +109,24 @@ it('looks at no more than 1,000 messages', async () => {
   await send(queueName, ['behind']);
   expect(await receive(queueName, 'single passing')).toMatchObject({
     bodies: [],
-    lastAttempts: { passed: 1_000 },
+    hasMore: true,
   });
 });
 
 it.each([
-  { history: [], interruptions: 0, canPass: false },
-  { history: [fail], interruptions: 0 },
-  { history: [interrupt], interruptions: 1 },
-  { history: [interrupt, fail], interruptions: 0 },
-  { history: [fail, fail, interrupt], interruptions: 1 },
-  { history: [fail, interrupt, interrupt], interruptions: 2 },
-])(
-  'reports $interruptions interruptions after $history',
-  async ({ history, interruptions, canPass = true }) => {
-    const queueName = await openWithAttempts(history.length + 1);
-    await send(queueName, ['last']);
-    for (const step of history) {
-      await step(queueName);
-    }
-    expect((await receive(queueName, 'single')).lastAttempts).toEqual({
-      interruptions,
-      canPass,
-      passed: 0,
-    });
-  },
-);
+  { history: [], isInterrupted: false },
+  { history: [interrupt], isInterrupted: true },
+  { history: [interrupt, fail], isInterrupted: false },
+  { history: [fail, interrupt], isInterrupted: true },
+])('describes a last attempt after $history', async ({ history, isInterrupted }) => {
+  const maxReceiveCount = history.length + 1;
+  const queueName = await openWithAttempts(maxReceiveCount);
+  await send(queueName, ['last']);
+  for (const step of history) {
+    await step(queueName);
+  }
+  expect((await receive(queueName, 'single')).lastAttempts).toEqual({
+    isInterrupted,
+    maxReceiveCount,
+  });
+});

@@ -5,18 +5,20 @@ import type { Exchange, ReceiveRequest } from '../../src/client/consumer/source.
 import { Consumer } from '../../src/client/index.ts';
 
 const kinds = {
-  spare: { isLast: false, interruptions: 0 },
-  last: { isLast: true, interruptions: 0 },
-  suspect: { isLast: false, interruptions: 1 },
-  once: { isLast: true, interruptions: 1 },
-  looping: { isLast: true, interruptions: 2 },
+  spare: { isLast: false, isInterrupted: false },
+  last: { isLast: true, isInterrupted: false },
+  suspect: { isLast: false, isInterrupted: true },
+  both: { isLast: true, isInterrupted: true },
 };
 type Kind = keyof typeof kinds;
 
 export interface Queue {
+  /** How long each message takes. The backlog is endless. */
   durationMs: number;
-  /** The kind of the messages in its endless backlog. */
-  backlog?: Kind;
+  attempts?: number;
+  concurrency?: number;
+  /** Every third receive skips the returning messages, as if another had locked them. */
+  isContended?: boolean;
   /** These come to the front of the queue at `atMs`. */
   returning?: Kind[];
   atMs?: number;
@@ -35,14 +37,14 @@ const create = (kind: Kind, isReturning: boolean) => ({
 type Simulated = ReturnType<typeof create>;
 
 /** Follows `_pass_last_attempts` and `_trim_claim`. */
-function claim(visible: Simulated[], limit: number, exchange: Exchange, canPass: boolean) {
+function claim(visible: Simulated[], limit: number, exchange: Exchange, maxReceiveCount: number) {
   const passed = exchange.isPassing ? visible.filter(({ isLast }) => isLast) : [];
   const claimed = visible.filter((message) => !passed.includes(message)).slice(0, limit);
   const messages: Simulated[] = [];
   let [{ freeSlots }, isCut] = [exchange, false];
   let waitUntil: 'started' | 'ended' | null = null;
   for (const message of claimed) {
-    const comesAlone = message.interruptions > 0;
+    const comesAlone = message.isInterrupted;
     const isEndangered = message.isLast && (comesAlone || exchange.isIsolating);
     freeSlots -= Number(message.kind !== 'spare');
     isCut ||= freeSlots < 0 || (comesAlone && messages.length > 0);
@@ -58,15 +60,16 @@ function claim(visible: Simulated[], limit: number, exchange: Exchange, canPass:
     }
   }
   const described = waitUntil === 'ended' ? claimed.filter(({ isLast }) => isLast) : passed;
-  const interruptions = Math.max(...described.map((message) => message.interruptions));
-  const lastAttempts =
-    described.length > 0 ? { interruptions, canPass, passed: passed.length } : null;
+  const isInterrupted = described.some((message) => message.isInterrupted);
+  const lastAttempts = described.length > 0 ? { isInterrupted, maxReceiveCount } : null;
   const hasLastAttempt = messages.some(({ isLast }) => isLast);
   return { messages, report: { waitUntil, hasLastAttempt, lastAttempts } };
 }
 
 function openSource(queue: Queue, pool: object) {
-  const { backlog = 'spare', returning = [], atMs = 1_000, latencyMs = 2 } = queue;
+  const { attempts = 2, returning = [], atMs = 1_000, latencyMs = 2 } = queue;
+  const backlog = attempts === 1 ? 'last' : 'spare';
+  let receives = 0;
   let front: Simulated[] = [];
   setTimeout(() => front.push(...returning.map((kind) => create(kind, true))), atMs);
   const succeed = async (all: readonly unknown[]) => all.map(() => true);
@@ -78,8 +81,9 @@ function openSource(queue: Queue, pool: object) {
     async receive({ maxNumberOfMessages: limit, exchange }: Required<ReceiveRequest>) {
       const terms = { ...exchange };
       await sleep(latencyMs);
-      const visible = front.concat(Array.from({ length: limit }, () => create(backlog, false)));
-      const { messages, report } = claim(visible, limit, terms, backlog === 'spare');
+      const unlocked = queue.isContended && ++receives % 3 === 0 ? [] : front;
+      const visible = unlocked.concat(Array.from({ length: limit }, () => create(backlog, false)));
+      const { messages, report } = claim(visible, limit, terms, attempts);
       front = front.filter((message) => !messages.includes(message));
       await sleep(latencyMs);
       const deleted = await succeed(exchange.finished);
@@ -106,6 +110,8 @@ export async function simulate(queues: Queue[], concurrency?: number) {
     endangered: 0,
     /** The kinds that did not always run alone. */
     accompanied: new Set<Kind>(),
+    /** How many messages each queue has started. */
+    started: queues.map(() => 0),
     /** For each queue, when its last returning message started. */
     lastStartsMs: queues.map(() => Number.POSITIVE_INFINITY),
   };
@@ -115,10 +121,10 @@ export async function simulate(queues: Queue[], concurrency?: number) {
     async function handler(message: Simulated) {
       for (const other of running) {
         result.accompanied.add(other.kind).add(message.kind);
-        result.endangered += Number(other.isLast && message.interruptions > 0);
-        result.endangered += Number(message.isLast && other.interruptions > 0);
+        result.endangered += Number(other.isLast && message.isInterrupted);
+        result.endangered += Number(message.isLast && other.isInterrupted);
       }
-      startsMs.push(nowMs());
+      result.started[index] = startsMs.push(nowMs()) - 1;
       if (message.isReturning && --unstarted === 0) {
         result.lastStartsMs[index] = nowMs();
       }
@@ -129,7 +135,7 @@ export async function simulate(queues: Queue[], concurrency?: number) {
     }
     const options = {
       source: openSource(queue, pool),
-      concurrency: 3,
+      concurrency: queue.concurrency ?? 3,
       maintenance: false,
       handler,
     };

@@ -74,12 +74,12 @@ it('explains each wait after a crash, until it has ended', async () => {
   await expect.poll(() => log.mock.calls.length, afterSample).toBe(4);
   const lines = log.mock.calls.join('\n');
   expect(lines).toMatch(
-    RegExp(`${beside.single.name} is held up.* beside message ${beside.crashed.id}`),
+    RegExp(`${beside.single.name} are held up.* beside message ${beside.crashed.id}`),
   );
   expect(lines).toMatch(RegExp(`${aside.crashed.id}.* last attempt of message ${aside.single.id}`));
   expect(lines).toMatch(RegExp(`All queues.*${alone.crashed.name} was interrupted`));
   expect(lines).toMatch(
-    RegExp(`${draining.crashed.name} is held up.* last attempt of message ${draining.single.id}`),
+    RegExp(`${draining.crashed.name} are held up.* last attempt of message ${draining.single.id}`),
   );
 
   const waiting = [beside.single, aside.crashed, ...Object.values(alone), draining.crashed];

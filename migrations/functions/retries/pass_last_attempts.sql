@@ -1,8 +1,8 @@
 -- Claims up to p_limit messages that have attempts to spare, for a Consumer that cannot take last attempts for now.
 -- passed has the last attempts that it met. They are not changed, so they keep their place and the sign of a crash.
 --
--- A claim cannot skip messages, so this repeats it with a higher limit, up to 1,000. A passed message therefore counts
--- against the queue's limits. Of a FIFO queue it claims only group heads, so nothing overtakes within a group.
+-- A claim cannot skip messages, so this repeats it with a higher limit, up to 1,000. Of a FIFO queue it claims only
+-- group heads, so nothing overtakes within a group.
 create or replace function trunkline._pass_last_attempts(
   p_queue trunkline.queues,
   p_limit integer,
@@ -17,7 +17,17 @@ declare
   v_wanted integer := p_limit;
   v_dead_letter_queue_id bigint;
   v_positions bigint[];
+  v_room trunkline.room;
 begin
+  -- The queue's limits apply only to the messages that are kept.
+  if p_queue.paused_at is null and (p_queue.max_in_flight is not null or p_queue.max_per_second is not null) then
+    v_room := trunkline._find_room(p_queue, p_limit + 1, clock_timestamp());
+    if v_room.messages = 0 then
+      return;
+    end if;
+    p_queue.max_in_flight := null;
+    p_queue.max_per_second := null;
+  end if;
   loop
     claim := case
       when p_queue.is_fifo
@@ -40,6 +50,11 @@ begin
     v_wanted := least(p_limit + 3 * cardinality(passed), 1000);
   end loop;
 
+  if v_room.messages > 0 then
+    -- An interrupted last attempt has to find room when its turn comes.
+    p_limit := least(p_limit, v_room.messages - trunkline._has_interrupted_last_attempt(p_queue, passed)::integer);
+    claim.room := v_room;
+  end if;
   claim.dead_letter_queue_id := v_dead_letter_queue_id;
   select
     coalesce(array_agg(claim.tids[kept]), '{}'), array_agg(claim.ids[kept]), array_agg(claim.group_tids[kept]),

@@ -16,7 +16,7 @@ export class Turn<Consumer> {
   #holder: Consumer | undefined;
   #sinceMs = 0;
   #firstAttemptAtMs: number | undefined;
-  #isCrashLoop = false;
+  #mustRunAlone = false;
   /** Runs during the first `sliceMs` after a crash's first turn began. */
   #firstSlice: NodeJS.Timeout | undefined;
   #endedAtMs = Number.NEGATIVE_INFINITY;
@@ -38,9 +38,9 @@ export class Turn<Consumer> {
     return this.#sinceMs;
   }
 
-  /** In a crash loop, any message may cause the next crash. A single crash justifies only a short pause. */
+  /** An attempt that need not run alone still does so while that costs the others only a short pause. */
   get isExclusive(): boolean {
-    return this.#holder !== undefined && (this.#isCrashLoop || this.#firstSlice !== undefined);
+    return this.#holder !== undefined && (this.#mustRunAlone || this.#firstSlice !== undefined);
   }
 
   /** Returns how much of the break is left. The previous holder has a longer one, so that another can go next. */
@@ -50,20 +50,19 @@ export class Turn<Consumer> {
   }
 
   /** A turn expires unless it is taken again, because a consumer without a free ticket makes no receive to end it. */
-  take(consumer: Consumer, isCrashLoop: boolean): void {
+  take(consumer: Consumer, mustRunAlone: boolean): void {
     if ((this.#holder ?? consumer) !== consumer || this.breakLeftMs(consumer) > 0) {
       return;
     }
     clearTimeout(this.#expiry);
     this.#expiry = setTimeout(() => this.end(consumer), holdUpLimitMs).unref();
-    const isNew = this.#holder === undefined;
-    if (isNew && performance.now() - this.#endedAtMs > incidentMs) {
-      this.#beginFirstSlice();
-    }
-    if (isNew || (isCrashLoop && !this.#isCrashLoop)) {
+    if (this.#holder === undefined) {
       this.#holder = consumer;
-      this.#isCrashLoop = isCrashLoop;
+      this.#mustRunAlone = mustRunAlone;
       this.#sinceMs = performance.now();
+      if (this.#sinceMs - this.#endedAtMs > incidentMs) {
+        this.#beginFirstSlice();
+      }
       this.#onChanged();
     }
   }

@@ -23,3 +23,19 @@ stable
 return (p_message).receive_count > coalesce((p_message).receive_count_on_arrival, 0)
   and (p_message).receipt_nonce is not null
   and not trunkline._was_lost_in_outage((p_message).queue_id, (p_message).id, (p_message).receive_count);
+
+-- Returns whether any of these messages is unanswered and has only one attempt left.
+create or replace function trunkline._has_interrupted_last_attempt(p_queue trunkline.queues, p_tids tid[])
+returns boolean
+language plpgsql
+stable
+set search_path = pg_catalog, pg_temp
+as $$
+begin
+  return exists (
+    select from trunkline.messages as message
+    where message.ctid = any (p_tids) and message.queue_id + 0 = p_queue.id
+      and trunkline._is_exhausted(message, p_queue.max_receive_count - 1) and trunkline._is_unanswered(message)
+  );
+end
+$$;
