@@ -97,9 +97,9 @@ it.each<{ beside: string; queues: Queue[]; concurrency?: number; byMs: number }>
   },
   {
     beside: "slow jobs that want all of a worker's permits",
-    queues: [{ ...quick, returning: interrupted(20) }, slow, slow],
+    queues: [{ ...quick, returning: interrupted(60) }, slow, slow],
     concurrency: 4,
-    byMs: 15_000,
+    byMs: 28_000,
   },
   {
     beside: 'slow first attempts, if they must run alone',
@@ -136,4 +136,18 @@ it('uses the second of two tickets while interrupted last attempts use the first
   ]);
   expect(started[0]).toBeGreaterThanOrEqual(6);
   expect(lastStartsMs[0]).toBeLessThan(65_000);
+});
+
+it('stops no queue whose messages from the crash wait through a series of slow last attempts', async () => {
+  const { gapsMs } = await simulate([
+    {
+      durationMs: 1_500,
+      concurrency: 1,
+      attempts: 5,
+      returning: ['suspect', 'suspect'],
+      atMs: 8_000,
+    },
+    { durationMs: 61_000, returning: interrupted(5), atMs: 0 },
+  ]);
+  expect(gapsMs[0]).toBeLessThan(sliceMs + 3_000);
 });

@@ -102,6 +102,16 @@ it.each([
   },
 );
 
+it('counts what it takes against the rate', async () => {
+  const queueName = await open({});
+  await send(queueName, ['last']);
+  await fail(queueName);
+  await trunkline.setQueueLimits({ queueName, maxPerSecond: 0.01 });
+  await send(queueName, ['a', 'b']);
+  expect((await receive(queueName, 'single passing')).bodies).toHaveLength(1);
+  expect((await receive(queueName, 'single passing')).bodies).toEqual([]);
+});
+
 it('looks at no more than 1,000 messages', async () => {
   const queueName = await openWithAttempts(2);
   await send(queueName, numbered(1_000));
