@@ -130,3 +130,28 @@ it.each([
   const small = await pagesWith(100);
   expect(await pagesWith(20_000)).toBeLessThan(small + 20);
 });
+
+it('counts up to 1,000 hidden messages once maintenance has stopped', async () => {
+  const [few, many] = [await createQueue(pool), await createQueue(pool)];
+  for (const [name, delayed] of [
+    [few, 2],
+    [many, 1_001],
+  ] as const) {
+    await sendMany(name, 3);
+    await sendMany(name, delayed, 900);
+    await receive(pool, name, { max_number_of_messages: 3, visibility_timeout: 30 });
+  }
+  await foldAllCountDeltas(pool);
+  await pool.query(`select trunkline._record_server_maintenance('0')`);
+  async function countsAfter(seconds: number, name: string) {
+    const { rows } = await pool.query(
+      `select array[visible, in_flight, delayed]::integer[] as counts
+      from trunkline._metrics_of_queues(100, now() + make_interval(secs => $1)) where queue_name = $2`,
+      [seconds, name],
+    );
+    return rows[0].counts;
+  }
+  expect(await countsAfter(60, few)).toEqual([0, 3, 2]);
+  expect(await countsAfter(100, few)).toEqual([3, 0, 2]);
+  expect(await countsAfter(100, many)).toEqual([0, 3, 1_001]);
+});
