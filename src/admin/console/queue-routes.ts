@@ -114,7 +114,11 @@ export function addQueueRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): voi
         summaries.slice(from, from + count).flatMap((summary) => sources.get(summary) ?? []);
       const page = take(sortQueues(matching, sort, reversed), offset, limit);
       const urgent = take(
-        sortQueues(matching.filter(selections.problems), 'problems', false),
+        sortQueues(
+          matching.filter(({ problems }) => problems.length > 0),
+          'problems',
+          false,
+        ),
         0,
         maxUrgent,
       );

@@ -35,5 +35,6 @@ it.skipIf(!hasBrowser)(
     await expect.poll(() => figures.textContent()).toMatch(/^failing3 retrying/);
     await page.goto(`${page.url()}?show=problems`);
     await figures.getByText('tenant paused').waitFor();
+    expect(await page.getByRole('row').filter({ hasText: 'tenant paused' }).count()).toBe(1);
   },
 );
