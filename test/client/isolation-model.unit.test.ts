@@ -151,3 +151,12 @@ it('stops no queue whose messages from the crash wait through a series of slow l
   ]);
   expect(gapsMs[0]).toBeLessThan(sliceMs + 3_000);
 });
+
+it('ends the pause once another process has taken the last attempt', async () => {
+  const { gapsMs } = await simulate([
+    { ...quick, returning: ['spare'], atMs: 10_000 },
+    { ...quick, returning: interrupted(1), untilMs: 1_500 },
+    slow,
+  ]);
+  expect(gapsMs[0]).toBeLessThan(2_000);
+});

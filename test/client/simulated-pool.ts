@@ -22,6 +22,8 @@ export interface Queue {
   /** These come to the front of the queue at `atMs`. */
   returning?: Kind[];
   atMs?: number;
+  /** When another process takes them. */
+  untilMs?: number;
   /** How long a request takes to arrive, and so does its response. */
   latencyMs?: number;
 }
@@ -72,6 +74,9 @@ function openSource(queue: Queue, pool: object) {
   let receives = 0;
   let front: Simulated[] = [];
   setTimeout(() => front.push(...returning.map((kind) => create(kind, true))), atMs);
+  if (queue.untilMs !== undefined) {
+    setTimeout(() => front.splice(0), queue.untilMs);
+  }
   const succeed = async (all: readonly unknown[]) => all.map(() => true);
   return {
     queueName: 'jobs',
@@ -105,7 +110,7 @@ export async function simulate(queues: Queue[], concurrency?: number) {
   const budget = concurrency === undefined ? undefined : new Budget(concurrency);
   const nowMs = () => performance.now() - startMs;
   const result = {
-    left: queues.flatMap(({ returning = [] }) => returning).length,
+    left: queues.flatMap(({ returning = [], untilMs }) => (untilMs ? [] : returning)).length,
     /** How often a last attempt was running beside another message from a crash. */
     endangered: 0,
     /** The kinds that did not always run alone. */

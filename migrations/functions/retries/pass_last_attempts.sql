@@ -7,6 +7,7 @@ create or replace function trunkline._pass_last_attempts(
   p_queue trunkline.queues,
   p_limit integer,
   p_in_flight_limit integer,
+  p_keeps_room boolean,
   out claim trunkline.claim,
   out passed tid[]
 )
@@ -51,8 +52,7 @@ begin
   end loop;
 
   if v_room.messages > 0 then
-    -- An interrupted last attempt has to find room when its turn comes.
-    p_limit := least(p_limit, v_room.messages - trunkline._has_interrupted_last_attempt(p_queue, passed)::integer);
+    p_limit := least(p_limit, v_room.messages - p_keeps_room::integer);
     claim.room := v_room;
   end if;
   claim.dead_letter_queue_id := v_dead_letter_queue_id;
