@@ -67,7 +67,9 @@ beforeAll(async () => {
           else 'extend'
         end,
         trunkline._receipt_handle(old.id, coalesce(new.receipt_nonce, old.receipt_nonce)),
-        old.receipt_nonce is not null, new.precedence is not null, 1000 * date_part('epoch', new.visible_at)
+        -- On a busy machine, a call that times out counts as an outage.
+        old.receipt_nonce is not null and not trunkline._was_lost_in_outage(old.queue_id, old.id, old.receive_count),
+        new.precedence is not null, 1000 * date_part('epoch', new.visible_at)
       from trunkline.queues as queue
       where queue.id = old.queue_id;
       return null;
