@@ -123,35 +123,40 @@ begin
 end
 $$;
 
--- Counts a queue's hidden messages. Returns no row if there are more than 1,000, because it runs for every listed queue.
-create or replace function trunkline._count_few_hidden(p_queue_id bigint, p_now timestamptz)
-returns table (in_flight bigint, delayed bigint)
+-- Lets an inlined function of this file call _count_hidden_messages, which another file defines.
+create or replace function trunkline._recount_hidden(p_queue_id bigint, p_now timestamptz)
+returns table (in_flight bigint, hidden bigint, retrying bigint)
 language plpgsql
 stable
 rows 1
 set search_path = pg_catalog, pg_temp
-set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
-set enable_seqscan = off set enable_bitmapscan = off set enable_sort = off
 as $$
 begin
-  perform from trunkline.messages
-  where queue_id = p_queue_id and visible_at > '-infinity' and visible_at > p_now
-  order by visible_at
-  offset 1000 limit 1;
-  if not found then
-    return query
-    select counted.in_flight, counted.hidden - counted.in_flight
-    from trunkline._count_hidden_messages(p_queue_id, p_now) as counted;
-  end if;
+  return query select * from trunkline._count_hidden_messages(p_queue_id, p_now);
 end
 $$;
+
+-- Counts a queue's hidden messages if maintenance has stopped taking samples, as it does with the last worker. Returns
+-- no row otherwise, or if p_sampled_hidden is null or too high. Inlined.
+create or replace function trunkline._count_unsampled(p_queue_id bigint, p_sampled_hidden bigint, p_now timestamptz)
+returns table (in_flight bigint, delayed bigint, retrying bigint)
+language sql
+stable
+begin atomic
+  select counted.in_flight, counted.hidden - counted.in_flight, counted.retrying
+  from trunkline._recount_hidden(p_queue_id, p_now) as counted
+  where p_sampled_hidden <= trunkline._max_counted_hidden()
+    and (select state.last_run_at from trunkline.maintenance_state as state order by state.version desc limit 1)
+      < p_now - interval '90 seconds'
+  -- This makes the condition a filter that precedes the call.
+  offset 0;
+end;
 
 -- Returns the figures of a queue, by its latest row in queue_progress (null: never used). Becomes part of the statement
 -- that calls it, because a call for each of a thousand queues would take longer than all else.
 --
 -- Costs the same for any backlog, also of hidden messages: their numbers are those of the latest sample, at most about
--- a minute old. They are counted only if maintenance has stopped taking samples, as it does with the last worker. All
--- other figures are of this instant.
+-- a minute old. Only _count_unsampled is an exception. All other figures are of this instant.
 --
 -- p_receive_start is where receives from a standard queue start. Where the messages of a FIFO queue start is in its
 -- latest sample; _message_low_water_mark has the reason.
@@ -198,14 +203,8 @@ begin atomic
     )
   from trunkline._progress_totals((p_queue).id, p_progress) as totals
   cross join trunkline._latest_sample(p_queue, p_progress) as sample
-  left join lateral (
-    select few.in_flight, few.delayed
-    from trunkline._count_few_hidden((p_queue).id, p_now) as few
-    where totals.added > totals.removed
-      and (select state.last_run_at from trunkline.maintenance_state as state order by state.version desc limit 1)
-        < p_now - interval '90 seconds'
-    -- This makes the condition a filter that precedes the call.
-    offset 0
+  left join lateral trunkline._count_unsampled(
+    (p_queue).id, case when totals.added > totals.removed then sample.in_flight + sample.delayed end, p_now
   ) as counted on true
   cross join lateral trunkline._counts_by_state(
     totals.added - totals.removed, coalesce(counted.in_flight, sample.in_flight), coalesce(counted.delayed, sample.delayed)

@@ -1,4 +1,5 @@
 -- Returns the number of retrying messages in a queue's latest sample, or null if that was taken before p_since.
+-- Like _queue_figures, it counts them if maintenance has stopped.
 create or replace function trunkline._sampled_retrying(
   p_account_id text,
   p_queue_name text,
@@ -14,6 +15,7 @@ as $$
 begin
   return (
     select coalesce(
+      (select retrying from trunkline._count_unsampled(queue.id, sample.in_flight + sample.delayed, statement_timestamp())),
       case
         when sample.sampled_at = (latest.progress).sampled_at then (latest.progress).retrying_sample
         else (

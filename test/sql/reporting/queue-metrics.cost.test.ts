@@ -131,27 +131,30 @@ it.each([
   expect(await pagesWith(20_000)).toBeLessThan(small + 20);
 });
 
-it('counts up to 1,000 hidden messages once maintenance has stopped', async () => {
-  const [few, many] = [await createQueue(pool), await createQueue(pool)];
-  for (const [name, delayed] of [
-    [few, 2],
-    [many, 1_001],
-  ] as const) {
-    await sendMany(name, 3);
-    await sendMany(name, delayed, 900);
-    await receive(pool, name, { max_number_of_messages: 3, visibility_timeout: 30 });
-  }
+it('counts hidden messages only once maintenance has stopped', async () => {
+  const name = await createQueue(pool);
+  await sendMany(name, 2);
+  await sendMany(name, 10_000, 900);
+  const received = await receive(pool, name, { max_number_of_messages: 2 });
   await foldAllCountDeltas(pool);
-  await pool.query(`select trunkline._record_server_maintenance('0')`);
-  async function countsAfter(seconds: number, name: string) {
-    const { rows } = await pool.query(
-      `select array[visible, in_flight, delayed]::integer[] as counts
-      from trunkline._metrics_of_queues(100, now() + make_interval(secs => $1)) where queue_name = $2`,
-      [seconds, name],
-    );
-    return rows[0].counts;
+  for (const [index, { receipt_handle }] of received.entries()) {
+    await pool.query(`select trunkline.fail_message($1, $2, 'No.', $3::integer)`, [
+      name,
+      receipt_handle,
+      600 * index,
+    ]);
   }
-  expect(await countsAfter(60, few)).toEqual([0, 3, 2]);
-  expect(await countsAfter(100, few)).toEqual([3, 0, 2]);
-  expect(await countsAfter(100, many)).toEqual([0, 3, 1_001]);
+  async function scrape(sinceMaintenance: string) {
+    await pool.query(`select trunkline._record_server_maintenance('0', now() - $1::interval)`, [
+      sinceMaintenance,
+    ]);
+    const statement = 'select trunkline._report_queue_metrics(100) as metrics';
+    const { queues } = (await pool.query(statement)).rows[0].metrics;
+    const figures = queues.find((queue: { queue_name: string }) => queue.queue_name === name);
+    return { ...figures, pages: pagesIn(await explain(pool, statement)) };
+  }
+  const [sampled, counted] = [await scrape('60 seconds'), await scrape('100 seconds')];
+  expect(sampled).toMatchObject({ visible: 0, in_flight: 2, retrying: 0, delayed: 10_000 });
+  expect(counted).toMatchObject({ visible: 1, in_flight: 1, retrying: 1, delayed: 10_000 });
+  expect(sampled.pages).toBeLessThan(counted.pages - 200);
 });
