@@ -4,10 +4,10 @@ import { numbered, useConsumedQueues } from './consumed-queues.ts';
 const { database, trunkline, openWithAttempts, send, counts } = useConsumedQueues();
 
 /** Receives as a consumer does while a message from a crash is running. */
-async function receive(queueName: string, mode: string, isIsolating: true | null = true) {
+async function receive(queueName: string, mode: string, limit = 3) {
   const { rows } = await database.pool.query(
-    `select body, report from trunkline._receive_messages_for_consumer($1, '{}', 3, 3, 600, $2, $3)`,
-    [queueName, mode, isIsolating],
+    `select body, report from trunkline._receive_messages_for_consumer($1, '{}', $2, $2, 600, $3, true)`,
+    [queueName, limit, mode],
   );
   const report = JSON.parse(rows.pop().report);
   return { ...report, bodies: rows.map(({ body }) => body).toSorted() };
@@ -81,20 +81,20 @@ describe.each(['single passing', 'batch passing'])('A receive in the mode %s', (
 });
 
 it.each([
-  { isFifo: false, isIsolating: true as const, inFlight: 4 },
-  { isFifo: true, isIsolating: true as const, inFlight: 4 },
-  { isFifo: false, isIsolating: null, inFlight: 3 },
-  { isFifo: true, isIsolating: null, inFlight: 3 },
+  { isFifo: false, end: fail, inFlight: 4 },
+  { isFifo: true, end: fail, inFlight: 4 },
+  { isFifo: false, end: interrupt, inFlight: 3 },
+  { isFifo: true, end: interrupt, inFlight: 3 },
 ])(
-  'fills $inFlight of 4 slots behind 10 last attempts (FIFO: $isFifo)',
-  async ({ isFifo, isIsolating, inFlight }) => {
+  'fills $inFlight of 4 slots behind 10 last attempts after $end (FIFO: $isFifo)',
+  async ({ isFifo, end, inFlight }) => {
     const queueName = await open({ isFifo });
     await sendToGroups(queueName, numbered(10));
-    await interrupt(queueName);
+    await end(queueName);
     await trunkline.setQueueLimits({ queueName, maxInFlight: 4 });
     await sendToGroups(queueName, [...'abcdefgh']);
     for (const _ of numbered(3)) {
-      await receive(queueName, 'single passing', isIsolating);
+      await receive(queueName, 'single passing');
     }
     expect(await counts(queueName)).toMatchObject({ inFlight });
     await Promise.all(numbered(5).map(() => receive(queueName, 'single passing')));

@@ -7,7 +7,6 @@ create or replace function trunkline._pass_last_attempts(
   p_queue trunkline.queues,
   p_limit integer,
   p_in_flight_limit integer,
-  p_keeps_room boolean,
   out claim trunkline.claim,
   out passed tid[]
 )
@@ -52,7 +51,8 @@ begin
   end loop;
 
   if v_room.messages > 0 then
-    p_limit := least(p_limit, v_room.messages - p_keeps_room::integer);
+    -- An interrupted last attempt has to find room as soon as any consumer can take it.
+    p_limit := least(p_limit, v_room.messages - trunkline._has_interrupted_last_attempt(p_queue, passed)::integer);
     claim.room := v_room;
   end if;
   claim.dead_letter_queue_id := v_dead_letter_queue_id;
