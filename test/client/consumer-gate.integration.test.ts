@@ -212,14 +212,13 @@ it('takes a last attempt during a long poll that began beside a message from a c
   await expect.poll(() => history, { timeout: 15_000 }).toContain('deleted last');
 });
 
-describe('A last attempt after two crashes', () => {
+describe('A last attempt after a crash', () => {
   /** Longer than the consumer's pause between two receives that find a last attempt. */
   const slowMs = 1_500;
 
-  /** Leaves a message whose two receives are never answered. Returns what ends its visibility timeout. */
+  /** Leaves a message whose receive is never answered. Returns what ends its visibility timeout. */
   async function crashOn(queueName: string, body: string): Promise<() => Promise<unknown>> {
     await send(queueName, [body]);
-    await trunkline.receiveMessages({ queueName, visibilityTimeout: 0 });
     const [{ receiptHandle }] = (await trunkline.receiveMessages({ queueName })) as [Message];
     return () =>
       trunkline.changeMessageVisibility({ queueName, receiptHandle, visibilityTimeout: 0 });
@@ -255,7 +254,7 @@ describe('A last attempt after two crashes', () => {
   });
 
   it('waits for the running handlers, and then runs alone', async () => {
-    const queueName = await openWithAttempts(3);
+    const queueName = await openWithAttempts(2);
     const bringBack = await crashOn(queueName, 'last');
     await send(queueName, ['earlier']);
     const steps = recordSteps(queueName, {
@@ -267,7 +266,7 @@ describe('A last attempt after two crashes', () => {
   });
 
   it('runs alone for no more than five minutes', async () => {
-    const queueName = await openWithAttempts(3);
+    const queueName = await openWithAttempts(2);
     await (await crashOn(queueName, 'last'))();
     await send(queueName, ['later']);
     const finish = gate();
@@ -279,7 +278,7 @@ describe('A last attempt after two crashes', () => {
   });
 
   it('runs apart from the handlers of other consumers on its pool', async () => {
-    const [queueName, other] = [await openWithAttempts(3), await openWithAttempts(3)];
+    const [queueName, other] = [await openWithAttempts(2), await openWithAttempts(2)];
     const bringBack = await crashOn(queueName, 'last');
     await send(other, ['earlier']);
     const steps = recordSteps(queueName, {
@@ -292,7 +291,7 @@ describe('A last attempt after two crashes', () => {
   });
 
   it('takes turns with one that another consumer finds at the same moment', async () => {
-    const queueNames = [await openWithAttempts(3), await openWithAttempts(3)];
+    const queueNames = [await openWithAttempts(2), await openWithAttempts(2)];
     for (const queueName of queueNames) {
       await (await crashOn(queueName, 'last'))();
     }
@@ -305,7 +304,7 @@ describe('A last attempt after two crashes', () => {
   });
 
   it('can wait for a message of another consumer, which resumes after five minutes', async () => {
-    const [queueName, other] = [await openWithAttempts(3), await openWithAttempts(3)];
+    const [queueName, other] = [await openWithAttempts(2), await openWithAttempts(2)];
     await (await crashOn(queueName, 'last'))();
     const handled = gate();
     const steps = recordSteps(queueName, { last: () => handled.opened });
@@ -319,7 +318,7 @@ describe('A last attempt after two crashes', () => {
   });
 
   it('holds up no consumer once another has taken it', async () => {
-    const queueName = await openWithAttempts(3);
+    const queueName = await openWithAttempts(2);
     const bringBack = await crashOn(queueName, 'last');
     await send(queueName, ['earlier']);
     await bringBack();
@@ -336,7 +335,7 @@ describe('A last attempt after two crashes', () => {
   });
 
   it('is not starved by urgent messages that pass it', async () => {
-    const queueName = await openWithAttempts(3);
+    const queueName = await openWithAttempts(2);
     const bringBack = await crashOn(queueName, 'last');
     await send(queueName, ['earlier']);
     await bringBack();

@@ -156,11 +156,11 @@ describe('A message that another consumer lost in an outage', () => {
     },
   );
 
-  it('keeps other last attempts from its own only until that consumer reconnects', async () => {
+  it('runs its last attempt alone only until that consumer reconnects', async () => {
     const { queueName, peer } = await lose(2, ['a', 'b', 'c']);
     peer.consume(queueName);
     await expect.poll(() => peer.started).toHaveLength(1);
-    peer.consume(await openWith(1, ['mail']));
+    peer.consume(await openWith(5, ['mail']));
     await sleep(1_000);
     expect(peer.started).toHaveLength(1);
     reconnect();

@@ -14,11 +14,7 @@ const { deploy, work, trunkline } = jobHarness(database);
 const afterSample = { timeout: 30_000 };
 
 /** Sends a job whose first attempt has crashed, and a job with a single attempt. They share a pool of their own. */
-async function prepare(
-  attempts: number,
-  finished: Promise<unknown>,
-  { count = 1, crashes = 1 } = {},
-) {
+async function prepare(attempts: number, finished: Promise<unknown>, count = 1) {
   const pool = createTestPool({ connectionString: database.url });
   onTestFinished(() => pool.end());
   async function add(options: { attempts: number }) {
@@ -29,13 +25,11 @@ async function prepare(
   }
   const [crashed, single] = [await add({ attempts }), await add({ attempts: 1 })];
   await Promise.all(Array.from({ length: count - 1 }, () => crashed.job.send('a')));
-  for (let crash = 0; crash < crashes; crash += 1) {
-    await trunkline.receiveMessages({
-      queueName: crashed.name,
-      maxNumberOfMessages: count,
-      visibilityTimeout: 0,
-    });
-  }
+  await trunkline.receiveMessages({
+    queueName: crashed.name,
+    maxNumberOfMessages: count,
+    visibilityTimeout: 0,
+  });
   return { crashed, single };
 }
 
@@ -52,10 +46,7 @@ it('explains each wait after a crash, until it has ended', async () => {
   onTestFinished(() => log.mockRestore());
   const finish = gate();
   const [beside, aside] = [await prepare(3, finish.opened), await prepare(3, finish.opened)];
-  const [alone, draining] = [
-    await prepare(3, finish.opened, { crashes: 2 }),
-    await prepare(2, finish.opened, { count: 5 }),
-  ];
+  const [alone, draining] = [await prepare(2, finish.opened), await prepare(2, finish.opened, 5)];
   const forgotten = await deploy();
   await forgotten.send('a');
   await pass(database.pool, 180);
@@ -74,15 +65,18 @@ it('explains each wait after a crash, until it has ended', async () => {
   await expect.poll(() => log.mock.calls.length, afterSample).toBe(4);
   const lines = log.mock.calls.join('\n');
   expect(lines).toMatch(
-    RegExp(`${beside.single.name} are held up.* beside message ${beside.crashed.id}`),
+    RegExp(`${beside.single.name} is held up.* beside message ${beside.crashed.id}`),
   );
   expect(lines).toMatch(RegExp(`${aside.crashed.id}.* last attempt of message ${aside.single.id}`));
   expect(lines).toMatch(RegExp(`All queues.*${alone.crashed.name} was interrupted`));
-  expect(lines).toMatch(
-    RegExp(`${draining.crashed.name} are held up.* last attempt of message ${draining.single.id}`),
-  );
+  expect(lines).toMatch(RegExp(`All queues.*${draining.crashed.name} was interrupted`));
 
-  const waiting = [beside.single, aside.crashed, ...Object.values(alone), draining.crashed];
+  const waiting = [
+    beside.single,
+    aside.crashed,
+    ...Object.values(alone),
+    ...Object.values(draining),
+  ];
   await expect.poll(waitingNames, afterSample).toEqual(new Set(waiting.map(({ name }) => name)));
   const problems = await trunkline.transaction(async (transaction, executor) => {
     await executor.query('set local role trunkline_report', []);

@@ -1,9 +1,9 @@
 import type { Message } from '../requests/message.ts';
 import type { Delivery } from './delivery.ts';
+import { holdUpLimitMs } from './isolation.ts';
 import { isRefusal } from './refusal.ts';
 import type { Scope } from './scope.ts';
 import type { CallOptions } from './source.ts';
-import { holdUpLimitMs } from './turn.ts';
 
 const intervalMs = 1_000;
 
