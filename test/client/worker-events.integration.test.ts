@@ -65,7 +65,8 @@ function observe(jobs: Jobs, options: WorkerOptions = {}) {
     await worker.stop();
     expect(openSpans).toBe(0);
     expect(durations.filter((each) => !(each >= 0))).toEqual([]);
-    return events;
+    // A retry without a delay can end before the worker has the response to the failure.
+    return events.toSorted((a, b) => Number(a.at(-1)) - Number(b.at(-1)));
   }
   return { worker, errors, history };
 }
@@ -83,7 +84,7 @@ it.for(['', '.fifo'])('reports each attempt of a job%s once, and prints none', a
   worker.on('failed', failed).on('failed', removed).off('failed', removed);
   expect(await history(2)).toEqual(['failed 1', 'final 2']);
   expect(errors).toEqual([error, error]);
-  expect(failed).toHaveBeenLastCalledWith(
+  expect(failed).toHaveBeenCalledWith(
     {
       name: job.name,
       isOnFailed: false,
@@ -322,7 +323,7 @@ it('runs listeners in the open span of the job', async () => {
   worker.on('failed', note('failed')).on('handled', note('handled'));
   await history(2);
   const spans = exporter.getFinishedSpans().filter(({ name }) => name === `process ${job.name}`);
-  expect(spans.map(({ events }) => events.map(({ name }) => name))).toEqual([
+  expect(spans.map(({ events }) => events.map(({ name }) => name)).sort()).toEqual([
     ['wrapped', 'failed', 'exception'],
     ['wrapped', 'handled'],
   ]);
@@ -346,7 +347,10 @@ it('warns of a listener that throws or rejects, and calls the other listeners', 
   expect(await history(2)).toEqual(['failed 1', 'handled 2']);
   await expect
     .poll(() =>
-      warn.mock.calls.map(([text]) => text).filter((text) => `${text}`.includes(job.name)),
+      warn.mock.calls
+        .map(([text]) => text)
+        .filter((text) => `${text}`.includes(job.name))
+        .sort(),
     )
     .toEqual(
       ['failed', 'handled'].map((event) => expect.stringMatching(`listener of ${event} .*bug`)),
