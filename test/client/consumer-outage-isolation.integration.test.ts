@@ -167,6 +167,33 @@ describe('A message that another consumer lost in an outage', () => {
     await expect.poll(() => peer.started.toSorted()).toEqual(['a', 'b', 'c', 'mail']);
   });
 
+  it.each(['before', 'after'])(
+    'keeps an interrupted last attempt from pausing the pool, if it starts %s that consumer reconnects',
+    async (order) => {
+      const { queueName, peer } = await lose(3, ['export']);
+      const retry = () => peer.consume(queueName, { backoff: () => 600 });
+      if (order === 'before') {
+        const find = vi.spyOn(retry(), 'findOutageLosses');
+        await expect.poll(() => peer.started).toEqual(['export']);
+        reconnect();
+        await expect.poll(() => find).toHaveResolvedWith([true]);
+      } else {
+        reconnect();
+        await expect.poll(() => losses(queueName)).toEqual([1]);
+        retry();
+        await expect.poll(() => peer.started).toEqual(['export']);
+      }
+      const unanswered = await openWith(2, ['last']);
+      await abandon(unanswered);
+      const receive = vi.spyOn(peer.consume(unanswered), 'receive');
+      await expect.poll(() => receive.mock.calls.length).toBeGreaterThan(1);
+      peer.consume(await openWith(5, ['mail']), { handler: () => peer.started.push('mail') });
+      await expect.poll(() => peer.started).toEqual(['export', 'mail']);
+      peer.failHandlers();
+      await expect.poll(() => peer.started).toEqual(['export', 'mail', 'last']);
+    },
+  );
+
   it('waits for a slow last attempt only until that consumer reconnects', async () => {
     const { queueName, peer } = await lose(3, ['export']);
     peer.consume(await openWith(1, ['charge']));
