@@ -37,6 +37,7 @@ it.runIf(hasBrowser)('works in a browser under its path, until the login ends', 
   user = undefined;
   await page.getByRole('link', { name: 'Topics' }).click();
   await page.getByText('Sign in as a user who may see the console').first().waitFor();
+  await button('Reload').waitFor();
   // A refused session must not make the page ask for it again at once. These requests would let it do so many times.
   for (let round = 1; round <= 20; round += 1) {
     await page.evaluate(`fetch('${path}/icon.svg')`);
