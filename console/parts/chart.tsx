@@ -114,9 +114,12 @@ function isWithinDay(times: readonly number[]): boolean {
   return (times.at(-1) ?? 0) - (times[0] ?? 0) < 86_400;
 }
 
-/** The first time of a day shows the day. */
+/** The first time of a day shows the day. Times between two minutes would repeat a label, so they get none. */
 function formatTimes(_plot: uPlot, times: number[]): string[] {
   return times.map((time) => {
+    if (time % 60 !== 0) {
+      return '';
+    }
     const date = new Date(time * 1000);
     return (date.getHours() === 0 && date.getMinutes() === 0 ? days : hours).format(date);
   });
