@@ -101,7 +101,7 @@ it.runIf(prerequisite('prometheus', isRunnable('prometheus', '--version')))(
   },
 );
 
-it('logs each attempt with pino, and reports the final failure to Sentry', {
+it('logs each attempt with pino, and reports each final failure to Sentry', {
   timeout: 240_000,
 }, async () => {
   const events: object[] = [];
@@ -116,12 +116,13 @@ it('logs each attempt with pino, and reports the final failure to Sentry', {
   await applyQueues(database.url, { jobs: [job] });
   const paid = await job.send(500, { messageGroupId: 'acme' });
   const refused = await job.send(0, { messageGroupId: 'globex' });
+  await job.send(0, { messageGroupId: 'initech' });
 
   const worker = first.run('billing.mts', {
     DATABASE_URL: database.url,
     SENTRY_DSN: `http://key@127.0.0.1:${(sentry.address() as AddressInfo).port}/1`,
   });
-  await Promise.race([worker, expect.poll(() => events, patience).not.toEqual([])]);
+  await Promise.race([worker, expect.poll(() => events, patience).toHaveLength(2)]);
   worker.child.kill('SIGTERM');
   const lines = (await worker).stdout
     .trim()
@@ -139,7 +140,7 @@ it('logs each attempt with pino, and reports the final failure to Sentry', {
     { msg: 'Charging', attempt: 2 },
     { msg: 'Job failed', level: 50, isFinal: true },
   ]);
-  expect(events).toMatchObject([
+  expect(events.filter((event) => Object(event).tags.group === 'globex')).toMatchObject([
     {
       exception: { values: [{ type: 'RangeError', value: 'The amount must be positive.' }] },
       tags: { job: 'charge', group: 'globex', cents: 0 },
