@@ -33,7 +33,7 @@ export const pauseDurations = {
   300: '5 minutes',
   3600: '1 hour',
   86400: '1 day',
-  '': 'Until it is resumed',
+  '': 'Until resumed',
 };
 
 /** Returns the paused groups of a queue, and the parts of a table with which to pause and resume them. */
