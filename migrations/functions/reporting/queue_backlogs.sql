@@ -1,5 +1,5 @@
 -- Returns the backlogs of those of the named queues that are in this database. Like the console's list of queues it
--- counts no messages, and it finds each queue by its name.
+-- uses _queue_figures, and it finds each queue by its name.
 create or replace function trunkline._queue_backlogs(p_account_id text, p_queue_names text[])
 returns table (
   queue_name text,
