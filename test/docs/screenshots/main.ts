@@ -54,7 +54,7 @@ async function takeScreenshots(url: string): Promise<void> {
 
     await page.goto(`${url}queues/emails?hours=1`);
     await page.getByRole('img', { name: 'Outcomes' }).waitFor();
-    await save(page, 'console-outcomes', 1195);
+    await save(page, 'console-outcomes', 1225);
 
     await page.goto(`${url}queues/payments.fifo/groups`);
     await page.getByRole('link', { name: 'customer-71' }).waitFor();
