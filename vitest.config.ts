@@ -43,7 +43,7 @@ const protocolTests = testsContaining(/describeOverBothProtocols\(/);
 /** These run again on a PostgreSQL that allows prepared transactions, where the watcher has no bell. */
 const preparedTests = [
   ...testsContaining(/prepare transaction/),
-  'test/client/watcher.integration.test.ts',
+  'test/client/watcher/watcher.integration.test.ts',
 ];
 
 const costTests = testFiles.filter((file) => file.endsWith('.cost.test.ts'));

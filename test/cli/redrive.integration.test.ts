@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { jobHarness } from '../client/job-harness.ts';
+import { jobHarness } from '../client/jobs/job-harness.ts';
 import { commandsFor } from '../support/command.ts';
 import { useDatabase } from '../support/database.ts';
 import { createQueue } from '../support/sql-api-calls.ts';

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { Trunkline } from '../../src/client/index.ts';
-import { jobHarness } from '../client/job-harness.ts';
+import { jobHarness } from '../client/jobs/job-harness.ts';
 import { runCli } from '../support/command.ts';
 import { useDatabase } from '../support/database.ts';
 import { finishWithResult, storeProgress } from '../support/job-reports.ts';

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { jobHarness } from '../../client/job-harness.ts';
+import { jobHarness } from '../../client/jobs/job-harness.ts';
 import { pass } from '../../sql/reporting/passing-time.ts';
 import { hasBrowser, useBrowser } from '../../support/browser.ts';
 import { useDatabase } from '../../support/database.ts';

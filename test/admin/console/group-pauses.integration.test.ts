@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { History } from '../../../src/admin/console/shapes.ts';
 import { encryptionKey, policyOf, rootKey, TestKeys } from '../../access/access-keys.ts';
-import { jobHarness } from '../../client/job-harness.ts';
+import { jobHarness } from '../../client/jobs/job-harness.ts';
 import { PausableQueue } from '../../sql/lanes/pausable-queue.ts';
 import { pass } from '../../sql/reporting/passing-time.ts';
 import { hasBrowser, useBrowser } from '../../support/browser.ts';

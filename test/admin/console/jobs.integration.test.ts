@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import type { Page } from 'playwright-core';
 import { describe, expect, it } from 'vitest';
 import type { History } from '../../../src/admin/console/shapes.ts';
-import { jobHarness } from '../../client/job-harness.ts';
+import { jobHarness } from '../../client/jobs/job-harness.ts';
 import { foldAllCountDeltas } from '../../support/background-work.ts';
 import { hasBrowser, useBrowser } from '../../support/browser.ts';
 import { useDatabase } from '../../support/database.ts';

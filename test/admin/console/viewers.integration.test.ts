@@ -1,7 +1,7 @@
 import type { Page } from 'playwright-core';
 import { beforeAll, expect, it } from 'vitest';
 import { encryptionKey, policyOf, rootKey, TestKeys } from '../../access/access-keys.ts';
-import { jobHarness } from '../../client/job-harness.ts';
+import { jobHarness } from '../../client/jobs/job-harness.ts';
 import { hasBrowser, useBrowser } from '../../support/browser.ts';
 import { useDatabase } from '../../support/database.ts';
 import { openConsole } from './console-port.ts';

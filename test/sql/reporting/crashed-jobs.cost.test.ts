@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { jobHarness } from '../../client/job-harness.ts';
+import { jobHarness } from '../../client/jobs/job-harness.ts';
 import { useDatabase } from '../../support/database.ts';
 import { explain, pagesIn } from '../../support/pages.ts';
 import { openSession } from '../../support/sessions.ts';

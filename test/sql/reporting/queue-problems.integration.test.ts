@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { Consumer, DatabaseSource, Trunkline } from '../../../src/client/index.ts';
 import { exclusively } from '../../../src/testing/exclusively.ts';
 import { advanceTime } from '../../../src/testing/time.ts';
-import { jobHarness } from '../../client/job-harness.ts';
+import { jobHarness } from '../../client/jobs/job-harness.ts';
 import { expireMessages } from '../../support/background-work.ts';
 import { useDatabase } from '../../support/database.ts';
 import { until } from '../../support/server-events.ts';

@@ -1,0 +1,118 @@
+import { spawn } from 'node:child_process';
+import { mkdtemp, readFile, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { expect, it, onTestFinished } from 'vitest';
+import { numbered, useConsumedQueues } from '../consumed-queues.ts';
+
+const { database, trunkline, openQueue, send, counts } = useConsumedQueues();
+const library = new URL('../../../../dist/client/index.js', import.meta.url).href;
+const program = fileURLToPath(new URL('crashing-consumer.mjs', import.meta.url));
+
+/** Does what the passing of the visibility timeout would, once the statements of the dead process have ended. */
+async function expireVisibility(queueName: string): Promise<void> {
+  const sessions = `select from pg_stat_activity where application_name = $1`;
+  await expect
+    .poll(async () => (await database.pool.query(sessions, [queueName])).rowCount)
+    .toBe(0);
+  await database.pool.query(
+    `select trunkline.change_message_visibility_batch(
+      $1, array_agg(trunkline._receipt_handle(message.id, receipt_nonce) order by message.id), array_agg(0::bigint)
+    )
+    from trunkline.messages as message
+    join trunkline.queues as queue on queue.id = message.queue_id
+    where queue.name = $1 and receipt_nonce is not null and visible_at > clock_timestamp()
+    having count(*) > 0`,
+    [queueName],
+  );
+}
+
+async function prepare(queueName: string, options: object = {}) {
+  const directory = await mkdtemp(join(tmpdir(), 'trunkline-crashes-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
+  const file = join(directory, 'calls');
+  const url = new URL(database.url);
+  url.searchParams.set('application_name', queueName);
+  return {
+    start() {
+      const settings = JSON.stringify({ library, url, queueName, file, ...options });
+      const child = spawn(process.execPath, [program, settings], {
+        stdio: ['pipe', 'inherit', 'inherit'],
+      });
+      onTestFinished(() => void child.kill('SIGKILL'));
+      return child;
+    },
+    async readCalls() {
+      const lines = (await readFile(file, 'utf8')).trim().split('\n');
+      return lines.map((line) => {
+        const [body, receiveCount, bytes] = line.split(' ');
+        return { body, receiveCount: Number(receiveCount), residentBytes: Number(bytes) };
+      });
+    },
+  };
+}
+
+it('stays under 200 MB when small messages have grown its receives and large ones follow', async () => {
+  const queueName = await openQueue();
+  await send(queueName, numbered(1_000));
+  await database.pool.query(
+    `select trunkline.send_message($1, repeat('a', 1048576)) from generate_series(1, 200)`,
+    [queueName],
+  );
+  const { start, readCalls } = await prepare(queueName);
+  start();
+  await expect
+    .poll(() => counts(queueName), { timeout: 60_000 })
+    .toEqual({ visible: 0, inFlight: 0 });
+  expect(Math.max(...(await readCalls()).map(({ residentBytes }) => residentBytes))).toBeLessThan(
+    200e6,
+  );
+});
+
+it.for([
+  { maxReceiveCount: 1, isFifo: false, isTransactional: false, killAfterMs: 0 },
+  { maxReceiveCount: 1, isFifo: true, isTransactional: true, killAfterMs: 0 },
+  { maxReceiveCount: 2, isFifo: false, isTransactional: false, killAfterMs: 0 },
+  { maxReceiveCount: 2, isFifo: true, isTransactional: false, killAfterMs: 0 },
+  { maxReceiveCount: 2, isFifo: false, isTransactional: true, killAfterMs: 1 },
+  { maxReceiveCount: 4, isFifo: false, isTransactional: false, killAfterMs: 0 },
+])(
+  'dead-letters no message unhandled beside one that kills the process: %o',
+  async ({ maxReceiveCount, isFifo, ...options }) => {
+    const type = isFifo ? { FifoQueue: true } : {};
+    const deadLetterQueue = await openQueue(type);
+    const deadLetterTargetArn = `arn:aws:sqs:us-east-1:000000000000:${deadLetterQueue}`;
+    const queueName = await openQueue({
+      ...type,
+      RedrivePolicy: { deadLetterTargetArn, maxReceiveCount },
+    });
+    const bodies = numbered(200).map((body) => (body === '105' ? 'poison' : body));
+    await trunkline.sendMessageBatch({
+      queueName,
+      entries: bodies.map((messageBody) => ({
+        messageBody,
+        ...(isFifo && { messageGroupId: messageBody, messageDeduplicationId: messageBody }),
+      })),
+    });
+    const { start, readCalls } = await prepare(queueName, options);
+
+    for (let crashes = 0; crashes < maxReceiveCount; crashes += 1) {
+      const child = start();
+      await expect.poll(() => child.signalCode, { timeout: 30_000 }).toBe('SIGKILL');
+      await expireVisibility(queueName);
+    }
+    start();
+    await expect
+      .poll(() => counts(queueName), { timeout: 30_000 })
+      .toEqual({ visible: 0, inFlight: 0 });
+
+    const calls = await readCalls();
+    expect(new Set(calls.map(({ body }) => body))).toEqual(new Set(bodies));
+    expect(calls.filter(({ body }) => body === 'poison')).toHaveLength(maxReceiveCount);
+    // Only the first crash costs the others an attempt.
+    expect(calls.filter(({ body, receiveCount }) => body !== 'poison' && receiveCount > 2)).toEqual(
+      [],
+    );
+  },
+);

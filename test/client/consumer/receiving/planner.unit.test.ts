@@ -1,0 +1,20 @@
+import { expect, it } from 'vitest';
+import type { ConsumerSettings } from '../../../../src/client/consumer/options.ts';
+import { Planner } from '../../../../src/client/consumer/planner.ts';
+import type { MinimalSource } from '../../../../src/client/consumer/source.ts';
+
+it('asks for more quickly while receives are full, and for less when they are not', () => {
+  const planner = new Planner(
+    { receiveLimit: 1_000 } as MinimalSource,
+    { isAdaptive: true, canExchange: true, batchSize: 10 } as ConsumerSettings,
+  );
+  const counts = [1_000, 1_000, 1_000, 1_000, 1, 1, 1].map((available) => {
+    const plan = planner.next({ room: 1_000, prefetch: 0, running: [] });
+    if (plan !== undefined) {
+      const received = Math.min(plan.count, available);
+      planner.onReceived(plan, { received, hasMore: true, isAlone: false });
+    }
+    return plan?.count;
+  });
+  expect(counts).toEqual([10, 40, 160, 250, 250, 125, 62]);
+});
