@@ -1,3 +1,4 @@
+import type { PoolClient } from 'pg';
 import { expect } from 'vitest';
 import {
   DatabaseSource,
@@ -71,6 +72,14 @@ export function useConsumedQueues() {
     });
   }
 
+  /** Leaves the visible messages with two receives that were never answered, so that their next is the third. */
+  async function interruptTwice(queueName: string, transaction?: PoolClient): Promise<void> {
+    for (const _ of [1, 2]) {
+      const request = { queueName, maxNumberOfMessages: 100, visibilityTimeout: 0 };
+      await trunkline.receiveMessages(request, transaction);
+    }
+  }
+
   async function counts(queueName: string): Promise<{ visible: number; inFlight: number }> {
     const attributes = await trunkline.getQueueAttributes({ queueName });
     return {
@@ -101,6 +110,7 @@ export function useConsumedQueues() {
     openWithAttempts,
     send,
     sendToGroups,
+    interruptTwice,
     counts,
     untilEmpty,
     sources,

@@ -62,13 +62,12 @@ beforeAll(async () => {
         queue.name, split_part(old.body, ' ', 1), old.group_id,
         case
           when tg_op = 'DELETE' then 'delete'
-          when new.receive_count > old.receive_count then 'receive'
+          when new.receipt_nonce is not null and new.receipt_nonce is distinct from old.receipt_nonce then 'receive'
           when new.receipt_nonce is null then 'answer'
           else 'extend'
         end,
         trunkline._receipt_handle(old.id, coalesce(new.receipt_nonce, old.receipt_nonce)),
-        -- On a busy machine, a call that times out counts as an outage.
-        old.receipt_nonce is not null and not trunkline._was_lost_in_outage(old.queue_id, old.id, old.receive_count),
+        old.receipt_nonce is not null,
         new.precedence is not null, 1000 * date_part('epoch', new.visible_at)
       from trunkline.queues as queue
       where queue.id = old.queue_id;

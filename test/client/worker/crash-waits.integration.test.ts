@@ -13,7 +13,7 @@ const browser = useBrowser();
 const { deploy, work, trunkline } = jobHarness(database);
 const afterSample = { timeout: 30_000 };
 
-/** Sends a job whose first attempt has crashed, and a job with a single attempt. They share a pool of their own. */
+/** Sends a job whose first two attempts have crashed, and a job with a single attempt. They share a pool of their own. */
 async function prepare(attempts: number, finished: Promise<unknown>, count = 1) {
   const pool = createTestPool({ connectionString: database.url });
   onTestFinished(() => pool.end());
@@ -25,11 +25,9 @@ async function prepare(attempts: number, finished: Promise<unknown>, count = 1) 
   }
   const [crashed, single] = [await add({ attempts }), await add({ attempts: 1 })];
   await Promise.all(Array.from({ length: count - 1 }, () => crashed.job.send('a')));
-  await trunkline.receiveMessages({
-    queueName: crashed.name,
-    maxNumberOfMessages: count,
-    visibilityTimeout: 0,
-  });
+  const request = { queueName: crashed.name, maxNumberOfMessages: count, visibilityTimeout: 0 };
+  await trunkline.receiveMessages(request);
+  await trunkline.receiveMessages(request);
   return { crashed, single };
 }
 
@@ -45,8 +43,8 @@ it('explains each wait after a crash, until it has ended', async () => {
   const log = vi.spyOn(console, 'error').mockImplementation(() => {});
   onTestFinished(() => log.mockRestore());
   const finish = gate();
-  const [beside, aside] = [await prepare(3, finish.opened), await prepare(3, finish.opened)];
-  const [alone, draining] = [await prepare(2, finish.opened), await prepare(2, finish.opened, 5)];
+  const [beside, aside] = [await prepare(4, finish.opened), await prepare(4, finish.opened)];
+  const [alone, draining] = [await prepare(3, finish.opened), await prepare(3, finish.opened, 5)];
   const forgotten = await deploy();
   await forgotten.send('a');
   await pass(database.pool, 180);
@@ -84,7 +82,8 @@ it('explains each wait after a crash, until it has ended', async () => {
   });
   const detailOf = (name: string) => problems.find(({ queueName }) => queueName === name)?.detail;
   expect(detailOf(beside.single.name)).toMatch(/^A worker is waiting after a crash/);
-  expect(problems.filter(({ problem }) => problem === 'failing')).toEqual([]);
+  const failing = problems.filter(({ problem }) => problem === 'failing');
+  expect(failing.map(({ queueName }) => queueName)).toEqual([draining.crashed.name]);
   expect(detailOf(forgotten.name)).toMatch(/have stopped or are all busy\.$/);
 
   if (hasBrowser) {
@@ -101,4 +100,7 @@ it('explains each wait after a crash, until it has ended', async () => {
 
   finish.open();
   await expect.poll(waitingNames, afterSample).toEqual(new Set());
+  for (const { crashed, single } of [beside, aside, alone, draining]) {
+    await Promise.all([crashed.job.wait(crashed.id), single.job.wait(single.id)]);
+  }
 }, 120_000);

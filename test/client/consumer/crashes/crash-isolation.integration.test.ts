@@ -12,14 +12,15 @@ import {
 import { gate, startConsumer } from '../../../support/consuming.ts';
 import { useConsumedQueues } from '../consumed-queues.ts';
 
-const { database, trunkline, openWithAttempts, send, counts, untilEmpty } = useConsumedQueues();
+const { database, trunkline, openWithAttempts, send, interruptTwice, counts, untilEmpty } =
+  useConsumedQueues();
 const overDrizzle = new Trunkline(fromDrizzle(drizzle(database.pool), sql));
 
-/** Leaves a visible message whose receive was never answered. */
+/** Leaves a visible message that was interrupted twice. */
 async function addSuspect(queueName: string): Promise<void> {
   await trunkline.transaction(async (transaction) => {
     await trunkline.sendMessage({ queueName, messageBody: 'suspect' }, transaction);
-    await trunkline.receiveMessages({ queueName, visibilityTimeout: 0 }, transaction);
+    await interruptTwice(queueName, transaction);
   });
 }
 
@@ -76,7 +77,7 @@ const inTurn = (...bodies: string[]) => bodies.flatMap((body) => [`start ${body}
 const sourceOf = (queueName: string, client: Trunkline<DatabaseLike> = trunkline) =>
   new DatabaseSource(client, queueName);
 
-describe('A message from a crash', () => {
+describe('A suspect', () => {
   it.each([
     { attempts: 1, kind: 'handler', name: 'pg', client: trunkline },
     { attempts: 3, kind: 'batchHandler', name: 'pg', client: trunkline },
@@ -84,7 +85,7 @@ describe('A message from a crash', () => {
   ])(
     'waits for the last of $attempts attempts in another queue, with a $kind on $name',
     async ({ attempts, kind, client }) => {
-      const [other, queueName] = [await openWithLastAttempt(attempts), await openWithAttempts(3)];
+      const [other, queueName] = [await openWithLastAttempt(attempts), await openWithAttempts(4)];
       await addSuspect(queueName);
       const { steps, finish, consume } = record('last');
       await consume(sourceOf(other)).untilHeld('last');
@@ -96,7 +97,7 @@ describe('A message from a crash', () => {
   );
 
   it('waits for a last attempt in its own queue', async () => {
-    const queueName = await openWithLastAttempt(3);
+    const queueName = await openWithLastAttempt(4);
     const { steps, finish, consume } = record('last');
     const { untilHeld } = consume(sourceOf(queueName));
     await untilHeld('last');
@@ -108,7 +109,7 @@ describe('A message from a crash', () => {
   });
 
   it('waits for a last attempt whose receive has not returned yet', async () => {
-    const [other, queueName] = [await openWithLastAttempt(3), await openWithAttempts(3)];
+    const [other, queueName] = [await openWithLastAttempt(3), await openWithAttempts(4)];
     await addSuspect(queueName);
     const { steps, finish, consume } = record('none');
     class Slow extends DatabaseSource<DatabaseLike> {
@@ -127,12 +128,12 @@ describe('A message from a crash', () => {
   it.each(['handler', 'transactionalHandler'])(
     'holds up neither its queue nor other last attempts while it waits, with a %s',
     async (kind) => {
-      const [other, queueName] = [await openWithLastAttempt(1), await openWithAttempts(3)];
+      const [other, queueName] = [await openWithLastAttempt(1), await openWithAttempts(4)];
       const { steps, finish, consume } = record('last');
       await consume(sourceOf(other)).untilHeld('last');
       // They outnumber the tickets.
       await send(queueName, Array(12).fill('suspect'));
-      await trunkline.receiveMessages({ queueName, maxNumberOfMessages: 12, visibilityTimeout: 0 });
+      await interruptTwice(queueName);
       await consume(sourceOf(queueName), kind).untilHeld('suspect');
       await send(queueName, ['email']);
       await send(other, ['charge']);
@@ -145,7 +146,7 @@ describe('A message from a crash', () => {
   );
 
   it('does not start if it was canceled while it had stepped aside', async () => {
-    const [other, queueName] = [await openWithLastAttempt(1), await openWithAttempts(3)];
+    const [other, queueName] = [await openWithLastAttempt(1), await openWithAttempts(4)];
     const { steps, finish, consume } = record('last');
     await consume(sourceOf(other)).untilHeld('last');
     await addSuspect(queueName);
@@ -164,7 +165,7 @@ describe('A message from a crash', () => {
   });
 
   it('waits neither for first attempts nor for long polls', async () => {
-    const [other, queueName] = [await openWithAttempts(3), await openWithAttempts(3)];
+    const [other, queueName] = [await openWithAttempts(3), await openWithAttempts(4)];
     await send(other, ['first']);
     await addSuspect(queueName);
     const { steps, finish, consume } = record('first');
@@ -175,7 +176,7 @@ describe('A message from a crash', () => {
   });
 
   it('goes back if its consumer stops while it waits', async () => {
-    const [other, queueName] = [await openWithLastAttempt(3), await openWithAttempts(3)];
+    const [other, queueName] = [await openWithLastAttempt(3), await openWithAttempts(4)];
     await addSuspect(queueName);
     const { steps, finish, consume } = record('last');
     await consume(sourceOf(other)).untilHeld('last');
@@ -187,7 +188,7 @@ describe('A message from a crash', () => {
   });
 
   it.each([1, 3])('keeps the last of %i attempts from starting beside it', async (attempts) => {
-    const [other, queueName] = [await openWithLastAttempt(attempts), await openWithAttempts(3)];
+    const [other, queueName] = [await openWithLastAttempt(attempts), await openWithAttempts(4)];
     await addSuspect(queueName);
     const { steps, finish, consume } = record('suspect');
     await consume(sourceOf(queueName)).untilHeld('suspect');
@@ -198,7 +199,7 @@ describe('A message from a crash', () => {
   });
 
   it('runs its own last attempt apart from a Drizzle consumer on its pool', async () => {
-    const [other, queueName] = [await openWithAttempts(3), await openWithAttempts(2)];
+    const [other, queueName] = [await openWithAttempts(3), await openWithAttempts(3)];
     await send(other, ['earlier']);
     await addSuspect(queueName);
     const { steps, finish, consume } = record('earlier');

@@ -5,28 +5,11 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, it, onTestFinished } from 'vitest';
 import { numbered, useConsumedQueues } from '../consumed-queues.ts';
+import { expireVisibility } from './expire-visibility.ts';
 
 const { database, trunkline, openQueue, send, counts } = useConsumedQueues();
 const library = new URL('../../../../dist/client/index.js', import.meta.url).href;
 const program = fileURLToPath(new URL('crashing-consumer.mjs', import.meta.url));
-
-/** Does what the passing of the visibility timeout would, once the statements of the dead process have ended. */
-async function expireVisibility(queueName: string): Promise<void> {
-  const sessions = `select from pg_stat_activity where application_name = $1`;
-  await expect
-    .poll(async () => (await database.pool.query(sessions, [queueName])).rowCount)
-    .toBe(0);
-  await database.pool.query(
-    `select trunkline.change_message_visibility_batch(
-      $1, array_agg(trunkline._receipt_handle(message.id, receipt_nonce) order by message.id), array_agg(0::bigint)
-    )
-    from trunkline.messages as message
-    join trunkline.queues as queue on queue.id = message.queue_id
-    where queue.name = $1 and receipt_nonce is not null and visible_at > clock_timestamp()
-    having count(*) > 0`,
-    [queueName],
-  );
-}
 
 async function prepare(queueName: string, options: object = {}) {
   const directory = await mkdtemp(join(tmpdir(), 'trunkline-crashes-'));
@@ -97,10 +80,12 @@ it.for([
     });
     const { start, readCalls } = await prepare(queueName, options);
 
-    for (let crashes = 0; crashes < maxReceiveCount; crashes += 1) {
+    // The last of several attempts is repeated until it has run alone, which takes two interruptions.
+    const runs = maxReceiveCount === 2 ? 3 : maxReceiveCount;
+    for (let crashes = 0; crashes < runs; crashes += 1) {
       const child = start();
       await expect.poll(() => child.signalCode, { timeout: 30_000 }).toBe('SIGKILL');
-      await expireVisibility(queueName);
+      await expireVisibility(database, queueName);
     }
     start();
     await expect
@@ -109,7 +94,7 @@ it.for([
 
     const calls = await readCalls();
     expect(new Set(calls.map(({ body }) => body))).toEqual(new Set(bodies));
-    expect(calls.filter(({ body }) => body === 'poison')).toHaveLength(maxReceiveCount);
+    expect(calls.filter(({ body }) => body === 'poison')).toHaveLength(runs);
     // Only the first crash costs the others an attempt.
     expect(calls.filter(({ body, receiveCount }) => body !== 'poison' && receiveCount > 2)).toEqual(
       [],

@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Pool, type PoolClient } from 'pg';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
@@ -14,7 +15,8 @@ import { gate, startConsumer } from '../../../support/consuming.ts';
 import { numbered, useConsumedQueues } from '../consumed-queues.ts';
 
 const { database, trunkline, ...queues } = useConsumedQueues();
-const { openQueue, openWithAttempts, send, sendToGroups, counts, untilEmpty } = queues;
+const { openQueue, openWithAttempts, send, sendToGroups, interruptTwice, counts, untilEmpty } =
+  queues;
 
 const sourceOf = (queueName: string) => new DatabaseSource(trunkline, queueName);
 const bodiesOf = (given: Message | Message[]) => [given].flat().map(({ body }) => body);
@@ -33,16 +35,16 @@ async function expedite(queueName: string): Promise<void> {
   );
 }
 
-/** Opens a queue with a retry that is down to its last attempt, and a message whose receive was never answered. */
+/** Opens a queue with a retry that is down to its last attempt, and a message that was interrupted twice. */
 async function openAfterCrash(): Promise<string> {
-  const queueName = await openWithAttempts(3);
+  const queueName = await openWithAttempts(4);
   await send(queueName, ['last']);
-  for (const retryInSeconds of [0, 600]) {
+  for (const retryInSeconds of [0, 0, 600]) {
     const [{ receiptHandle }] = (await trunkline.receiveMessages({ queueName })) as [Message];
     await trunkline.failMessage({ queueName, receiptHandle, error: 'no', retryInSeconds });
   }
   await send(queueName, ['suspect']);
-  await trunkline.receiveMessages({ queueName, visibilityTimeout: 0 });
+  await interruptTwice(queueName);
   return queueName;
 }
 
@@ -212,13 +214,14 @@ it('takes a last attempt during a long poll that began beside a message from a c
   await expect.poll(() => history, { timeout: 15_000 }).toContain('deleted last');
 });
 
-describe('A last attempt after a crash', () => {
+describe('A last attempt after two crashes', () => {
   /** Longer than the consumer's pause between two receives that find a last attempt. */
   const slowMs = 1_500;
 
-  /** Leaves a message whose receive is never answered. Returns what ends its visibility timeout. */
+  /** Leaves a message with two receives that are never answered. Returns what ends its visibility timeout. */
   async function crashOn(queueName: string, body: string): Promise<() => Promise<unknown>> {
     await send(queueName, [body]);
+    await trunkline.receiveMessages({ queueName, visibilityTimeout: 0 });
     const [{ receiptHandle }] = (await trunkline.receiveMessages({ queueName })) as [Message];
     return () =>
       trunkline.changeMessageVisibility({ queueName, receiptHandle, visibilityTimeout: 0 });
@@ -254,7 +257,7 @@ describe('A last attempt after a crash', () => {
   });
 
   it('waits for the running handlers, and then runs alone', async () => {
-    const queueName = await openWithAttempts(2);
+    const queueName = await openWithAttempts(3);
     const bringBack = await crashOn(queueName, 'last');
     await send(queueName, ['earlier']);
     const steps = recordSteps(queueName, {
@@ -266,7 +269,7 @@ describe('A last attempt after a crash', () => {
   });
 
   it('runs alone for no more than five minutes', async () => {
-    const queueName = await openWithAttempts(2);
+    const queueName = await openWithAttempts(3);
     await (await crashOn(queueName, 'last'))();
     await send(queueName, ['later']);
     const finish = gate();
@@ -278,7 +281,7 @@ describe('A last attempt after a crash', () => {
   });
 
   it('runs apart from the handlers of other consumers on its pool', async () => {
-    const [queueName, other] = [await openWithAttempts(2), await openWithAttempts(2)];
+    const [queueName, other] = [await openWithAttempts(3), await openWithAttempts(3)];
     const bringBack = await crashOn(queueName, 'last');
     await send(other, ['earlier']);
     const steps = recordSteps(queueName, {
@@ -291,7 +294,7 @@ describe('A last attempt after a crash', () => {
   });
 
   it('takes turns with one that another consumer finds at the same moment', async () => {
-    const queueNames = [await openWithAttempts(2), await openWithAttempts(2)];
+    const queueNames = [await openWithAttempts(3), await openWithAttempts(3)];
     for (const queueName of queueNames) {
       await (await crashOn(queueName, 'last'))();
     }
@@ -304,7 +307,7 @@ describe('A last attempt after a crash', () => {
   });
 
   it('can wait for a message of another consumer, which resumes after five minutes', async () => {
-    const [queueName, other] = [await openWithAttempts(2), await openWithAttempts(2)];
+    const [queueName, other] = [await openWithAttempts(3), await openWithAttempts(3)];
     await (await crashOn(queueName, 'last'))();
     const handled = gate();
     const steps = recordSteps(queueName, { last: () => handled.opened });
@@ -317,41 +320,38 @@ describe('A last attempt after a crash', () => {
     await expect.poll(() => steps).toContain('end last');
   });
 
-  it('holds up no consumer once another has taken it', async () => {
-    const queueName = await openWithAttempts(2);
+  it('holds up no consumer once it has been canceled', async () => {
+    const queueName = await openWithAttempts(3);
     const bringBack = await crashOn(queueName, 'last');
     await send(queueName, ['earlier']);
-    await bringBack();
     const finish = gate();
-    const steps = recordSteps(queueName, { earlier: () => finish.opened });
-    await expect.poll(() => steps).toContain('start earlier');
-    const request = { queueName, visibilityTimeout: 600, waitTimeSeconds: 10 };
-    await expect
-      .poll(async () => bodiesOf(await trunkline.receiveMessages(request)))
-      .toEqual(['last']);
+    const { consumer, history, saw } = startConsumer({
+      source: sourceOf(queueName),
+      heartbeatIntervalMs: 100,
+      handler: async ({ body }) => body === 'earlier' && (await finish.opened),
+    });
+    await once(consumer, 'received');
+    const [[[{ messageId }]]] = await Promise.all([once(consumer, 'received'), bringBack()]);
     await send(queueName, ['later']);
-    await expect.poll(() => steps).toContain('end later');
+    await trunkline.cancelMessages({ queueName, messageIds: [messageId] });
+    await saw('deleted later');
+    expect(history).not.toContain('handled last');
     finish.open();
   });
 
-  it('is not starved by urgent messages that pass it', async () => {
-    const queueName = await openWithAttempts(2);
+  it('is not starved by urgent messages', async () => {
+    const queueName = await openWithAttempts(3);
     const bringBack = await crashOn(queueName, 'last');
     await send(queueName, ['earlier']);
     await bringBack();
-    const [passed, finish] = [gate(), gate()];
     const steps = recordSteps(queueName, {
       async earlier() {
+        await expect.poll(() => counts(queueName)).toMatchObject({ inFlight: 2 });
         await trunkline.sendMessage({ queueName, messageBody: 'urgent', priority: 2 });
-        await passed.opened;
-      },
-      urgent() {
-        passed.open();
-        return finish.opened;
       },
     });
-    await expect.poll(() => steps).toContain('end last');
-    finish.open();
+    await untilEmpty(queueName);
+    expect(steps).toEqual(inTurn('earlier', 'last', 'urgent'));
   });
 });
 
@@ -494,10 +494,10 @@ describe.each([
     },
   );
 
-  it('runs last attempts after a crash one after another', async () => {
-    const queueName = await openWithAttempts(2, type);
+  it('runs last attempts after two crashes one after another', async () => {
+    const queueName = await openWithAttempts(3, type);
     await sendToGroups(queueName, numbered(3), 3);
-    await trunkline.receiveMessages({ queueName, maxNumberOfMessages: 3, visibilityTimeout: 0 });
+    await interruptTwice(queueName);
     let [running, most] = [0, 0];
     startConsumer({
       source: sourceOf(queueName),

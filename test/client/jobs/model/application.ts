@@ -1,17 +1,21 @@
 import { randomUUID } from 'node:crypto';
 import { z } from 'zod';
+import type { RecordingExchange, Risk } from '../../../../src/client/consumer/recording.ts';
+import { suspectFrom } from '../../../../src/client/consumer/run-records.ts';
 import {
+  DatabaseSource,
   DeadLetterError,
   type FailedJob,
   type Job,
   type JobFilter,
   type JobMessage,
   type ListedJob,
+  type Message,
   RetryLaterError,
 } from '../../../../src/client/index.ts';
 import { applyQueues } from '../../../../src/setup/migrate.ts';
 import type { TestDatabase } from '../../../../src/testing/index.ts';
-import type { Hours, Outcome, Setup } from './histories.ts';
+import type { Hours, Outcome, Receiver, Setup } from './histories.ts';
 
 /** How long a job waits after a failure or a postponement. */
 export const backoff: Hours = 2;
@@ -82,6 +86,32 @@ export class Application {
     }
     // An invalid result also fails the job for good.
     return this.#outcome === 'give up' ? 'invalid' : { value };
+  }
+
+  /** Receives one job. A worker records its start as the Consumer does, and the response of a last attempt can be lost. */
+  async start(
+    by: Receiver,
+    visibilityTimeout: number,
+  ): Promise<{ message: Message; by: Receiver }[]> {
+    const { trunkline } = this.database;
+    let risk: Risk | undefined;
+    const exchange: RecordingExchange = {
+      finished: [],
+      freeSlots: 1,
+      onReport() {},
+      onTentative: (_, given) => (risk = given),
+    };
+    const { signal } = new AbortController();
+    const messages = await new DatabaseSource(trunkline, this.job.name).receive({
+      ...{ maxNumberOfMessages: 1, visibilityTimeout, waitTimeSeconds: 0, signal },
+      ...(by !== 'an SQL client' && { exchange }),
+    });
+    if (by === 'an SQL client' || (by !== 'a worker' && risk?.isLast)) {
+      return messages.map((message) => ({ message, by }));
+    }
+    const isAlone = risk?.isLast && risk.interruptions >= suspectFrom;
+    await risk?.record?.(messages, isAlone ? 'alone' : 'started', { signal });
+    return messages.map((message) => ({ message, by: 'a worker' }));
   }
 
   /** Ends a received job as a worker of an older release does. A real worker would not let hours pass in the middle of an attempt. */

@@ -5,6 +5,8 @@ import { type ModeledJob, must } from './modeled-job.ts';
 
 const isNotRetried =
   'If a send or a cancel lets a job finish its attempt, and it throws or its worker dies, it ends as canceled';
+const isRepeated =
+  'A last attempt is repeated if it never started, or if it is one of several and did not run alone';
 const lastAttempt = 'After its last attempt, a job fails for good';
 
 export const attempts: Players<'work' | 'start' | 'finish' | 'wait'> = {
@@ -22,21 +24,24 @@ export const attempts: Players<'work' | 'start' | 'finish' | 'wait'> = {
     }
   },
 
-  async start(model, { timeout }) {
-    const {
-      database,
-      job: { name: queueName },
-      setup,
-    } = model.application;
-    const request = { queueName, visibilityTimeout: toSeconds(timeout) };
-    for (const { messageId, receiptHandle } of await database.trunkline.receiveMessages(request)) {
+  async start(model, { timeout, by: wanted }) {
+    const { application } = model;
+    for (const { message, by } of await application.start(wanted, toSeconds(timeout))) {
+      const { messageId, receiptHandle } = message;
       const job = recordStart(model, messageId);
-      job.attempt = { receiptHandle, endsAt: model.now + timeout, limit: setup.limit };
+      job.attempt = {
+        receiptHandle,
+        endsAt: model.now + timeout,
+        limit: application.setup.limit,
+        by,
+      };
     }
   },
 
   async finish(model, { index, outcome }) {
-    const running = model.jobs.filter((job) => job.isRunning);
+    const running = model.jobs.filter(
+      (job) => job.isRunning && job.attempt?.by !== 'a worker that loses the response',
+    );
     const job = running[index % running.length];
     if (job?.attempt) {
       model.note(`ends the attempt of ${job}`);
@@ -74,7 +79,9 @@ function recordStart(model: Model, id: string): ModeledJob {
   must(`With ${limit}: 1, no job starts beside another`, !rival, `${job} beside ${rival}`);
   job.promise('A job that is running finishes its attempt', { phase: ['running'] });
   job.last = 'started';
-  job.totalAttempts += 1;
+  job.totalAttempts += Number(!job.isRepeated);
+  job.usedAttempts -= Number(job.isRepeated);
+  job.isRepeated = false;
   return job;
 }
 
@@ -82,6 +89,8 @@ function recordOutcome(model: Model, job: ModeledJob, outcome: Outcome): void {
   const dueAt = [model.now + backoff];
   const orCanceled = job.isSurplus ? (['canceled'] as const) : [];
   job.totalAttempts -= Number(outcome === 'postpone');
+  job.interruptions = 0;
+  job.lostResponses = 0;
   if (outcome === 'succeed') {
     model.end(job, 'done', 'A job is done when its handler returns');
   } else if (job.supersededBy) {
@@ -109,8 +118,21 @@ function recordOutcome(model: Model, job: ModeledJob, outcome: Outcome): void {
 
 function recordCrash(model: Model, job: ModeledJob): void {
   model.note(`the worker of ${job} has crashed`);
-  const hasAttempts = useAttempt(model, job, 'crashed');
-  job.promise('A job runs again after a crash', { phase: ['retrying'], dueAt: [model.now] });
+  const isLast = !useAttempt(model, job, 'crashed');
+  const isLost = job.attempt?.by === 'a worker that loses the response';
+  job.lostResponses = isLost ? job.lostResponses + 1 : 0;
+  job.isRepeated = isLost
+    ? job.lostResponses <= 5
+    : isLast &&
+      job.attempt?.by === 'a worker' &&
+      model.application.setup.attempts > 1 &&
+      job.interruptions < 2;
+  job.interruptions += Number(!isLost);
+  const hasAttempts = !isLast || job.isRepeated;
+  job.promise(job.isRepeated ? isRepeated : 'A job runs again after a crash', {
+    phase: ['retrying'],
+    dueAt: [model.now],
+  });
   if (job.supersededBy || !hasAttempts) {
     job.fate = job.supersededBy ? 'canceled' : 'dead_lettered';
     job.promise(job.supersededBy ? isNotRetried : lastAttempt, { phase: ['retrying', job.fate] });

@@ -58,6 +58,8 @@ export const changes: Players<
       job.wasRevived = true;
       job.isSurplus = false;
       job.usedAttempts = 0;
+      job.interruptions = 0;
+      job.lostResponses = 0;
       job.debounce = { firstSentAt: now };
       job.lateFrom = now;
       job.replacesFailure = false;

@@ -8,6 +8,9 @@ export const spacedKey = 'Acme Ltd';
 
 export type Outcome = 'succeed' | 'throw' | 'postpone' | 'give up';
 
+/** An SQL client receives as a worker of an older release does. */
+export type Receiver = 'a worker' | 'a worker that loses the response' | 'an SQL client';
+
 /** What a deploy can change in the job's definition. */
 export interface Release {
   limit: 'none' | 'maxInFlight' | 'maxInFlightPerGroup';
@@ -52,8 +55,8 @@ export interface Steps {
   discard: Target;
   /** A worker runs everything that is due. */
   work: { outcome: Outcome };
-  /** A worker starts a job. It has crashed unless a `finish` follows within the timeout. */
-  start: { timeout: Hours };
+  /** Somebody starts a job, and has crashed unless a `finish` follows within the timeout. */
+  start: { timeout: Hours; by: Receiver };
   finish: { index: number; outcome: Outcome };
   wait: { hours: Hours };
   pauseGroup: { group: string; hours?: Hours };
@@ -79,6 +82,12 @@ const key = fc.constantFrom('a', spacedKey);
 const group = fc.constantFrom('a', spacedKey, 'tenant');
 const outcome = fc.constantFrom<Outcome>('succeed', 'throw', 'throw', 'postpone', 'give up');
 const limit = fc.constantFrom('none', 'maxInFlight', 'maxInFlightPerGroup', 'maxInFlightPerGroup');
+const receiver = fc.constantFrom<Receiver>(
+  'a worker',
+  'a worker',
+  'a worker that loses the response',
+  'an SQL client',
+);
 const debounce = { delay: 2, maxDelay: 3 };
 const timing = fc.constantFrom<Timing>(
   ...[{}, {}, { delay: 2 }, debounce, { delay: 2, maxDelay: 1 }, { sendIn: -1 }, { sendIn: 5 }],
@@ -104,7 +113,7 @@ const chances: { [Name in keyof Steps]: [weight: number, fc.Arbitrary<Steps[Name
   retry: [3, target('failed', 'failed', 'all')],
   discard: [1, target('failed', 'failed', 'all')],
   work: [4, fc.record({ outcome })],
-  start: [7, fc.record({ timeout: fc.constantFrom(1, 1, 3) })],
+  start: [7, fc.record({ timeout: fc.constantFrom(1, 1, 3), by: receiver })],
   finish: [5, fc.record({ index: fc.nat(1), outcome })],
   wait: [3, fc.record({ hours: fc.constantFrom(1, 2) })],
   pauseGroup: [2, fc.record({ group, hours: fc.constant(2) }, { requiredKeys: ['group'] })],
@@ -174,6 +183,18 @@ export const stories: Record<string, Story> = {
       maybe(sendOrCancel(key)),
       step('wait'),
       maybe(sendOrCancel(key)),
+      step('work'),
+    ],
+  },
+  'crashes in a row': {
+    setup: { limit: 'none', hasCron: false },
+    rounds: 1,
+    plot: (key) => [
+      sendNow(key),
+      ...[1, 2, 3, 4].flatMap(() => [
+        fc.oneof(step('start', { timeout: 1, by: 'a worker' }), step('start', { timeout: 1 })),
+        step('wait', { hours: 1 }),
+      ]),
       step('work'),
     ],
   },

@@ -1,5 +1,5 @@
 import type { JobStatus } from '../../../../src/client/index.ts';
-import type { Hours } from './histories.ts';
+import type { Hours, Receiver } from './histories.ts';
 
 /** What a user can see of a job. */
 export interface Facts {
@@ -44,7 +44,12 @@ export class ModeledJob {
   isSurplus = false;
   /** After a crash, the phase that it enters instead of starting again, at the latest when a worker looks for it. */
   fate: 'canceled' | 'dead_lettered' | undefined;
-  attempt: { receiptHandle: string; endsAt: Hours; limit: string } | undefined;
+  attempt: { receiptHandle: string; endsAt: Hours; limit: string; by: Receiver } | undefined;
+  /** How many of its attempts in a row have timed out, and how many receives in a row have lost their response. */
+  interruptions = 0;
+  lostResponses = 0;
+  /** Its latest attempt has timed out, and does not count. */
+  isRepeated = false;
   debounce: { firstSentAt: Hours; maxDelay?: Hours | undefined } = { firstSentAt: 0 };
   /** When `finishWithin` begins to count. */
   lateFrom: Hours = 0;

@@ -37,7 +37,7 @@ export const sends: Players<'send' | 'sendKey' | 'sendKeyEightTimes' | 'keepKey'
     const id = await model.application.job.send(value, options);
     const ofKey = model.jobs.filter((job) => job.key === given.key);
     // A job whose worker has crashed may have no retry to wait for.
-    const waiting = ofKey.filter((job) => job.isWaiting && !job.fate);
+    const waiting = ofKey.filter((job) => job.isWaiting && !job.fate && !job.isRepeated);
     const kept = waiting.find((job) => job.id === id);
     if (kept === undefined) {
       must(sentence, waiting.length === 0, waiting);

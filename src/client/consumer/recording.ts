@@ -1,0 +1,37 @@
+// What a DatabaseSource adds to an exchange. None of it is exported from the library, unlike the types of source.ts.
+import type { Message } from '../requests/message.ts';
+import type { Exchange, ExchangeReport, MessageCallOptions } from './source.ts';
+
+/** `_record_runs` explains the states. */
+export type RunState = 'waiting' | 'started' | 'alone' | 'failed';
+
+/** Returns whether the state was recorded for all of the messages. */
+export type RecordRuns = (
+  messages: readonly Message[],
+  state: RunState,
+  options: MessageCallOptions,
+) => Promise<boolean>;
+
+/** What is known about a last attempt or an interrupted message. */
+export interface Risk {
+  /** Whether the message came with a last attempt. The report does not say which message that is. */
+  isLast: boolean;
+  /** How many of its deliveries in a row have timed out. */
+  interruptions: number;
+  /** Present if the receive is tentative. No handler may start until this has been called with `original`. */
+  record?: RecordRuns;
+  /** The message as the source received it, since an override may change its receipt handle. */
+  original?: Message;
+}
+
+/** An exchange whose caller records the start of a run. */
+export interface RecordingExchange extends Exchange {
+  onTentative?(messages: readonly Message[], risk: Risk): void;
+  onReport(report: RecordingReport): void;
+}
+
+export interface RecordingReport extends ExchangeReport {
+  /** A number if the source has counted them, which it does only for a `RecordingExchange`. */
+  interruptions?: number | null;
+  record?: RecordRuns;
+}

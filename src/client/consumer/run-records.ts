@@ -1,0 +1,99 @@
+import { perPool } from '../database/pools.ts';
+import type { Message } from '../requests/message.ts';
+import type { Delivery } from './delivery.ts';
+import type { RecordingReport, RecordRuns, Risk, RunState } from './recording.ts';
+import type { Scope } from './scope.ts';
+import type { ExchangeReport } from './source.ts';
+
+/** A message with this many interruptions is a suspect. A single crash says little about the messages that it hits. */
+export const suspectFrom = 2;
+/** Entries are left over only if an override of `receive` drops messages. */
+const maxUnclaimed = 10_000;
+const riskKey = Symbol('trunkline.risk');
+
+/**
+ * Records the start of each run whose receive was tentative. Without that record, a crash would repeat a job that has a
+ * single attempt. An override of `receive` can buffer, merge or copy messages, so their risk does not travel in the
+ * report. It is set on the message, and kept by receipt handle for copies that lack symbols.
+ */
+export class RunRecords {
+  readonly #scope: Scope;
+  readonly #unclaimed: Map<string, Risk>;
+  #record: RecordRuns | undefined;
+
+  constructor(scope: Scope, pool: object) {
+    this.#scope = scope;
+    this.#unclaimed = perPool(pool, RunRecords, () => new Map());
+  }
+
+  readonly onTentative = (messages: readonly Message[], shared: Risk): void => {
+    for (const message of messages) {
+      const risk = { ...shared, original: { ...message } };
+      Reflect.set(message, riskKey, risk);
+      this.#unclaimed.set(message.receiptHandle, risk);
+      if (this.#unclaimed.size > maxUnclaimed) {
+        this.#unclaimed.delete(this.#unclaimed.keys().next().value as string);
+      }
+    }
+  };
+
+  /** Sets the risk of deliveries that have just arrived. */
+  assess(deliveries: readonly Delivery[], report: RecordingReport | undefined): void {
+    this.#record = report?.record ?? this.#record;
+    const guess =
+      typeof report?.interruptions === 'number' ? undefined : guessRisk(deliveries, report);
+    for (const delivery of deliveries) {
+      const { message } = delivery;
+      const risk: Risk | undefined =
+        Reflect.get(message, riskKey) ?? this.#unclaimed.get(message.receiptHandle);
+      if (risk?.original !== undefined) {
+        Reflect.deleteProperty(message, riskKey);
+        this.#unclaimed.delete(risk.original.receiptHandle);
+      }
+      delivery.risk = risk ?? guess;
+    }
+  }
+
+  /** Records the state of the tentative ones among these deliveries, and returns whether it could. Never rejects. */
+  async record(deliveries: readonly Delivery[], state: RunState): Promise<boolean> {
+    const risks = deliveries.flatMap(({ risk }) => risk ?? []);
+    for (const record of new Set(risks.flatMap((risk) => risk.record ?? []))) {
+      const messages = risks.flatMap((risk) => (risk.record === record && risk.original) || []);
+      if (!(await this.#call(record, messages, state))) {
+        return false;
+      }
+    }
+    return true;
+  }
+
+  /** A backoff that is set as a visibility timeout would look like an interruption. */
+  async recordFailure({ message, risk }: Delivery): Promise<void> {
+    const record = risk?.record ?? this.#record;
+    if (record !== undefined) {
+      await this.#call(record, [risk?.original ?? message], 'failed');
+    }
+  }
+
+  async #call(record: RecordRuns, messages: Message[], state: RunState): Promise<boolean> {
+    const { calls, reporter } = this.#scope;
+    const onError = (error: unknown): false => {
+      reporter.error(error, state === 'failed' ? 'release' : 'receive');
+      return false;
+    };
+    // A locked message counts as not recorded, because the consumer never waits for a row.
+    return await calls
+      .retry((call) => record(messages, state, { ...call, onLocked() {} }), onError)
+      .catch(onError);
+  }
+}
+
+/** Without recorded runs, no last attempt is repeated, so the first interruption already makes a suspect. */
+function guessRisk(
+  deliveries: readonly Delivery[],
+  report: ExchangeReport | undefined,
+): Risk | undefined {
+  const isLast = report?.hasLastAttempt === true;
+  const isSuspect =
+    report?.waitUntil && deliveries.length === 1 && (deliveries[0]?.message.receiveCount ?? 0) > 1;
+  return isSuspect || isLast ? { isLast, interruptions: isSuspect ? suspectFrom : 0 } : undefined;
+}

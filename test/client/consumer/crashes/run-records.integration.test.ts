@@ -1,0 +1,167 @@
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { DatabaseSource, type Message, Trunkline } from '../../../../src/client/index.ts';
+import { gate, startConsumer } from '../../../support/consuming.ts';
+import { createTestPool } from '../../../support/test-pool.ts';
+import { never, useConsumedQueues } from '../consumed-queues.ts';
+import { expireVisibility } from './expire-visibility.ts';
+
+const { database, trunkline, ...queues } = useConsumedQueues();
+const { openWithAttempts, send, sendToGroups, interruptTwice, counts, untilEmpty } = queues;
+
+type Receive = DatabaseSource<typeof database.pool>['receive'];
+
+function overriding(queueName: string, change: (messages: Message[]) => unknown) {
+  const source = new DatabaseSource(trunkline, queueName);
+  const receive: Receive = source.receive.bind(source);
+  source.receive = async (...given) => (await change(await receive(...given))) as Message[];
+  return source;
+}
+
+const timeOut = (queueName: string) => expireVisibility(database, queueName);
+const receive = (queueName: string) =>
+  trunkline.receiveMessages({ queueName, maxNumberOfMessages: 10, visibilityTimeout: 0 });
+
+describe.each([
+  { name: 'standard', type: {} },
+  { name: 'FIFO', type: { FifoQueue: true } },
+])('A single attempt in a $name queue', ({ type }) => {
+  it.each([
+    { losses: 5, starts: ['1 1', '2 1'] },
+    { losses: 6, starts: ['2 1'] },
+  ])('has the starts $starts after $losses lost responses', async ({ losses, starts }) => {
+    const queueName = await openWithAttempts(1, type);
+    await sendToGroups(queueName, ['1'], 1);
+    let lost = 0;
+    const started: string[] = [];
+    startConsumer({
+      source: overriding(queueName, async (messages) => {
+        if (messages.length === 0 || lost === losses) {
+          return messages;
+        }
+        await timeOut(queueName);
+        lost += 1;
+        await (lost === losses && sendToGroups(queueName, ['2'], 1));
+        return [];
+      }),
+      concurrency: 1,
+      handler: async ({ body, receiveCount }) => started.push(`${body} ${receiveCount}`),
+    });
+    await expect.poll(() => started).toEqual(starts);
+  });
+});
+
+it.each<[string, () => (messages: Message[]) => Message[]]>([
+  ['copies it', () => (messages) => structuredClone(messages)],
+  [
+    'changes its handle',
+    () => (messages) => messages.map((each) => ({ ...each, receiptHandle: 'own' })),
+  ],
+  [
+    'buffers it',
+    () => {
+      const buffer: Message[] = [];
+      return (messages) => buffer.splice(0, buffer.length, ...structuredClone(messages));
+    },
+  ],
+])('does not repeat a single attempt after a crash, if an override %s', async (_, create) => {
+  const queueName = await openWithAttempts(1);
+  await send(queueName, ['charge']);
+  const started = gate();
+  const source = overriding(queueName, create());
+  startConsumer({
+    source,
+    concurrency: 1,
+    handler: () => {
+      started.open();
+      return never();
+    },
+  });
+  await started.opened;
+  await timeOut(queueName);
+  expect(await receive(queueName)).toEqual([]);
+  expect(await counts(queueName)).toEqual({ visible: 0, inFlight: 0 });
+});
+
+it('counts the delivery to an SQL client that takes over a repeated attempt', async () => {
+  const queueName = await openWithAttempts(2);
+  await send(queueName, ['export']);
+  await receive(queueName);
+  const handler = vi.fn(never);
+  startConsumer({ source: new DatabaseSource(trunkline, queueName), concurrency: 1, handler });
+  await expect.poll(() => handler).toHaveBeenCalled();
+  await timeOut(queueName);
+  expect(await receive(queueName)).toMatchObject([{ receiveCount: 2 }]);
+  expect(await receive(queueName)).toEqual([]);
+});
+
+it('takes no failure for an interruption, although an override sets its backoff as a timeout', async () => {
+  const queueName = await openWithAttempts(4);
+  await send(queueName, ['export']);
+  const source = new DatabaseSource(trunkline, queueName);
+  vi.spyOn(source, 'changeVisibility');
+  const runs: string[] = [];
+  startConsumer({
+    source,
+    async handler({ receiveCount }) {
+      const { rows } = await database.pool.query(
+        'select interruptions from trunkline.messages join trunkline.queues on queues.id = queue_id where name = $1',
+        [queueName],
+      );
+      runs.push(`${receiveCount} ${rows[0].interruptions}`);
+      throw new Error('No.');
+    },
+  });
+  await untilEmpty(queueName);
+  expect(runs).toEqual(['1 null', '2 null', '3 null', '4 null']);
+});
+
+it('keeps the interruptions of a suspect that is given back, until an attempt fails', async () => {
+  const queueName = await openWithAttempts(9);
+  await send(queueName, ['suspect']);
+  await interruptTwice(queueName);
+  const source = new DatabaseSource(trunkline, queueName);
+  async function next() {
+    const onTentative = vi.fn();
+    const exchange = { finished: [], freeSlots: 1, onReport() {}, onTentative };
+    const { signal } = new AbortController();
+    const request = { maxNumberOfMessages: 1, visibilityTimeout: 60, waitTimeSeconds: 0, signal };
+    const [message] = (await source.receive({ ...request, exchange })) as [Message];
+    return { message, interruptions: onTentative.mock.calls[0]?.[1].interruptions };
+  }
+  await source.release([(await next()).message], 0);
+  await next();
+  // Nor does a timeout count while it is only waiting.
+  await timeOut(queueName);
+  const { message, interruptions } = await next();
+  expect([message.receiveCount, interruptions]).toEqual([3, 2]);
+  await source.fail({ message, retryInSeconds: 0 });
+  expect((await next()).interruptions).toBeUndefined();
+});
+
+it('handles last attempts without a grant on _record_runs, and asks only once', async () => {
+  const role = `unrecorded_${process.pid}`;
+  await database.pool.query(`
+    create role ${role} in role trunkline_messages;
+    revoke execute on function trunkline._record_runs from trunkline_messages`);
+  const pool = createTestPool({ connectionString: database.url, options: `-c role=${role}` });
+  onTestFinished(async () => {
+    await pool.end();
+    await database.pool.query(`
+      drop role ${role};
+      grant execute on function trunkline._record_runs to trunkline_messages`);
+  });
+  const queueName = await openWithAttempts(1);
+  await send(queueName, ['1', '2']);
+  const { history, errors, saw } = startConsumer({
+    source: new DatabaseSource(new Trunkline(pool), queueName),
+    maintenance: false,
+    async handler() {},
+  });
+  await Promise.all([saw('deleted 1'), saw('deleted 2')]);
+  expect(history.filter((entry) => !entry.startsWith('deleted'))).toEqual([
+    'released 1',
+    'handled 1',
+    'handled 2',
+  ]);
+  expect(errors).toEqual([]);
+});
