@@ -8,7 +8,7 @@ const root = resolve(import.meta.dirname, '../../src');
 const confined: { text: RegExp; allowedIn: readonly string[]; reason: string }[] = [
   {
     text: /Date\.now\(|new Date\(\)/,
-    allowedIn: ['access/', 'admin/doctor/', 'cli/', 'client/consumer/reporter.ts'],
+    allowedIn: ['access/', 'admin/doctor/', 'cli/', 'client/consumer/monitoring/reporter.ts'],
     reason: "the database's clock decides, except about signatures and a consumer's health",
   },
   {

@@ -1,6 +1,6 @@
 import type { Calls } from './calls.ts';
+import type { Reporter } from './monitoring/reporter.ts';
 import type { ConsumerSettings } from './options.ts';
-import type { Reporter } from './reporter.ts';
 import type { MinimalSource } from './source.ts';
 
 /** What the parts of a session need to call its source. */

@@ -1,5 +1,5 @@
 import { perProcess } from '../shared/library-copies.ts';
-import { print } from './log.ts';
+import { print } from './monitoring/log.ts';
 
 /** How long a process has to close its pool and exit after its last consumer has stopped. */
 const exitTimeoutMs = 2_000;

@@ -1,6 +1,6 @@
 import type { EventEmitter } from 'node:events';
 import type { FailedCall } from '../consumer/events.ts';
-import type { Failure, Observer } from '../consumer/reporter.ts';
+import type { Failure, Observer } from '../consumer/monitoring/reporter.ts';
 import type { CallOptions } from '../consumer/source.ts';
 import { databaseOf } from '../database/database.ts';
 import { type JobRun, toRun } from '../jobs/job-run.ts';

@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
-import type { Activity, Roster } from '../consumer/activity.ts';
 import { Calls } from '../consumer/calls.ts';
 import { briefLockTimeoutMs, withLockTimeout } from '../consumer/database/lock-waits.ts';
+import type { Activity, Roster } from '../consumer/monitoring/activity.ts';
 import type { DatabaseLike } from '../database/database.ts';
 import { readCommitted } from '../requests/read-committed.ts';
 import { statements } from '../requests/statements.ts';

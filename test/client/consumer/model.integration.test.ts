@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 import fc from 'fast-check';
 import { beforeAll, expect, it, vi } from 'vitest';
 import { Delivery } from '../../../src/client/consumer/delivery.ts';
-import { Waiting } from '../../../src/client/consumer/waiting.ts';
+import { Waiting } from '../../../src/client/consumer/running/waiting.ts';
 import type { Message } from '../../../src/client/index.ts';
 import { runLength } from '../../support/run-length.ts';
 import { useConsumedQueues } from './consumed-queues.ts';

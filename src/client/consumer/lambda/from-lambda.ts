@@ -2,7 +2,7 @@ import { type Gate, gateOf, invocationLock, markNeedsTurn } from '../../handlers
 import type { BatchContext, BatchHandler } from '../../handlers/types.ts';
 import type { Message } from '../../requests/message.ts';
 import { abortable, endsWithin } from '../../shared/timers.ts';
-import { abortGraceMs } from '../handler-call.ts';
+import { abortGraceMs } from '../running/handler-call.ts';
 import {
   type Callback,
   type LambdaHandler,

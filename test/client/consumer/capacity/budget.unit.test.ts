@@ -5,7 +5,7 @@ import {
   maxUnusedMs,
   type Need,
   type Share,
-} from '../../../../src/client/consumer/budget.ts';
+} from '../../../../src/client/consumer/capacity/budget.ts';
 
 beforeEach(() => void vi.useFakeTimers({ toFake: ['performance', 'setTimeout', 'clearTimeout'] }));
 afterEach(() => void vi.useRealTimers());

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Pool } from 'pg';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { Prefetch } from '../../../../src/client/consumer/prefetch.ts';
+import { Prefetch } from '../../../../src/client/consumer/receiving/prefetch.ts';
 import {
   DatabaseSource,
   type Message,

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { ConsumerSettings } from '../../../../src/client/consumer/options.ts';
-import { Planner } from '../../../../src/client/consumer/planner.ts';
+import { Planner } from '../../../../src/client/consumer/receiving/planner.ts';
 import type { MinimalSource } from '../../../../src/client/consumer/source.ts';
 
 it('asks for more quickly while receives are full, and for less when they are not', () => {

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { Delivery } from '../../../../src/client/consumer/delivery.ts';
-import { Heartbeat } from '../../../../src/client/consumer/heartbeat.ts';
+import { Heartbeat } from '../../../../src/client/consumer/running/heartbeat.ts';
 import type { VisibilityRequest } from '../../../../src/client/consumer/source.ts';
 import { highestLimitSeconds } from '../../../../src/client/handlers/errors.ts';
 import type { Message } from '../../../../src/client/index.ts';

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { z } from 'zod';
-import type { RecordingExchange, Risk } from '../../../../src/client/consumer/recording.ts';
-import { suspectFrom } from '../../../../src/client/consumer/run-records.ts';
+import type { RecordingExchange, Risk } from '../../../../src/client/consumer/crashes/recording.ts';
+import { suspectFrom } from '../../../../src/client/consumer/crashes/run-records.ts';
 import {
   DatabaseSource,
   DeadLetterError,

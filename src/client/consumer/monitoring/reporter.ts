@@ -1,13 +1,17 @@
 import type { EventEmitter } from 'node:events';
-import { type DeadLetterError, HandlerAbortedError, NotStartedError } from '../handlers/errors.ts';
-import { warnOnce } from '../mistakes/warn-once.ts';
-import type { Message } from '../requests/message.ts';
-import { ReceiptHandleExpiredError } from '../shared/errors/error.ts';
-import type { Delivery } from './delivery.ts';
-import type { ConsumerEvents, FailedCall } from './events.ts';
+import {
+  type DeadLetterError,
+  HandlerAbortedError,
+  NotStartedError,
+} from '../../handlers/errors.ts';
+import { warnOnce } from '../../mistakes/warn-once.ts';
+import type { Message } from '../../requests/message.ts';
+import { ReceiptHandleExpiredError } from '../../shared/errors/error.ts';
+import type { Delivery } from '../delivery.ts';
+import type { ConsumerEvents, FailedCall } from '../events.ts';
+import { isRefusal } from '../refusal.ts';
+import type { CallOptions } from '../source.ts';
 import { describeDuration, framesToLog, LimitedLog, minuteMs, print, reasonOf } from './log.ts';
-import { isRefusal } from './refusal.ts';
-import type { CallOptions } from './source.ts';
 
 const maxNamedMessages = 20;
 

@@ -1,6 +1,6 @@
 // What a DatabaseSource adds to an exchange. None of it is exported from the library, unlike the types of source.ts.
-import type { Message } from '../requests/message.ts';
-import type { Exchange, ExchangeReport, MessageCallOptions } from './source.ts';
+import type { Message } from '../../requests/message.ts';
+import type { Exchange, ExchangeReport, MessageCallOptions } from '../source.ts';
 
 /** `_record_runs` explains the states. */
 export type RunState = 'waiting' | 'started' | 'alone' | 'failed';

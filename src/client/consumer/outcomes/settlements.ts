@@ -1,11 +1,11 @@
-import type { Message } from '../requests/message.ts';
-import { TimeoutError } from '../shared/timers.ts';
+import type { Message } from '../../requests/message.ts';
+import { TimeoutError } from '../../shared/timers.ts';
+import type { Delivery } from '../delivery.ts';
+import type { FailedCall } from '../events.ts';
+import type { Scope } from '../scope.ts';
+import type { CallOptions, MessageCallOptions } from '../source.ts';
 import { Deletions } from './deletions.ts';
-import type { Delivery } from './delivery.ts';
-import type { FailedCall } from './events.ts';
 import { type Answer, type Result, withResults } from './results.ts';
-import type { Scope } from './scope.ts';
-import type { CallOptions, MessageCallOptions } from './source.ts';
 
 const pollIntervalMs = 250;
 

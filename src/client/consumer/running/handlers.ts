@@ -1,19 +1,19 @@
 import { AsyncResource } from 'node:async_hooks';
-import { HandlerFailure } from '../handlers/errors.ts';
-import { type Gate, gateKey, openBatches } from '../handlers/gate.ts';
-import type { BatchContext, HandlerContext } from '../handlers/types.ts';
-import type { Message } from '../requests/message.ts';
-import { sqlStateOf } from '../shared/errors/database-error.ts';
-import type { Batch } from './batch.ts';
-import type { Delivery } from './delivery.ts';
-import type { HandlerCall } from './handler-call.ts';
+import { HandlerFailure } from '../../handlers/errors.ts';
+import { type Gate, gateKey, openBatches } from '../../handlers/gate.ts';
+import type { BatchContext, HandlerContext } from '../../handlers/types.ts';
+import type { Message } from '../../requests/message.ts';
+import { sqlStateOf } from '../../shared/errors/database-error.ts';
+import type { Delivery } from '../delivery.ts';
 import {
   type BatchOptions,
   type ConsumerOptions,
   type ConsumerSettings,
   isBatched,
   type MessageOptions,
-} from './options.ts';
+} from '../options.ts';
+import type { Batch } from './batch.ts';
+import type { HandlerCall } from './handler-call.ts';
 
 /** Calls the application's handler, of whichever kind, and rejects as {@link HandlerCall.run} does. */
 export type CallHandler = (call: HandlerCall, batch: Batch) => Promise<void>;

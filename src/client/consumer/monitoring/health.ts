@@ -1,11 +1,11 @@
 import { AsyncResource } from 'node:async_hooks';
-import { perPool } from '../database/pools.ts';
-import { alignedPauseMs, pause } from '../shared/timers.ts';
-import { isOverridden } from '../trunkline/overridden-methods.ts';
-import type { Calls } from './calls.ts';
-import { whenOnDuty } from './pool-duty.ts';
+import { perPool } from '../../database/pools.ts';
+import { alignedPauseMs, pause } from '../../shared/timers.ts';
+import { isOverridden } from '../../trunkline/overridden-methods.ts';
+import type { Calls } from '../calls.ts';
+import { whenOnDuty } from '../pool-duty.ts';
+import type { MinimalSource, TransactionPermits } from '../source.ts';
 import type { Reporter } from './reporter.ts';
-import type { MinimalSource, TransactionPermits } from './source.ts';
 
 const intervalMs = 1_000;
 const maxPingTimeoutMs = 5_000;

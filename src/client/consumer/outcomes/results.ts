@@ -1,4 +1,4 @@
-import type { Message } from '../requests/message.ts';
+import type { Message } from '../../requests/message.ts';
 
 /**
  * What came of a call about a message.

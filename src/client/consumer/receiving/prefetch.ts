@@ -1,4 +1,4 @@
-import { maxWaitMs } from './waiting.ts';
+import { maxWaitMs } from '../running/waiting.ts';
 
 const maxCount = 500;
 /** Prefetching stops at this size. Each of the two receives that may be running adds at most 2 MiB and one message. */

@@ -3,9 +3,9 @@ import {
   NotStartedError,
   RetryLaterError,
   unwrapFailure,
-} from '../handlers/errors.ts';
-import { TimeoutError } from '../shared/timers.ts';
-import type { Delivery } from './delivery.ts';
+} from '../../handlers/errors.ts';
+import { TimeoutError } from '../../shared/timers.ts';
+import type { Delivery } from '../delivery.ts';
 import type { HandlerCall } from './handler-call.ts';
 
 /** Most batches have no failure, so a batch makes its collections when it needs them. */

@@ -1,5 +1,5 @@
-import { jobResultOf } from '../handlers/job-result.ts';
-import type { Message } from '../requests/message.ts';
+import { jobResultOf } from '../../handlers/job-result.ts';
+import type { Message } from '../../requests/message.ts';
 import { type Result, resultOf } from './results.ts';
 
 /** How many messages one statement deletes at most. */

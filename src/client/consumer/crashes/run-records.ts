@@ -1,9 +1,9 @@
-import { perPool } from '../database/pools.ts';
-import type { Message } from '../requests/message.ts';
-import type { Delivery } from './delivery.ts';
+import { perPool } from '../../database/pools.ts';
+import type { Message } from '../../requests/message.ts';
+import type { Delivery } from '../delivery.ts';
+import type { Scope } from '../scope.ts';
+import type { ExchangeReport } from '../source.ts';
 import type { RecordingReport, RecordRuns, Risk, RunState } from './recording.ts';
-import type { Scope } from './scope.ts';
-import type { ExchangeReport } from './source.ts';
 
 /** A message with this many interruptions is a suspect. A single crash says little about the messages that it hits. */
 export const suspectFrom = 2;

@@ -1,7 +1,7 @@
-import { lambdaTurn } from '../handlers/gate.ts';
+import { lambdaTurn } from '../../handlers/gate.ts';
+import type { ConsumerSettings } from '../options.ts';
+import type { TransactionPermits } from '../source.ts';
 import { maxUnusedMs } from './budget.ts';
-import type { ConsumerSettings } from './options.ts';
-import type { TransactionPermits } from './source.ts';
 
 type Permits = TransactionPermits['permits'];
 

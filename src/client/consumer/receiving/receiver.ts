@@ -1,8 +1,8 @@
-import type { Message } from '../requests/message.ts';
-import { pause, TimeoutError } from '../shared/timers.ts';
-import { isOverridden } from '../trunkline/overridden-methods.ts';
-import type { Scope } from './scope.ts';
-import type { Exchange } from './source.ts';
+import type { Message } from '../../requests/message.ts';
+import { pause, TimeoutError } from '../../shared/timers.ts';
+import { isOverridden } from '../../trunkline/overridden-methods.ts';
+import type { Scope } from '../scope.ts';
+import type { Exchange } from '../source.ts';
 
 /** How long the response to a commit that has just completed may take to arrive. */
 const responseGraceMs = 100;

@@ -1,7 +1,7 @@
-import { perPool } from '../database/pools.ts';
-import { endsWithin } from '../shared/timers.ts';
-import type { Delivery } from './delivery.ts';
-import { describeDuration, minuteMs, print } from './log.ts';
+import { perPool } from '../../database/pools.ts';
+import { endsWithin } from '../../shared/timers.ts';
+import type { Delivery } from '../delivery.ts';
+import { describeDuration, minuteMs, print } from '../monitoring/log.ts';
 import { type RunRecords, suspectFrom } from './run-records.ts';
 
 /** How long a message can hold up others, since its handler may hang. */

@@ -1,12 +1,12 @@
-import { backoffSeconds } from '../handlers/backoff.ts';
-import { DeadLetterError, RetryLaterError, unwrapFailure } from '../handlers/errors.ts';
-import type { Message } from '../requests/message.ts';
-import { ReceiptHandleExpiredError } from '../shared/errors/error.ts';
-import type { Delivery } from './delivery.ts';
-import type { Heartbeat } from './heartbeat.ts';
+import { backoffSeconds } from '../../handlers/backoff.ts';
+import { DeadLetterError, RetryLaterError, unwrapFailure } from '../../handlers/errors.ts';
+import type { Message } from '../../requests/message.ts';
+import { ReceiptHandleExpiredError } from '../../shared/errors/error.ts';
+import type { RunRecords } from '../crashes/run-records.ts';
+import type { Delivery } from '../delivery.ts';
+import type { Heartbeat } from '../running/heartbeat.ts';
+import type { Scope } from '../scope.ts';
 import { type Result, resultOf } from './results.ts';
-import type { RunRecords } from './run-records.ts';
-import type { Scope } from './scope.ts';
 import type { Settlements } from './settlements.ts';
 
 const outageDelaySeconds = 1;

@@ -1,5 +1,5 @@
-import type { Message } from '../requests/message.ts';
-import type { Delivery } from './delivery.ts';
+import type { Message } from '../../requests/message.ts';
+import type { Delivery } from '../delivery.ts';
 
 /** How long a message that is ready to start may wait, if giving it back costs nothing. */
 export const maxWaitMs = 250;

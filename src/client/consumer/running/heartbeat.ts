@@ -1,8 +1,8 @@
 import { AsyncResource } from 'node:async_hooks';
-import type { Message } from '../requests/message.ts';
-import type { Delivery } from './delivery.ts';
-import { withResults } from './results.ts';
-import type { VisibilityRequest } from './source.ts';
+import type { Message } from '../../requests/message.ts';
+import type { Delivery } from '../delivery.ts';
+import { withResults } from '../outcomes/results.ts';
+import type { VisibilityRequest } from '../source.ts';
 
 export interface HeartbeatOptions {
   source: {

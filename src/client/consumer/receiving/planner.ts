@@ -1,5 +1,5 @@
-import type { ConsumerSettings } from './options.ts';
-import type { MinimalSource } from './source.ts';
+import type { ConsumerSettings } from '../options.ts';
+import type { MinimalSource } from '../source.ts';
 
 /** A receive that a session should start. */
 export interface Plan {
