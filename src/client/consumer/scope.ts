@@ -1,12 +1,17 @@
 import type { Calls } from './calls.ts';
 import type { Reporter } from './monitoring/reporter.ts';
 import type { ConsumerSettings } from './options.ts';
-import type { MinimalSource } from './source.ts';
+import type { MinimalSource, TransactionPermits } from './source.ts';
 
-/** What the parts of a session need to call its source. */
+/** What all parts of a session share. */
 export interface Scope {
-  source: MinimalSource;
+  source: MinimalSource & { transactions?: TransactionPermits };
   settings: ConsumerSettings;
   reporter: Reporter;
   calls: Calls;
+  stopping: AbortSignal;
+  /** Makes the session look at its parts again, in the next turn of the event loop. */
+  schedule(): void;
+  /** Makes a stop wait for this work, which must not reject. */
+  track(work: Promise<unknown>): Promise<void>;
 }

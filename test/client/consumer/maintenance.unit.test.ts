@@ -18,7 +18,8 @@ async function pausesAfter(calls: readonly ('idle' | 'busy')[]): Promise<number[
       stopping.abort();
     }
   }
-  await maintainUntilStopped({ maintain }, new Calls(60_000), stopping.signal, () => {});
+  const scope = { source: { maintain }, calls: new Calls(60_000), stopping: stopping.signal };
+  await maintainUntilStopped(scope as never);
   return pause.mock.calls.map(([durationMs]) => durationMs / 1_000);
 }
 

@@ -230,7 +230,8 @@ it.concurrent.for(runs)(
 // The processes rarely have a group waiting for its handler while a batch gathers, so this drives the waiting directly.
 it('starts the messages of a FIFO group, and those of a receive that came alone, in one batch', () => {
   const batchSize = 4;
-  const group = fc.constantFrom('a', 'b', 'c', 'd');
+  const groups = ['a', 'b', 'c', 'd'];
+  const group = fc.constantFrom(...groups);
   const step = fc.record({
     busy: fc.uniqueArray(group, { maxLength: 2 }),
     received: fc.array(group, { maxLength: batchSize }),
@@ -238,16 +239,12 @@ it('starts the messages of a FIFO group, and those of a receive that came alone,
     hasFreeTicket: fc.boolean(),
   });
   const property = fc.property(fc.array(step, { minLength: 5 }), (steps) => {
-    const busyGroups = new Set<string>();
-    const waiting = new Waiting({ batchSize, canGiveBack: false, busyGroups, onDue() {} });
+    const waiting = new Waiting({ batchSize, canGiveBack: false, onDue() {} });
     const units: Delivery[][] = [];
     const batches: Delivery[][] = [];
     for (const { busy, received, isAlone, hasFreeTicket } of steps) {
-      busyGroups.clear();
-      for (const name of busy) {
-        busyGroups.add(name);
-      }
-      waiting.unblock();
+      waiting.block(busy);
+      waiting.unblock(groups.filter((name) => !busy.includes(name)));
       const deliveries = received.map(
         (messageGroupId) => new Delivery({ messageGroupId, sequenceNumber: '1' } as Message, 0, 30),
       );
@@ -257,8 +254,7 @@ it('starts the messages of a FIFO group, and those of a receive that came alone,
       }
       batches.push(hasFreeTicket ? waiting.take() : []);
     }
-    busyGroups.clear();
-    waiting.unblock();
+    waiting.unblock(groups);
     waiting.endGathering();
     batches.push(...units.map(() => waiting.take()));
     waiting.watch();

@@ -21,9 +21,9 @@ export class RunRecords {
   readonly #unclaimed: Map<string, Risk>;
   #record: RecordRuns | undefined;
 
-  constructor(scope: Scope, pool: object) {
+  constructor(scope: Scope) {
     this.#scope = scope;
-    this.#unclaimed = perPool(pool, RunRecords, () => new Map());
+    this.#unclaimed = perPool(scope.source.transactions ?? this, RunRecords, () => new Map());
   }
 
   readonly onTentative = (messages: readonly Message[], shared: Risk): void => {

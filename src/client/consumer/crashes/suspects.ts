@@ -2,6 +2,9 @@ import { perPool } from '../../database/pools.ts';
 import { endsWithin } from '../../shared/timers.ts';
 import type { Delivery } from '../delivery.ts';
 import { describeDuration, minuteMs, print } from '../monitoring/log.ts';
+import type { Outcomes } from '../outcomes/outcomes.ts';
+import type { Heartbeat } from '../running/heartbeat.ts';
+import type { Scope } from '../scope.ts';
 import { type RunRecords, suspectFrom } from './run-records.ts';
 
 /** How long a message can hold up others, since its handler may hang. */
@@ -14,10 +17,7 @@ const patienceMs = 2_000;
 const longWaitMs = 10_000;
 const wasInterrupted = 'was interrupted repeatedly by crashes or outages';
 
-interface Held {
-  queueName: string | undefined;
-  sinceMs: number;
-}
+type Held = { queueName: string | undefined; sinceMs: number };
 
 /** The consumers that share a pool, and would therefore die together. */
 class Group {
@@ -30,41 +30,39 @@ class Group {
   readonly held = new Map<Delivery, Held>();
   /** The suspects among them, and whether each has been allowed to start. */
   readonly suspects = new Map<Delivery, boolean>();
-  alone: Delivery | undefined;
+  isPaused = false;
 }
 
-interface SuspectsOptions {
-  /** Names the consumer's pool, as `perPool` expects. */
-  pool: object;
-  queueName: string | undefined;
-  stopping: AbortSignal;
+interface SuspectsParts extends Scope {
   records: RunRecords;
+  heartbeat: Heartbeat;
+  outcomes: Outcomes;
   /** Must end the long polls, which may have begun on other terms. */
   onChange(): void;
   /** Keeps the next receive from starting. */
   hold(until: Promise<unknown>): void;
-  /** Gives back messages. Until `after` resolves, they stay hidden, and more can be added to the array. */
-  giveBack(deliveries: readonly Delivery[], after?: Promise<unknown>): void;
 }
 
 /** Keeps the suspects of a pool apart from its last attempts. A message that is both runs alone. */
 export class Suspects {
-  readonly #options: SuspectsOptions;
+  readonly #parts: SuspectsParts;
   readonly #group: Group;
   /** The suspects that hold up nothing while they wait for a slow last attempt. */
-  #aside: Delivery[] = [];
-  /** When suspects first and last stepped aside since one has started. */
+  readonly #aside: Delivery[] = [];
+  /** When suspects first and last stood aside, since one has started. */
   #asideMs = { first: 0, last: Number.NEGATIVE_INFINITY };
-  /** Since when the next message of the queue has been a last attempt that must not start. */
+  /** Since when the queue has been waiting for a suspect, or with one. */
   #heldUpSinceMs: number | undefined;
-  #isMakingRoom = false;
   #loggedAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor(options: SuspectsOptions) {
-    this.#options = options;
-    this.#group = perPool(options.pool, Suspects, () => new Group());
-    this.#group.listeners.add(options.onChange);
-    options.stopping.addEventListener('abort', () => this.#wake());
+  constructor(parts: SuspectsParts) {
+    this.#parts = parts;
+    this.#group = perPool(parts.source.transactions ?? this, Suspects, () => new Group());
+    this.#group.listeners.add(parts.onChange);
+    parts.stopping.addEventListener('abort', () => {
+      this.#group.listeners.delete(parts.onChange);
+      this.#wake();
+    });
   }
 
   /** Whether last attempts have to stay in their queues. */
@@ -74,13 +72,13 @@ export class Suspects {
 
   /** Whether a suspect is running alone, or is about to. */
   get isPaused(): boolean {
-    return this.#group.alone !== undefined;
+    return this.#group.isPaused;
   }
 
   /** Whether the consumer is holding back messages because of a suspect. */
   get isWaiting(): boolean {
     const isHeldUp = this.#heldUpSinceMs !== undefined && this.isIsolating;
-    return this.isPaused || this.#isMakingRoom || this.#aside.length > 0 || isHeldUp;
+    return isHeldUp || this.isPaused || this.#aside.length > 0;
   }
 
   onReceiveBegan(receive: object): void {
@@ -88,30 +86,25 @@ export class Suspects {
   }
 
   onReceiveEnded(receive: object): void {
-    if (this.#group.receives.delete(receive)) {
-      this.#wake();
-    }
+    this.#group.receives.delete(receive);
+    this.#wake();
   }
 
   /** Takes a receive without messages. If it has left a last attempt for a suspect, the next one has to wait. */
   onEmpty(hasLeftLastAttempt: boolean): void {
     const suspect = hasLeftLastAttempt ? this.#findSuspect() : undefined;
-    if (suspect === undefined) {
-      this.#heldUpSinceMs = undefined;
-      return;
+    this.#heldUpSinceMs = suspect && (this.#heldUpSinceMs ?? performance.now());
+    if (suspect !== undefined) {
+      const cause = `The queue ${this.#parts.source.queueName} is held up, because its next message is on its last attempt and must not run beside ${this.#name(suspect)}, which ${wasInterrupted}.`;
+      this.#logWait(this.#heldUpSinceMs as number, cause);
+      this.#parts.hold(this.#waitWhile(() => this.isIsolating, recheckMs));
     }
-    this.#heldUpSinceMs ??= performance.now();
-    this.#logWait(
-      this.#heldUpSinceMs,
-      `The queue ${this.#options.queueName} is held up, because its next message is on its last attempt and must not run beside ${this.#name(suspect)}, which ${wasInterrupted}.`,
-    );
-    this.#holdWhile(() => this.isIsolating);
   }
 
   /** Waits until the messages of a receive may start, and returns those. It gives back the others. Never rejects. */
   async admit(receive: object, arrived: Delivery[]): Promise<Delivery[]> {
-    const { queueName, records, giveBack } = this.#options;
-    const held = { queueName, sinceMs: performance.now() };
+    const { source, records, hold } = this.#parts;
+    const held = { queueName: source.queueName, sinceMs: performance.now() };
     for (const delivery of arrived) {
       this.#group.held.set(delivery, held);
     }
@@ -120,82 +113,77 @@ export class Suspects {
     // A suspect comes alone, unless an override has merged receives.
     const suspect = arrived.find(({ risk }) => (risk?.interruptions ?? 0) >= suspectFrom);
     const deliveries = suspect ? [suspect] : arrived;
+    this.#refuse(suspect ? arrived.filter((delivery) => delivery !== suspect) : []);
     const isLast = deliveries.some(({ risk }) => risk?.isLast);
-    if (suspect !== undefined && arrived.length > 1) {
-      giveBack(arrived.filter((delivery) => delivery !== suspect));
-    }
-    // The receive began before the terms changed. A suspect that has yet to start waits for an ordinary last attempt.
+    // The receive may have begun on other terms. A suspect that has yet to start waits for an ordinary last attempt.
     const isInTheWay = (): boolean =>
       this.isPaused || (isLast && this.#findSuspect(suspect === undefined) !== undefined);
     if (isInTheWay()) {
-      this.#holdWhile(isInTheWay);
-      giveBack(deliveries);
-      return [];
+      hold(this.#waitWhile(isInTheWay, recheckMs));
+      return this.#refuse(deliveries);
     }
     if (suspect !== undefined && !(await this.#makeRoom(suspect, held, isLast))) {
-      this.#stepAside(suspect);
+      this.onEnd(deliveries);
+      void this.#parts.track(this.#standAside(suspect));
       return [];
     }
     const state = suspect !== undefined && isLast ? 'alone' : 'started';
     if (deliveries.some(({ risk }) => risk) && !(await records.record(deliveries, state))) {
-      this.#holdWhile(() => true);
-      giveBack(deliveries);
-      return [];
+      hold(this.#waitWhile(() => true, recheckMs));
+      return this.#refuse(deliveries);
     }
     return deliveries;
   }
 
   onEnd(deliveries: readonly Delivery[]): void {
     for (const delivery of deliveries) {
+      delivery.onStart?.();
       this.#group.held.delete(delivery);
       this.#group.suspects.delete(delivery);
     }
     this.#wake();
   }
 
-  close(): void {
-    this.#group.listeners.delete(this.#options.onChange);
+  #refuse(deliveries: readonly Delivery[]): [] {
+    const { outcomes, track } = this.#parts;
+    if (deliveries.length > 0) {
+      void track(outcomes.giveBack(deliveries).then(() => this.onEnd(deliveries)));
+    }
+    return [];
   }
 
-  /** Waits for the messages that must not run beside this suspect. Returns false if it has to step aside. */
+  /** Waits for the messages that must not run beside this suspect. Returns false if it has to stand aside. */
   async #makeRoom(suspect: Delivery, held: Held, isLast: boolean): Promise<boolean> {
-    const { stopping, records } = this.#options;
-    const group = this.#group;
+    const { stopping, records } = this.#parts;
+    const { suspects, receives } = this.#group;
     const givesUp = (): boolean =>
       stopping.aborted ||
       suspect.isLost(performance.now()) ||
-      (!isLast && this.#findSlowAttempt() !== undefined);
+      (!isLast && !!this.#findSlowAttempt());
     if (givesUp()) {
       return false;
     }
-    const { sinceMs } = held;
     // These began too early to leave anything in their queues.
-    const earlier = [...group.receives];
-    const isReceiving = (): boolean =>
-      performance.now() - sinceMs < holdUpLimitMs &&
-      earlier.some((each) => group.receives.has(each));
-    const findObstacle = (): Delivery | undefined =>
-      this.#findHeld((other) => other !== suspect && (isLast || other.risk?.isLast === true));
-    group.suspects.set(suspect, false);
-    this.#isMakingRoom = true;
+    const earlier = [...receives];
+    suspects.set(suspect, false);
+    this.#heldUpSinceMs = held.sinceMs;
     if (isLast) {
       void this.#pauseFor(suspect);
     }
     this.#announce();
     await (isLast && records.record([suspect], 'waiting'));
-    while (!givesUp() && (findObstacle() !== undefined || isReceiving())) {
-      if (!isLast) {
-        this.#logSuspectWait(sinceMs, suspect, findObstacle());
-      }
-      await this.#untilWoken();
-    }
-    this.#isMakingRoom = false;
+    await this.#waitWhile(() => {
+      const other = this.#findHeld((each) => each !== suspect && (isLast || each.risk?.isLast));
+      this.#logSuspectWait(held.sinceMs, suspect, isLast ? undefined : other);
+      return !givesUp() && (other !== undefined || earlier.some((each) => receives.has(each)));
+    }, holdUpLimitMs);
+    this.#heldUpSinceMs = undefined;
     if (givesUp()) {
       return false;
     }
     // The wait must not shorten the time for which it keeps others from starting.
     held.sinceMs = performance.now();
-    group.suspects.set(suspect, true);
+    suspects.set(suspect, true);
     this.#asideMs.last = Number.NEGATIVE_INFINITY;
     return true;
   }
@@ -203,39 +191,32 @@ export class Suspects {
   /** Keeps all consumers of the pool from receiving, for as long as this suspect may hold them up. */
   async #pauseFor(suspect: Delivery): Promise<void> {
     const sinceMs = performance.now();
-    this.#group.alone = suspect;
+    const cause = `All queues on this pool are held up, because ${this.#name(suspect)} ${wasInterrupted}, and must run its last attempt alone.`;
+    this.#group.isPaused = true;
     while (this.#holdsUp(suspect)) {
-      this.#logWait(
-        sinceMs,
-        `All queues on this pool are held up, because ${this.#name(suspect)} ${wasInterrupted}, and must run its last attempt alone.`,
-      );
-      await this.#untilWoken();
+      this.#logWait(sinceMs, cause);
+      await this.#untilWoken(recheckMs);
     }
-    this.#group.alone = undefined;
+    this.#group.isPaused = false;
     this.#announce();
   }
 
-  /** Lets other work go on while a slow last attempt runs. Afterward, the suspect is received again with a ticket. */
-  #stepAside(suspect: Delivery): void {
-    this.onEnd([suspect]);
-    this.#asideMs = { first: this.#asideSinceMs, last: performance.now() };
-    if (this.#aside.push(suspect) === 1) {
-      this.#options.giveBack(this.#aside, this.#untilNoSlowAttempt(suspect));
+  /** Lets other work go on while a slow last attempt runs. The suspects are then given back, to return with tickets. */
+  async #standAside(suspect: Delivery): Promise<void> {
+    const { heartbeat, outcomes } = this.#parts;
+    if (this.#aside.push(suspect) > 1) {
+      return;
     }
-  }
-
-  async #untilNoSlowAttempt(suspect: Delivery): Promise<void> {
-    const { stopping } = this.#options;
-    for (
-      let slow = this.#findSlowAttempt();
-      slow && !stopping.aborted;
-      slow = this.#findSlowAttempt()
-    ) {
+    await this.#waitWhile(() => {
+      this.#asideMs = { first: this.#asideSinceMs, last: performance.now() };
+      const slow = this.#findSlowAttempt();
       this.#logSuspectWait(this.#asideMs.first, suspect, slow);
-      await this.#untilWoken();
-      this.#asideMs.last = performance.now();
-    }
-    this.#aside = [];
+      return slow !== undefined;
+    }, Number.POSITIVE_INFINITY);
+    const suspects = this.#aside.splice(0);
+    // They may have been canceled since the last heartbeat.
+    await heartbeat.confirm(suspects.filter((each) => !each.isLost(performance.now())));
+    await outcomes.giveBack(suspects);
   }
 
   get #asideSinceMs(): number {
@@ -247,27 +228,19 @@ export class Suspects {
   #findSlowAttempt(): Delivery | undefined {
     const nowMs = performance.now();
     const slowSinceMs = nowMs - Math.max(patienceMs, (nowMs - this.#asideSinceMs) / 5);
-    return this.#findHeld(
-      ({ risk }, { sinceMs }) => risk?.isLast === true && sinceMs < slowSinceMs,
-    );
+    return this.#findHeld(({ risk }, { sinceMs }) => risk?.isLast && sinceMs < slowSinceMs);
   }
 
-  #findHeld(matches: (delivery: Delivery, held: Held) => boolean): Delivery | undefined {
-    for (const [delivery, held] of this.#group.held) {
-      if (matches(delivery, held) && this.#holdsUp(delivery)) {
-        return delivery;
-      }
-    }
-    return undefined;
+  #findHeld(matches: (delivery: Delivery, held: Held) => unknown): Delivery | undefined {
+    return [...this.#group.held].find(
+      ([each, held]) => matches(each, held) && this.#holdsUp(each),
+    )?.[0];
   }
 
   #findSuspect(mustHaveStarted = false): Delivery | undefined {
-    for (const [suspect, hasStarted] of this.#group.suspects) {
-      if ((hasStarted || !mustHaveStarted) && this.#holdsUp(suspect)) {
-        return suspect;
-      }
-    }
-    return undefined;
+    return [...this.#group.suspects].find(
+      ([suspect, hasStarted]) => (hasStarted || !mustHaveStarted) && this.#holdsUp(suspect),
+    )?.[0];
   }
 
   /** A lost message has no attempt left to protect, so it counts only if it may kill the process. */
@@ -279,19 +252,15 @@ export class Suspects {
     return hasStarted === false || (isRecent && (hasStarted ?? !delivery.isLost(nowMs)));
   }
 
-  #holdWhile(mustWait: () => boolean): void {
-    const untilMs = performance.now() + recheckMs;
-    const wait = async (): Promise<void> => {
-      while (mustWait() && !this.#options.stopping.aborted && performance.now() < untilMs) {
-        await this.#untilWoken(untilMs - performance.now());
-      }
-    };
-    this.#options.hold(wait());
+  async #waitWhile(mustWait: () => boolean, limitMs: number): Promise<void> {
+    const untilMs = performance.now() + limitMs;
+    while (mustWait() && !this.#parts.stopping.aborted && performance.now() < untilMs) {
+      await this.#untilWoken(Math.min(untilMs - performance.now(), recheckMs));
+    }
   }
 
-  #untilWoken(limitMs: number = recheckMs): Promise<unknown> {
-    const woken = new Promise<void>((resolve) => this.#group.waiters.push(resolve));
-    return endsWithin(woken, limitMs);
+  #untilWoken(limitMs: number): Promise<unknown> {
+    return endsWithin(new Promise<void>((resolve) => this.#group.waiters.push(resolve)), limitMs);
   }
 
   #wake(): void {
@@ -307,10 +276,10 @@ export class Suspects {
   }
 
   #logSuspectWait(sinceMs: number, suspect: Delivery, other: Delivery | undefined): void {
-    this.#logWait(
-      sinceMs,
-      `Because ${this.#name(suspect)} ${wasInterrupted}, it is waiting for the last attempt of ${other ? this.#name(other) : 'another message'}.`,
-    );
+    if (other !== undefined) {
+      const cause = `Because ${this.#name(suspect)} ${wasInterrupted}, it is waiting for the last attempt of ${this.#name(other)}.`;
+      this.#logWait(sinceMs, cause);
+    }
   }
 
   /** No event reports these waits, and the consumer would seem to be idle for no reason. */
@@ -325,7 +294,7 @@ export class Suspects {
   }
 
   #name(delivery: Delivery): string {
-    const { queueName } = this.#group.held.get(delivery) ?? this.#options;
+    const { queueName } = this.#group.held.get(delivery) ?? this.#parts.source;
     return `message ${delivery.message.messageId} of the queue ${queueName}`;
   }
 }

@@ -2,10 +2,9 @@ import { AsyncResource } from 'node:async_hooks';
 import { perPool } from '../../database/pools.ts';
 import { alignedPauseMs, pause } from '../../shared/timers.ts';
 import { isOverridden } from '../../trunkline/overridden-methods.ts';
-import type { Calls } from '../calls.ts';
 import { whenOnDuty } from '../pool-duty.ts';
-import type { MinimalSource, TransactionPermits } from '../source.ts';
-import type { Reporter } from './reporter.ts';
+import type { Scope } from '../scope.ts';
+import type { TransactionPermits } from '../source.ts';
 
 const intervalMs = 1_000;
 const maxPingTimeoutMs = 5_000;
@@ -21,21 +20,15 @@ const poolAdvice =
 export class Health {
   /** Whether the latest receive, heartbeat or ping to end got a response. */
   #isReachable = false;
-  readonly #source: MinimalSource & { transactions?: TransactionPermits };
-  readonly #calls: Calls;
-  readonly #reporter: Reporter;
-  readonly #stopping: AbortSignal;
+  readonly #scope: Scope;
   /** A check may come from inside a transaction, which MikroORM and Sequelize would then use for every ping. */
   readonly #startPinging = AsyncResource.bind(() => this.#ping());
   #isPoolExhausted = false;
   #isWatchingPool = false;
   #pinging: Promise<void> | undefined;
 
-  constructor(source: MinimalSource, calls: Calls, reporter: Reporter, stopping: AbortSignal) {
-    this.#reporter = reporter;
-    this.#source = source;
-    this.#calls = calls;
-    this.#stopping = stopping;
+  constructor(scope: Scope) {
+    this.#scope = scope;
   }
 
   /** A busy consumer makes few calls, so the first check starts pings. Programs that never check pay nothing. */
@@ -43,14 +36,14 @@ export class Health {
     this.#pinging ??= this.#startPinging();
     return (
       this.#isReachable &&
-      !this.#reporter.isReceiveFailing &&
+      !this.#scope.reporter.isReceiveFailing &&
       !this.#isPoolExhausted &&
-      this.#calls.unanswered === 0
+      this.#scope.calls.unanswered === 0
     );
   }
 
   noteReceive(): void {
-    this.#reporter.noteReceive();
+    this.#scope.reporter.noteReceive();
     this.#noteResponse();
   }
 
@@ -67,21 +60,20 @@ export class Health {
   }
 
   /** Reports each time that the pool becomes exhausted beside a slow handler, until no handler is left. */
-  watchPool(handlers: ReadonlySet<{ isRunning: boolean }>, isTransactional: boolean): void {
-    const { transactions } = this.#source;
+  watchPool(handlers: ReadonlySet<{ isRunning: boolean }>): void {
+    const { transactions } = this.#scope.source;
     if (transactions !== undefined && !this.#isWatchingPool) {
-      void this.#watchPool(transactions, handlers, isTransactional);
+      void this.#watchPool(transactions, handlers);
     }
   }
 
   async #watchPool(
     transactions: TransactionPermits,
     handlers: ReadonlySet<{ isRunning: boolean }>,
-    isTransactional: boolean,
   ): Promise<void> {
+    const { settings, reporter, stopping } = this.#scope;
     this.#isWatchingPool = true;
-    const durationMs = exhaustedAfterMs[isTransactional ? 'transactional' : 'other'];
-    const stopping = this.#stopping;
+    const durationMs = exhaustedAfterMs[settings.isTransactional ? 'transactional' : 'other'];
     while (!stopping.aborted && handlers.size > 0) {
       const earlier = [...handlers];
       await pause(intervalMs, stopping);
@@ -89,11 +81,8 @@ export class Health {
       const isExhausted =
         isStuck() && (await transactions.isExhausted?.(durationMs, stopping)) === true && isStuck();
       if (isExhausted && !this.#isPoolExhausted) {
-        this.#reporter.error(
-          new Error(poolAdvice),
-          isTransactional ? 'transaction' : 'handler',
-          false,
-        );
+        const during = settings.isTransactional ? 'transaction' : 'handler';
+        reporter.error(new Error(poolAdvice), during, false);
       }
       this.#isPoolExhausted = isExhausted;
     }
@@ -108,25 +97,24 @@ export class Health {
 
   #noteResponse(): void {
     this.#isReachable = true;
-    this.#reporter.noteResponse();
+    this.#scope.reporter.noteResponse();
   }
 
   /** The consumers of a pool share their pings, unless the application has replaced the method. */
   async #ping(): Promise<void> {
-    const source = this.#source;
-    const stopping = this.#stopping;
+    const { source, stopping } = this.#scope;
     if (source.ping === undefined) {
       return;
     }
     const pool = (isOverridden(source.ping) ? undefined : source.transactions) ?? this;
     const members = perPool(pool, Health, () => new Set<Health>());
-    const timeoutMs = Math.min(this.#calls.timeoutMs, maxPingTimeoutMs);
+    const timeoutMs = Math.min(this.#scope.calls.timeoutMs, maxPingTimeoutMs);
     // The first receive goes first, because only it shows that the queue exists.
     await pause(intervalMs / 2, stopping);
     members.add(this);
     await whenOnDuty(pool, 'ping', stopping, async () => {
       while (!stopping.aborted) {
-        const ping = this.#calls.run(async (call) => await source.ping?.(call), timeoutMs);
+        const ping = this.#scope.calls.run(async (call) => await source.ping?.(call), timeoutMs);
         // The receives and heartbeats report an outage.
         const [{ status }] = await Promise.allSettled([ping]);
         for (const member of stopping.aborted ? [] : members) {

@@ -9,14 +9,6 @@ import { type Answer, type Result, withResults } from './results.ts';
 
 const pollIntervalMs = 250;
 
-interface SettlementsListener {
-  /** There are deletions to take or flush, or some have ended. */
-  onDeletionsChanged(): void;
-  onDeleted(): void;
-  /** Receives the work that has resumed, so that a stop can wait for it. */
-  onResumed(work: Promise<unknown>): void;
-}
-
 interface Request {
   kind: 'delete' | 'fail' | 'release' | 'dead-letter';
   call(options: MessageCallOptions, messages: readonly Message[]): Promise<Answer>;
@@ -48,19 +40,21 @@ interface Postponed {
 export class Settlements {
   readonly deletions: Deletions;
   readonly #scope: Scope;
-  readonly #listener: SettlementsListener;
+  readonly #onSettled: () => void;
   readonly #postponed = new Set<Postponed>();
   readonly #unanswered = new WeakSet<Message>();
   #isPolling = false;
   #lastResumed: Promise<unknown> = Promise.resolve();
 
-  constructor(scope: Scope, listener: SettlementsListener) {
+  /** @param onSettled is called after deletes and postponed outcomes, which may have held back other messages */
+  constructor(scope: Scope, onSettled: () => void) {
     this.#scope = scope;
-    this.#listener = listener;
+    this.#onSettled = onSettled;
     const call: Request['call'] = (options, messages) => scope.source.delete(messages, options);
+    const onDeleted = (): unknown => scope.settings.canExchange && onSettled();
     this.deletions = new Deletions(
-      (messages) => this.#send(messages, { kind: 'delete', call }).finally(listener.onDeleted),
-      listener.onDeletionsChanged,
+      (messages) => this.#send(messages, { kind: 'delete', call }).finally(onDeleted),
+      scope.schedule,
     );
   }
 
@@ -166,7 +160,7 @@ export class Settlements {
   }
 
   async #resumeUnlocked(): Promise<void> {
-    const { source, calls } = this.#scope;
+    const { source, calls, track } = this.#scope;
     const entries = [...this.#postponed];
     const messages = entries.flatMap(({ deliveries }) => deliveries.map(({ message }) => message));
     // After a failure they all resume, because their own calls know how to handle an outage or a stop.
@@ -185,10 +179,12 @@ export class Settlements {
       // Deletes share a statement. The other calls take turns, or a bulk cancel would fill the application's pool.
       const { outcome } = entry;
       if (!('call' in outcome)) {
-        this.#listener.onResumed(Promise.all(unlocked.map((each) => this.delete(each, outcome))));
+        void track(
+          Promise.all(unlocked.map((each) => this.delete(each, outcome))).then(this.#onSettled),
+        );
       } else {
         this.#lastResumed = this.#lastResumed.then(() => this.settle(unlocked, outcome));
-        this.#listener.onResumed(this.#lastResumed);
+        void track(this.#lastResumed.then(this.#onSettled));
       }
     }
   }

@@ -7,7 +7,7 @@ import type { Exchange } from '../source.ts';
 /** How long the response to a commit that has just completed may take to arrive. */
 const responseGraceMs = 100;
 
-export interface Receive {
+interface Receive {
   count: number;
   visibilityTimeout: number;
   /** Present for a long poll. Aborting it ends the wait. */
@@ -19,88 +19,71 @@ export interface Receive {
   onLateResponse(messages: Message[]): Promise<void>;
 }
 
-/** Makes receive calls, and decides how long to wait for one that is overdue. */
-export class Receiver {
-  readonly #scope: Scope;
-  readonly #stopping: AbortSignal;
-
-  constructor(scope: Scope, stopping: AbortSignal) {
-    this.#scope = scope;
-    this.#stopping = stopping;
-  }
-
-  async receive({
-    count,
+/** Makes a receive call, and decides how long to wait if it is overdue. */
+export async function receive(scope: Scope, given: Receive): Promise<Message[]> {
+  const { count, visibilityTimeout, wait, exchange, renew, onLateResponse } = given;
+  const { source, settings, calls, stopping } = scope;
+  const waitTimeSeconds = wait === undefined ? 0 : settings.waitTimeSeconds;
+  const waiting = wait ?? new AbortController();
+  const request = {
+    maxNumberOfMessages: count,
     visibilityTimeout,
-    wait,
-    exchange,
-    renew,
-    onLateResponse,
-  }: Receive): Promise<Message[]> {
-    const { source, settings, calls } = this.#scope;
-    const waitTimeSeconds = wait === undefined ? 0 : settings.waitTimeSeconds;
-    const waiting = wait ?? new AbortController();
-    const request = {
-      maxNumberOfMessages: count,
-      visibilityTimeout,
-      waitTimeSeconds,
-      signal: waiting.signal,
-      stopping: this.#stopping,
-      ...(exchange && { exchange }),
-    };
-    try {
-      return await calls.run(
-        async (call, restartDeadline) => {
-          // An application that has replaced `receive` expects it to return in time.
-          if (exchange !== undefined && wait !== undefined && !isOverridden(source.receive)) {
-            exchange.renew = () => {
-              restartDeadline();
-              return renew();
-            };
-          }
-          const received = await source.receive(request, call);
-          if (call.signal.aborted && !calls.isClosed) {
-            await onLateResponse(received);
-          }
-          return received;
-        },
-        waitTimeSeconds * 1000 + settings.requestTimeoutMs,
-        source.explainDelay && (() => this.#mayStillRespond()),
-      );
-    } catch (error) {
-      waiting.abort();
-      // A short poll fails at the queue's in-flight limit, where the long poll that follows simply waits.
-      const { name, code }: { name?: unknown; code?: unknown } = Object(error);
-      if (wait === undefined && (name === 'OverLimit' || code === 'OverLimit')) {
-        return [];
-      }
-      throw error;
+    waitTimeSeconds,
+    signal: waiting.signal,
+    stopping,
+    ...(exchange && { exchange }),
+  };
+  try {
+    return await calls.run(
+      async (call, restartDeadline) => {
+        // An application that has replaced `receive` expects it to return in time.
+        if (exchange !== undefined && wait !== undefined && !isOverridden(source.receive)) {
+          exchange.renew = () => {
+            restartDeadline();
+            return renew();
+          };
+        }
+        const received = await source.receive(request, call);
+        if (call.signal.aborted && !calls.isClosed) {
+          await onLateResponse(received);
+        }
+        return received;
+      },
+      waitTimeSeconds * 1000 + settings.requestTimeoutMs,
+      source.explainDelay && (() => mayStillRespond(scope)),
+    );
+  } catch (error) {
+    waiting.abort();
+    // A short poll fails at the queue's in-flight limit, where the long poll that follows simply waits.
+    const { name, code }: { name?: unknown; code?: unknown } = Object(error);
+    if (wait === undefined && (name === 'OverLimit' || code === 'OverLimit')) {
+      return [];
     }
+    throw error;
   }
+}
 
-  /**
-   * A receive that is still running will count against its messages, so its response is worth waiting for. Another one
-   * would only claim more messages and occupy another backend. Nor would it help while the database is unreachable.
-   */
-  async #mayStillRespond(): Promise<boolean> {
-    const { source, reporter, calls } = this.#scope;
-    const { timeoutMs } = calls;
-    let failure: unknown;
-    try {
-      const explanation = await calls.run(
-        async (call) => await source.explainDelay?.(timeoutMs / 2, call),
-      );
-      if (explanation === undefined) {
-        await pause(responseGraceMs, this.#stopping);
-        return false;
-      }
-      failure = new TimeoutError(timeoutMs, explanation);
-    } catch (error) {
-      failure = error;
+/**
+ * A receive that is still running will count against its messages, so its response is worth waiting for. Another one
+ * would only claim more messages and occupy another backend. Nor would it help while the database is unreachable.
+ */
+async function mayStillRespond({ source, reporter, calls, stopping }: Scope): Promise<boolean> {
+  const { timeoutMs } = calls;
+  let failure: unknown;
+  try {
+    const explanation = await calls.run(
+      async (call) => await source.explainDelay?.(timeoutMs / 2, call),
+    );
+    if (explanation === undefined) {
+      await pause(responseGraceMs, stopping);
+      return false;
     }
-    if (!calls.isClosed) {
-      reporter.error(failure, 'receive');
-    }
-    return true;
+    failure = new TimeoutError(timeoutMs, explanation);
+  } catch (error) {
+    failure = error;
   }
+  if (!calls.isClosed) {
+    reporter.error(failure, 'receive');
+  }
+  return true;
 }

@@ -1,21 +1,10 @@
 import { AsyncResource } from 'node:async_hooks';
-import type { Message } from '../../requests/message.ts';
 import type { Delivery } from '../delivery.ts';
+import type { Health } from '../monitoring/health.ts';
 import { withResults } from '../outcomes/results.ts';
-import type { VisibilityRequest } from '../source.ts';
+import type { Scope } from '../scope.ts';
 
-export interface HeartbeatOptions {
-  source: {
-    changeVisibility(
-      changes: readonly VisibilityRequest[],
-      onLocked: (message: Message) => void,
-    ): Promise<boolean[]>;
-  };
-  /** Seconds that a message is hidden with each extension. */
-  visibilityTimeout: number;
-  intervalMs: number;
-  onError(error: unknown): void;
-}
+const minTimeoutMs = 1_000;
 
 /**
  * Keeps messages hidden from others while their handlers run, up to the source's limit.
@@ -24,22 +13,24 @@ export interface HeartbeatOptions {
  * handler aborts, since another receive may have the message.
  */
 export class Heartbeat {
-  readonly #options: HeartbeatOptions;
+  readonly #scope: Scope;
+  readonly #health: Health;
   readonly #deliveries = new Set<Delivery>();
   /** `add` may be called inside a transaction, which MikroORM and Sequelize would then use for every later heartbeat. */
   readonly #onTimer = AsyncResource.bind(() => this.#beat());
   #timer: NodeJS.Timeout | undefined;
   #sentAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor(options: HeartbeatOptions) {
-    this.#options = options;
+  constructor(scope: Scope, health: Health) {
+    this.#scope = scope;
+    this.#health = health;
   }
 
   add(deliveries: readonly Delivery[]): void {
     for (const delivery of deliveries) {
       this.#deliveries.add(delivery);
     }
-    this.#timer ??= setTimeout(this.#onTimer, this.#options.intervalMs / 2);
+    this.#timer ??= setTimeout(this.#onTimer, this.#scope.settings.heartbeatIntervalMs / 2);
   }
 
   remove(deliveries: readonly Delivery[]): void {
@@ -58,13 +49,17 @@ export class Heartbeat {
   }
 
   async #extend(deliveries: readonly Delivery[], isNew = false): Promise<void> {
-    const { source, visibilityTimeout, onError } = this.#options;
+    const { source, settings, reporter, calls } = this.#scope;
+    const timeoutMs = Math.min(
+      calls.timeoutMs,
+      Math.max(settings.heartbeatIntervalMs, minTimeoutMs),
+    );
     const nowMs = performance.now();
     const extensions = deliveries
       .map((delivery) => ({
         delivery,
         message: delivery.message,
-        visibilityTimeout: delivery.extensionSeconds(nowMs, visibilityTimeout),
+        visibilityTimeout: delivery.extensionSeconds(nowMs, settings.visibilityTimeout),
       }))
       .filter((extension) => extension.visibilityTimeout > 0);
     if (extensions.length === 0) {
@@ -75,7 +70,12 @@ export class Heartbeat {
     }
     try {
       const resultFor = await withResults((onLocked) =>
-        source.changeVisibility(extensions, onLocked),
+        this.#health.observe(
+          calls.run(
+            (call) => source.changeVisibility(extensions, { ...call, onLocked }),
+            timeoutMs,
+          ),
+        ),
       );
       for (const [index, { delivery, visibilityTimeout: seconds }] of extensions.entries()) {
         const result = resultFor(delivery.message, index);
@@ -94,7 +94,9 @@ export class Heartbeat {
         }
       }
     } catch (error) {
-      onError(error);
+      if (!calls.isClosed) {
+        reporter.error(error, 'heartbeat');
+      }
     }
   }
 
@@ -103,7 +105,7 @@ export class Heartbeat {
    * hangs is retried by the next beat and cannot delay an abort.
    */
   #beat(): void {
-    const { intervalMs, visibilityTimeout } = this.#options;
+    const { heartbeatIntervalMs: intervalMs, visibilityTimeout } = this.#scope.settings;
     const nowMs = performance.now();
     let delayMs = intervalMs / 2;
     for (const delivery of this.#deliveries) {

@@ -18,8 +18,6 @@ export interface WaitingOptions {
   /** The most messages in a batch; undefined for a handler of single messages. */
   batchSize: number | undefined;
   canGiveBack: boolean;
-  /** The FIFO groups that have a handler. */
-  busyGroups: ReadonlySet<string | undefined>;
   /** A batch has finished gathering, or the first message has waited too long. */
   onDue(): void;
 }
@@ -35,7 +33,11 @@ export interface Arrival {
 /** The one place where a received message waits: for a ticket, for the rest of its batch, or for its FIFO group. */
 export class Waiting {
   bytes = 0;
+  /** The last batch was given back or lost before it started, and gathering again could end the same way. */
+  skipsGathering = false;
   readonly #options: WaitingOptions;
+  /** The FIFO groups that have a handler. A group can be received again while that of a lost message is running. */
+  readonly #busyGroups = new Set<string | undefined>();
   #entries: Entry[] = [];
   /** They arrived while the handler of a lost message of their group was running, and must hold up no others. */
   #blocked: Entry[] = [];
@@ -66,10 +68,13 @@ export class Waiting {
     return this.#options.canGiveBack && this.#dueAtMs + maxWaitMs <= performance.now();
   }
 
-  add(deliveries: Delivery[], { gatherMs, hasTickets, isAlone }: Arrival): void {
+  add(deliveries: Delivery[], arrival: Arrival): void {
     if (deliveries.length === 0) {
       return;
     }
+    const { hasTickets, isAlone } = arrival;
+    const gatherMs = this.skipsGathering ? 0 : arrival.gatherMs;
+    this.skipsGathering = false;
     const { batchSize } = this.#options;
     const nowMs = performance.now();
     const entries: Entry[] = [];
@@ -101,8 +106,16 @@ export class Waiting {
     }
   }
 
-  /** Call it when groups have ceased to be busy. */
-  unblock(): void {
+  block(groups: readonly string[]): void {
+    for (const group of groups) {
+      this.#busyGroups.add(group);
+    }
+  }
+
+  unblock(groups: readonly string[]): void {
+    for (const group of groups) {
+      this.#busyGroups.delete(group);
+    }
     if (this.#blocked.length > 0) {
       const free = this.#blocked.filter(({ deliveries }) => !this.#isBlocked(deliveries));
       this.#blocked = this.#blocked.filter(({ deliveries }) => this.#isBlocked(deliveries));
@@ -161,7 +174,7 @@ export class Waiting {
   }
 
   #isBlocked(deliveries: readonly Delivery[]): boolean {
-    return deliveries.some(({ fifoGroup }) => this.#options.busyGroups.has(fifoGroup));
+    return deliveries.some(({ fifoGroup }) => this.#busyGroups.has(fifoGroup));
   }
 
   #remove(entries: readonly Entry[]): Delivery[] {

@@ -35,12 +35,13 @@ const message = (receiptHandle: string): Message => ({
 function openHeartbeat(answer: (changes: readonly VisibilityRequest[]) => Promise<boolean[]>) {
   const errors: unknown[] = [];
   const changeVisibility = vi.fn(answer);
-  const heartbeat = new Heartbeat({
+  const scope = {
     source: { changeVisibility },
-    visibilityTimeout,
-    intervalMs: 10_000,
-    onError: (error) => errors.push(error),
-  });
+    settings: { visibilityTimeout, heartbeatIntervalMs: 10_000 },
+    reporter: { error: (error: unknown) => errors.push(error) },
+    calls: { run: (call: () => unknown) => call() },
+  };
+  const heartbeat = new Heartbeat(scope as never, { observe: (call: unknown) => call } as never);
   const receive = (name: string, limitSeconds?: number) => {
     const delivery = new Delivery(
       message(name),

@@ -1,0 +1,127 @@
+import type { Ticket } from '../capacity/capacity.ts';
+import type { Suspects } from '../crashes/suspects.ts';
+import type { Delivery } from '../delivery.ts';
+import type { Activity } from '../monitoring/activity.ts';
+import type { Health } from '../monitoring/health.ts';
+import type { Outcomes } from '../outcomes/outcomes.ts';
+import { Batch } from './batch.ts';
+import { isLoopBlocked, untilLoopIsFree } from './event-loop.ts';
+import { type CallScope, HandlerCall } from './handler-call.ts';
+import type { CallHandler } from './handlers.ts';
+import type { Waiting } from './waiting.ts';
+
+interface RunnerParts extends CallScope {
+  callHandler: CallHandler;
+  waiting: Waiting;
+  outcomes: Outcomes;
+  health: Health;
+  suspects: Suspects;
+  /** Frees a ticket, which can be before its messages have their outcome. */
+  release(ticket: Ticket, durationMs: number): void;
+}
+
+/** Calls the handler for messages that have a ticket, and takes each of them to its outcome. */
+export class Runner {
+  readonly #parts: RunnerParts;
+  readonly #calls = new Set<HandlerCall>();
+  #isAborted = false;
+
+  constructor(parts: RunnerParts) {
+    this.#parts = parts;
+  }
+
+  /** Whether a stop has timed out, so that no handler starts. */
+  get isAborted(): boolean {
+    return this.#isAborted;
+  }
+
+  get running(): Activity['running'] {
+    return [...this.#calls]
+      .filter(({ isRunning }) => isRunning)
+      .flatMap(({ deliveries, startedAtMs }) =>
+        deliveries.map(({ message }) => ({ messageId: message.messageId, startedAtMs })),
+      );
+  }
+
+  /** Never rejects. */
+  async run(deliveries: Delivery[], ticket: Ticket): Promise<void> {
+    const { settings, callHandler, waiting, outcomes, health, suspects, release } = this.#parts;
+    const groups = deliveries.flatMap(({ fifoGroup }) => fifoGroup ?? []);
+    waiting.block(groups);
+    // This always yields, because whoever has just freed the ticket must not wait for the handler's synchronous part.
+    await (isLoopBlocked() && untilLoopIsFree());
+    const batch = new Batch(deliveries, settings);
+    const startedAtMs = performance.now();
+    let hasTicket = true;
+    const releaseTicket = (): void => {
+      if (hasTicket) {
+        hasTicket = false;
+        waiting.unblock(groups);
+        release(ticket, performance.now() - startedAtMs);
+      }
+    };
+
+    for (let part = batch.next(); part !== undefined; part = batch.next()) {
+      const call = new HandlerCall(part, ticket, this.#parts);
+      if (this.#isAborted) {
+        call.abort('consumer stopped');
+      }
+      this.#calls.add(call);
+      health.watchPool(this.#calls);
+      try {
+        await callHandler(call, batch);
+      } catch (thrown) {
+        batch.onFailedCall(call, thrown);
+        continue;
+      } finally {
+        this.#calls.delete(call);
+        call.end();
+      }
+      const durationMs = performance.now() - startedAtMs;
+      const handled = batch.open(part);
+      const results = handled.map((delivery) => outcomes.succeed(delivery, durationMs));
+      // Without an exchange, a receive that overtook the delete would find the message's group still blocked.
+      if (
+        !settings.isBatched &&
+        !batch.hasMoreCalls &&
+        (settings.canExchange || groups.length === 0)
+      ) {
+        releaseTicket();
+      }
+      for (const [index, delivery] of handled.entries()) {
+        if ((await results[index]) !== 'done' && batch.hasMoreCalls) {
+          batch.holdBackAfter(delivery);
+        }
+      }
+    }
+
+    if (batch.failures.size > 0) {
+      const stoppedAfterMs = this.#isAborted ? performance.now() - startedAtMs : undefined;
+      await outcomes.fail(batch.failures, stoppedAfterMs);
+    }
+    const { skipped } = batch;
+    if (skipped.length > 0) {
+      waiting.skipsGathering ||= skipped.some((delivery) => delivery.isLost(performance.now()));
+      await outcomes.giveBack(skipped);
+    }
+    suspects.onEnd(deliveries);
+    releaseTicket();
+  }
+
+  abort(): void {
+    this.#isAborted = true;
+    for (const call of this.#calls) {
+      call.abort('consumer stopped');
+    }
+  }
+
+  /** Stops waiting for the aborted handlers, and returns how many are still running. */
+  abandon(): number {
+    let abandoned = 0;
+    for (const call of this.#calls) {
+      abandoned += Number(call.isRunning);
+      call.abandon();
+    }
+    return abandoned;
+  }
+}
