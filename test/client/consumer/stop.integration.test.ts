@@ -1,9 +1,17 @@
+import { once } from 'node:events';
+import { readFile } from 'node:fs/promises';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { Consumer, DatabaseSource, HandlerAbortedError } from '../../../src/client/index.ts';
+import {
+  Consumer,
+  DatabaseSource,
+  DeadLetterError,
+  HandlerAbortedError,
+} from '../../../src/client/index.ts';
 import { gate, startConsumer } from '../../support/consuming.ts';
-import { useConsumedQueues } from './consumed-queues.ts';
+import { never, useConsumedQueues } from './consumed-queues.ts';
 
-const { trunkline, openQueue, send, counts, sources, openOverHttp } = useConsumedQueues();
+const { trunkline, openQueue, openWithAttempts, send, counts, sources, openOverHttp } =
+  useConsumedQueues();
 
 describe.each(sources)('A consumer over $name that stops', ({ open }) => {
   it('lets handlers finish when it stops, and receives no more', async () => {
@@ -176,4 +184,24 @@ describe('A consumer', () => {
     await send(queueName, ['message']);
     await expect.poll(() => history).toContain('deleted message');
   });
+});
+
+it('returns no single attempt from a stop that times out, with the handler of the reference', async () => {
+  const page = await readFile(
+    new URL('../../../docs/reference/consumer.md', import.meta.url),
+    'utf8',
+  );
+  const [, example] = /^## After a crash$.*?^```ts\n(.*?)^```$/ms.exec(page) ?? [];
+  const charge = vi.fn(never);
+  const create = new Function('once', 'DeadLetterError', 'charge', `return ${example}`);
+  const queueName = await openWithAttempts(1);
+  await send(queueName, ['charge']);
+  const { consumer, history } = startConsumer({
+    source: new DatabaseSource(trunkline, queueName),
+    handler: create(once, DeadLetterError, charge),
+  });
+  await expect.poll(() => charge).toHaveBeenCalled();
+  await consumer.stop({ timeoutMs: 0 });
+  await expect.poll(() => history).toEqual(['deadLettered charge']);
+  expect(await counts(queueName)).toEqual({ visible: 0, inFlight: 0 });
 });
