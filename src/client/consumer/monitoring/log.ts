@@ -78,7 +78,7 @@ function handlerFramesOf(error: unknown): string[] {
   const frames = lines.slice(lines.findLastIndex((line) => !/^ +at /.test(line)) + 1);
   const ownAt = frames.findIndex((frame) => /at (async )?(\w*HandlerCall\.|#call )/.test(frame));
   return (ownAt < 0 ? frames : frames.slice(0, ownAt)).filter(
-    (frame) => !/[ (]node:|[/\\]client[/\\]consumer[/\\]/.test(frame),
+    (frame) => !/[ (]node:|(src|dist)[/\\]client[/\\]consumer[/\\]/.test(frame),
   );
 }
 
