@@ -10,11 +10,12 @@ import type { Suspects } from '../crashes/suspects.ts';
 import { isReadOnlyError } from '../database/read-only-sessions.ts';
 import { Delivery } from '../delivery.ts';
 import type { Health } from '../monitoring/health.ts';
+import type { Outcomes } from '../outcomes/outcomes.ts';
 import type { Settlements } from '../outcomes/settlements.ts';
 import type { Heartbeat } from '../running/heartbeat.ts';
 import type { Waiting } from '../running/waiting.ts';
 import type { Scope } from '../scope.ts';
-import { type Plan, Planner, type Result } from './planner.ts';
+import { isSerial, type Plan, Planner, type Result } from './planner.ts';
 import { Prefetch } from './prefetch.ts';
 import { receive } from './receiver.ts';
 
@@ -32,6 +33,7 @@ interface IntakeParts extends Scope {
   records: RunRecords;
   suspects: Suspects;
   settlements: Settlements;
+  outcomes: Outcomes;
   /** Messages have been added to `waiting`. */
   onArrived(): void;
 }
@@ -54,6 +56,7 @@ export class Intake {
   /** While there are any, no receive starts. */
   #holds = 0;
   #giveBacks = 0;
+  #lastGiveBack = { atMs: Number.NEGATIVE_INFINITY, done: Promise.resolve() };
   #failures = 0;
   /** The outcomes from an outage go first, or a receive could return messages that are already handled. */
   #isCatchingUp = false;
@@ -131,6 +134,7 @@ export class Intake {
     this.#prefetch.recordGiveBack();
     this.#planner.onGivenBack();
     this.hold(givenBack);
+    this.#lastGiveBack = { atMs: performance.now(), done: givenBack };
     this.#giveBacks += 1;
     void givenBack.then(() => {
       this.#giveBacks -= 1;
@@ -347,6 +351,11 @@ export class Intake {
       await heartbeat.confirm(arrived);
     }
     heartbeat.add(arrived);
+    if (isSerial(settings) && this.#lastGiveBack.atMs > requestedAtMs && reserved.length === 0) {
+      // They would overtake the messages that were given back during this receive, so they follow those.
+      await this.#lastGiveBack.done;
+      return this.onGivenBack(this.#parts.track(this.#parts.outcomes.giveBack(arrived)));
+    }
     const deliveries = await suspects.admit(plan, arrived);
     const [first] = deliveries;
     if (first === undefined) {

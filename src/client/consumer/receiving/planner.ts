@@ -25,6 +25,11 @@ export interface Result {
   isAlone: boolean;
 }
 
+/** Whether only one handler runs at a time, so that the order of its messages shows. */
+export function isSerial({ concurrency, budget }: ConsumerSettings): boolean {
+  return Math.min(concurrency, budget?.size ?? concurrency) < 2;
+}
+
 const maxAdaptiveCount = 250;
 /** While messages come back alone, a receive would lock a whole batch for each of them. */
 const maxCountAfterCrash = 10;
@@ -39,6 +44,8 @@ export class Planner {
   /** Whether receives for free tickets may overlap. With an exchange they run alone, so that it can report on each. */
   readonly #mayOverlap: boolean;
   readonly #maxParallel: number;
+  /** Receives that overlap take their messages in turns, and a single handler would see them out of order. */
+  readonly #maxPrefetches: number;
   /** Grows with what arrives, because the source locks all that a receive asks for, even if it returns less. */
   #maxCount: number;
   /** How many short polls the backlog justifies at once; 0 when there is none. */
@@ -58,6 +65,7 @@ export class Planner {
     this.#maxCount = least;
     // Only an exchange reports during a long poll. Otherwise, a first short poll shows that the source responds.
     this.#parallel = canExchange ? 0 : 1;
+    this.#maxPrefetches = isSerial(settings) ? 1 : 2;
     this.#mayOverlap = !isBatched && !canExchange;
     this.#maxParallel = this.#mayOverlap ? (source.parallelReceives ?? 1) : 1;
   }
@@ -99,7 +107,7 @@ export class Planner {
     const isFull = received >= count;
     this.#isPrefetching = received > startable;
     if (this.#isPrefetching) {
-      this.#parallel = isFull ? 2 : 1;
+      this.#parallel = isFull ? this.#maxPrefetches : 1;
     } else if (isFull) {
       this.#parallel = Math.min(this.#parallel + 1, this.#maxParallel);
     } else {
