@@ -29,6 +29,24 @@ begin
 end
 $$;
 
+-- Returns the error that is stored for the reason of a dead letter. The library passes the lines of its causes like a
+-- stack trace, so that they do not become part of the reason.
+create or replace function trunkline._take_error_with_causes(p_reason text)
+returns text
+language plpgsql
+set search_path = pg_catalog, pg_temp
+as $$
+declare
+  v_causes constant text := nullif(current_setting('trunkline.error_causes', true), '');
+begin
+  if v_causes is null then
+    return p_reason;
+  end if;
+  perform set_config('trunkline.error_causes', '', true);
+  return trunkline._bounded_error(p_reason || v_causes);
+end
+$$;
+
 -- Dead letters from earlier releases have only the attribute.
 create or replace function trunkline._last_error(p_last_error text, p_attributes jsonb)
 returns text

@@ -55,7 +55,7 @@ import { framesOf, thrownKey } from '../requests/stack-trace.ts';
 import { pollStatement, statements } from '../requests/statements.ts';
 import type { Tracing } from '../requests/tracing.ts';
 import { call, callForRows, onlyResult } from '../shared/call.ts';
-import { describeError } from '../shared/errors/describe-error.ts';
+import { describeCauses, describeError } from '../shared/errors/describe-error.ts';
 import { TrunklineError } from '../shared/errors/error.ts';
 import { type Connection, type Executor, isAutocommit } from '../shared/executor.ts';
 import { type StoredMessage, toStoredMessage } from '../shared/messages/message-search.ts';
@@ -403,6 +403,7 @@ export class Trunkline<Database extends DatabaseLike = DatabaseLike> extends Sch
       receiptHandle,
       typeof reason === 'string' ? withoutForbiddenCharacters(reason) : reason,
       framesOf(Reflect.get(request, thrownKey)),
+      describeCauses(Reflect.get(request, thrownKey)),
     ];
     await this.call(statements.deadLetterMessage, values, transaction);
   }

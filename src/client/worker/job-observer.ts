@@ -18,6 +18,8 @@ import { abortableExecutor } from './abortable-executor.ts';
 export interface WorkerEvents {
   /** A handler or a hook resolved, and its transaction has committed if it has one. */
   handled: [job: JobRun, details: { durationMs: number }];
+  /** The commit that finishes a job has succeeded. It does not follow a hook, or the handler of a canceled job. */
+  done: [job: JobRun, details: { durationMs: number }];
   /** Once for each failed attempt, after the database has its outcome. `isFinal` says that the job was dead-lettered. */
   failed: [job: JobRun, error: unknown, details: { isFinal: boolean; durationMs: number }];
   /** A call failed; the worker goes on. Without a listener it becomes a warning of the process. */
@@ -40,6 +42,8 @@ export class JobObserver implements Observer, Pick<Tracing, 'handle'> {
   readonly #tracing: Tracing | undefined;
   /** They are found by receipt handle, because a handler gets a copy of its message. */
   readonly #attempts = new Map<string, Attempt>();
+  /** What `done` will report for the jobs whose delete has yet to commit. */
+  readonly #handled = new WeakMap<Message, WorkerEvents['done']>();
 
   constructor(runnable: Runnable, events: EventEmitter, tracing: Tracing | undefined) {
     this.#runnable = runnable;
@@ -77,6 +81,13 @@ export class JobObserver implements Observer, Pick<Tracing, 'handle'> {
     this.#attempts.get(receiptHandle)?.conclude?.(failure);
   }
 
+  deleted(message: Message): void {
+    const details = this.#handled.get(message);
+    if (details !== undefined) {
+      this.#emit('done', ...details);
+    }
+  }
+
   async isDeadLettered(message: Message, options: CallOptions): Promise<boolean> {
     if ((message as JobMessage).key === undefined) {
       return true;
@@ -112,6 +123,9 @@ export class JobObserver implements Observer, Pick<Tracing, 'handle'> {
     const startedAtMs = performance.now();
     try {
       await work();
+      if (this.listens('done') && !runOf().isOnFailed) {
+        this.#handled.set(message, [runOf(), { durationMs: performance.now() - startedAtMs }]);
+      }
       if (this.listens('handled')) {
         this.#emit('handled', runOf(), { durationMs: performance.now() - startedAtMs });
       }

@@ -36,6 +36,8 @@ export interface Observer {
   awaits(message: Message): boolean;
   /** Must follow every rejection. There is no failure if the job was postponed, interrupted or canceled. */
   conclude(message: Message, failure?: Failure): void;
+  /** The delete of a handled message has committed. */
+  deleted(message: Message): void;
   /** A request to dead-letter a job also succeeds if its key has been sent again, and then discards it. */
   isDeadLettered(message: Message, options: CallOptions): Promise<boolean>;
   /** A job that a consumer takes for canceled may have gone to another receive, as after a failover. */

@@ -30,9 +30,10 @@ export class Outcomes {
   readonly #deletion = {
     kind: 'delete' as const,
     conclude: (result: Result, delivery: Delivery): void => {
-      const { reporter, heartbeat } = this.#options;
+      const { settings, reporter, heartbeat } = this.#options;
       if (result === 'done') {
         reporter.tell('deleted', delivery.message);
+        settings.observer?.deleted(delivery.message);
       } else if (result === 'stale') {
         reporter.stale(delivery);
       }

@@ -12,6 +12,17 @@ export function describeError(thrown: unknown): string {
   return withoutForbiddenCharacters(describe(thrown, 0).slice(0, maxLength));
 }
 
+/** Returns the lines that `describeError` adds for the causes of an error, each after a line break. Never throws. */
+export function describeCauses(thrown: unknown): string {
+  try {
+    const { cause } = Object(thrown);
+    const lines = cause === undefined ? '' : `\nCaused by: ${describe(cause, 1)}`;
+    return withoutForbiddenCharacters(lines.slice(0, maxLength));
+  } catch {
+    return '';
+  }
+}
+
 function describe(thrown: unknown, depth: number): string {
   try {
     const firstError: unknown = thrown instanceof AggregateError ? thrown.errors[0] : undefined;
