@@ -154,7 +154,7 @@ it('needs its grants on the dead-letter queue', async () => {
 
   await grant('failed-jobs', '{receive}');
   await expect(job.retry(id, session)).rejects.toThrow('may not send');
-  expect((await job.status(id, session)).stackTrace).toContain('job-failures');
+  expect((await job.status(id, session)).stackTrace).toContain('failures.integration.test');
   await pool.query(
     `revoke execute on function trunkline.message_stack_trace(text, text) from ${role}`,
   );
