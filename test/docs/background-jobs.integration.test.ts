@@ -48,6 +48,14 @@ it('cancels the reminder, finishes an import with a failing row, reports its hea
   expect((await worker).stdout).toMatch(/To Ada: Welcome\n.*Finished import-1\n/s);
   expect((await run('admin.mts')).stdout).toMatch(/^Contact 7 .*duplicate key/);
   expect(await countMessages('queue_messages', 'failed-jobs')).toBe(0);
+
+  await database.pool.query(`select trunkline.send_keyed_job('email', 'later', '{}', 'keep', 900)`);
+  expect((await run('inspect.mts')).stdout).toMatch(/^queued Oops\n.* for Ada at \w{3} /);
+  expect(await query('unfinished.sql')).toMatchObject([
+    { key: 'trial:Ada', phase: 'canceled' },
+    { key: 'later', phase: 'queued' },
+    { key: null, phase: 'canceled' },
+  ]);
 });
 
 it('has a test that passes', async () => {

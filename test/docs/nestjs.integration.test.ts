@@ -87,7 +87,11 @@ it('sends, runs and administers jobs in a web process and a worker', async () =>
   // A waiting job is kept, and a paused one stays queued until it is cleared or resumed.
   await admin('POST', '/pause');
   expect((await upload('old.jpg')).status).toBe(201);
+  await select(`select trunkline.send_keyed_job('thumbnail', 'later', '{}', delay_seconds => 900)`);
   expect((await admin('DELETE', '/queued')).body).toEqual({ removed: 1 });
+  expect(await select(`select trunkline.cancel_keyed_message('thumbnail', 'later')`)).toEqual([
+    true,
+  ]);
   const [cat, notes] = (await upload('cat.jpg', 'notes.txt')).body.jobIds;
   expect((await upload('dog.jpg', 'cat.jpg')).body.jobIds[1]).toBe(cat);
   expect(await counts()).toMatchObject({ queued: 3, isPaused: true });

@@ -1,5 +1,5 @@
 -- Returns the subquery that a search reads: the backlog of a queue or, if the state asks for it, its archive.
--- listed_at is the time that since and until apply to.
+-- listed_at is the time that since and until apply to, and phase is that of an unfinished job.
 create or replace function trunkline._search_source(p_queue trunkline.queues, p_state text, p_now timestamptz)
 returns text
 language plpgsql
@@ -9,14 +9,14 @@ as $$
 begin
   if trunkline._is_archive_state(p_state) then
     return format(
-      '(select *, outcome as state, archived_at as listed_at, archived_at > %L as is_retained
+      '(select *, outcome as state, null as phase, archived_at as listed_at, archived_at > %L as is_retained
       from trunkline.archive_entries where archive_id = %L)',
       to_json(trunkline._require_archive(p_queue, p_now)) #>> '{}', (p_queue).archive_id
     );
   end if;
   -- Unlike a cast to text, to_json does not depend on DateStyle.
   return format(
-    '(select *, %s as state, sent_at as listed_at, sent_at > %L as is_retained
+    '(select *, %s as state, trunkline._job_phase(message, %L) as phase, sent_at as listed_at, sent_at > %L as is_retained
     from trunkline.messages as message where queue_id = %s)',
     format(
       case
@@ -25,6 +25,7 @@ begin
       end,
       to_json(p_now) #>> '{}'
     ),
+    to_json(p_now) #>> '{}',
     to_json(p_now - make_interval(secs => (p_queue).message_retention_seconds)) #>> '{}',
     (p_queue).id
   );
@@ -56,18 +57,19 @@ end
 $$;
 
 -- Runs one step of a search in the order of ids, which a receive does not change. It stops after p_limit matches,
--- 50,000 messages, or 16 MiB of candidates. next_cursor is null at the end of the queue.
+-- 50,000 messages, or 16 MiB of candidates. next_cursor is null at the end of the queue. A null p_phase admits any phase.
 --
 -- A scan cannot keep a running total of bytes cheaply. So it only rules out small messages, and leaves large ones,
 -- envelopes that must be parsed and the costly reason to a loop that can stop at any message. Both are planned per
 -- call, for _matches_filter.
-create or replace function trunkline._search_messages(
+create or replace function trunkline._search_step(
   p_queue trunkline.queues,
   p_filter jsonb,
+  p_phase text,
   p_newest_first boolean,
   p_limit integer,
   p_cursor text,
-  p_now timestamptz default null,
+  p_now timestamptz,
   out ids bigint[],
   out examined integer,
   out next_cursor text
@@ -136,6 +138,7 @@ begin
               )
             ) is true
             and (coalesce($4 ->> 'state', 'archived') = 'archived' or state = $4 ->> 'state')
+            and ($6 is null or phase = $6)
             and is_retained as is_candidate
         from %s as message
         where %s
@@ -155,7 +158,7 @@ begin
     )
   )
   into v_scanned, v_candidates
-  using v_max_examined, lower(v_range), upper(v_range), p_filter - 'reason', p_filter ->> 'group';
+  using v_max_examined, lower(v_range), upper(v_range), p_filter - 'reason', p_filter ->> 'group', p_phase;
 
   ids := '{}';
   v_last_id := v_scanned[v_max_examined];
@@ -190,4 +193,23 @@ begin
     next_cursor := nullif(v_range, 'empty');
   end if;
 end
+$$;
+
+-- Runs one step of a search by a filter alone.
+create or replace function trunkline._search_messages(
+  p_queue trunkline.queues,
+  p_filter jsonb,
+  p_newest_first boolean,
+  p_limit integer,
+  p_cursor text,
+  p_now timestamptz default null,
+  out ids bigint[],
+  out examined integer,
+  out next_cursor text
+)
+language sql
+stable
+set search_path = pg_catalog, pg_temp
+as $$
+  select * from trunkline._search_step(p_queue, p_filter, null, p_newest_first, p_limit, p_cursor, p_now)
 $$;

@@ -10,16 +10,20 @@ interface Step {
   next_cursor: string | null;
 }
 
+/** @param jobPhase the only phase to find, which needs the function `_search_jobs` */
 export async function* searchInSteps(
   executor: Executor,
   { queueName, filter = {}, newestFirst = false, signal }: SearchMessagesRequest,
   matchesPerStep: number,
+  jobPhase?: string,
 ): AsyncGenerator<Step> {
   const values = [queueName, toFilterJson(filter), matchesPerStep, newestFirst];
   let cursor: string | null = null;
   do {
     signal?.throwIfAborted();
-    const steps: Step[] = await call(executor, statements.searchMessages, [...values, cursor]);
+    const steps: Step[] = await (jobPhase === undefined
+      ? call<Step>(executor, statements.searchMessages, [...values, cursor])
+      : call<Step>(executor, statements.searchJobs, [...values, cursor, jobPhase]));
     yield* steps;
     cursor = steps[0]?.next_cursor ?? null;
   } while (cursor !== null);

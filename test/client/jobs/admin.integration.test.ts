@@ -125,6 +125,16 @@ describe('clear', () => {
     }
   });
 
+  it.each([
+    ['queued', 1, ['delayed']],
+    ['retrying', 2, ['backoff']],
+    ['dead_lettered', 1, []],
+  ] as const)('spares the %s jobs that are not due, with dueOnly', async (phase, count, spared) => {
+    const { job } = await deployEveryState();
+    expect(await job.clear({ phase, dueOnly: true })).toBe(count);
+    expect(await keysIn(job, { phase })).toEqual(spared);
+  });
+
   it('spares the dead letters of other jobs and accounts, and the notices of onFailed', async () => {
     const [job, other] = [await deploy({ onFailed() {} }), await deploy()];
     for (const each of [job, other]) {
@@ -212,21 +222,25 @@ describe('clear', () => {
     expect(await job.counts()).toEqual({ ...nothing, queued: 1_102 });
   });
 
-  it('spares a job that changes its phase during a step', async () => {
+  it.each([
+    ['changes its phase', 'receive_count = 1', false],
+    ['is postponed', `visible_at = now() + interval '1 day'`, true],
+  ])('spares a job that %s during a step', async (_, change, dueOnly) => {
     const job = await deploy();
     const ids = await job.sendBatch(Array.from({ length: 300 }, (_, index) => index));
     const session = await openSession(database);
-    // The trigger stands in for a worker that fails the last job while the first ones are being removed.
+    // The trigger stands in for another session that changes the last job while the first ones are being removed.
     await session.query(
       `begin;
       create function public.fail_last() returns trigger language plpgsql as $$
       begin
-        update trunkline.messages set receive_count = 1 where message_id = '${ids.at(-1)}';
+        update trunkline.messages set ${change} where message_id = '${ids.at(-1)}';
         return null;
       end $$;
       create trigger fail_last after insert on trunkline.archive_entries execute function public.fail_last()`,
     );
-    expect(await job.clear({ phase: 'queued' }, session)).toBe(299);
+    expect(await job.clear({ phase: 'queued', dueOnly }, session)).toBe(299);
+    await session.query('rollback');
   });
 
   it('tries a locked job once more, and never waits for it', async () => {
@@ -248,13 +262,17 @@ describe('clear', () => {
     expect(await listed(job)).toEqual(['lasting queued']);
   });
 
-  it.each([undefined, 'queued', { phase: 'running' }, { phase: 'queued', group: 'a' }])(
-    'refuses %j',
-    async (filter) => {
-      const job = trunkline.declareJob('any');
-      await expect(job.clear(filter as never)).rejects.toThrow(TypeError);
-    },
-  );
+  it.each([
+    undefined,
+    'queued',
+    { phase: 'running' },
+    { phase: 'queued', group: 'a' },
+    { phase: 'queued', dueOnly: 'true' },
+    { phase: 'queued', dueOnly: null },
+  ])('refuses %j', async (filter) => {
+    const job = trunkline.declareJob('any');
+    await expect(job.clear(filter as never)).rejects.toThrow(TypeError);
+  });
 });
 
 it.each([

@@ -55,7 +55,8 @@ export class AdminController {
     @Param('name') name: string,
     @Param('phase', new ParseEnumPipe(clearablePhases)) phase: (typeof clearablePhases)[number],
   ) {
-    return { removed: await this.find(name).clear({ phase }) };
+    // Jobs that are scheduled for later are queued too, but are no part of the backlog.
+    return { removed: await this.find(name).clear({ phase, dueOnly: phase === 'queued' }) };
   }
 
   private find(name: string) {

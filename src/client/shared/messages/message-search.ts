@@ -89,14 +89,21 @@ export interface DescribedMessage {
   reason: string | null;
   messageKey: string | null;
   deadLetteredAt: string | null;
+  /** A schema from before 0.17.0 omits it. */
+  firstSentAt?: string;
 }
 
-/** A member would change what `searchMessages` returns for the keyed messages of any queue. */
-const keys = new WeakMap<StoredMessage, string>();
+interface JobFields {
+  key?: string;
+  firstSentAt?: Date;
+}
 
-/** Returns the key of a message that `searchMessages` has found. */
-export function keyOf(message: StoredMessage): string | undefined {
-  return keys.get(message);
+/** Members would change what `searchMessages` returns for the messages of any queue. */
+const jobFields = new WeakMap<StoredMessage, JobFields>();
+
+/** Returns what a job's `list` adds to a message that `searchMessages` has found. */
+export function jobFieldsOf(message: StoredMessage): JobFields | undefined {
+  return jobFields.get(message);
 }
 
 export function toStoredMessage(message: DescribedMessage): StoredMessage {
@@ -117,9 +124,10 @@ export function toStoredMessage(message: DescribedMessage): StoredMessage {
     errors: message.errors?.map(toMessageError),
     reason: message.reason ?? undefined,
   };
-  if (message.messageKey) {
-    keys.set(stored, message.messageKey);
-  }
+  jobFields.set(stored, {
+    ...(message.messageKey && { key: message.messageKey }),
+    ...(message.firstSentAt && { firstSentAt: new Date(message.firstSentAt) }),
+  });
   return stored;
 }
 

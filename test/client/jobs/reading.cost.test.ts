@@ -1,0 +1,149 @@
+import { beforeAll, expect, it } from 'vitest';
+import { useDatabase } from '../../support/database.ts';
+import { explain, pagesIn } from '../../support/pages.ts';
+import { runLength } from '../../support/run-length.ts';
+import { openSession, openSessionAs } from '../../support/sessions.ts';
+import { jobHarness } from './job-harness.ts';
+
+const database = useDatabase();
+const { pool } = database;
+const { deploy, failNext } = jobHarness(database);
+const size = runLength({ quick: 10_000, full: 200_000 });
+
+type Deployed = Awaited<ReturnType<typeof deploy>>;
+
+/** Each of these has `size` jobs in one place, and one job that is queued. */
+let reminders: Deployed;
+let finished: Deployed;
+let failed: Deployed;
+let small: Deployed;
+
+beforeAll(async () => {
+  [reminders, finished, failed] = [await deploy(), await deploy(), await deploy({ attempts: 1 })];
+  small = await deploy();
+  const fill = ({ name }: Deployed, count: number) =>
+    pool.query(
+      `select count(*) from trunkline.send_message_batch(
+        $1, array_fill(to_json(repeat('x', 100))::text, array[$2::integer]), array_fill(30 * 86400, array[$2::integer])
+      )`,
+      [name, count],
+    );
+  await fill(reminders, size);
+  await failed.send(0);
+  await failNext(failed);
+  // Real workers would take too long, so the rows are copied.
+  await pool.query(
+    `insert into trunkline.archive_entries (
+      archive_id, id, archived_at, sent_at, receive_count, message_id, outcome, sender_id, body
+    )
+    select archive_id, n, now() - interval '1 second' * ($2 - n), now(), 1, gen_random_uuid(), 'deleted', '', repeat('1', 100)
+    from trunkline.queues, generate_series(1, $2::integer) as n
+    where name = $1`,
+    [finished.name, size],
+  );
+  await pool.query(
+    `insert into trunkline.messages (
+      queue_id, id, visible_at, sent_at, message_id, sender_id, dead_letter_source_arn, dead_lettered_at, body
+    )
+    select
+      queue_id, nextval('trunkline.messages_id_seq'), now(), now(), gen_random_uuid(), '', dead_letter_source_arn, now(),
+      repeat('1', 100)
+    from trunkline.messages, generate_series(2, $1::integer)
+    where dead_letter_source_arn is not null`,
+    [size],
+  );
+  for (const job of [reminders, finished, failed, small]) {
+    await job.send(1);
+  }
+  await pool.query(`
+    create table public.exports as
+    select message_id from trunkline.job_overview where job_name = '${finished.name}' limit 100;
+    grant select on public.exports to trunkline_messages;
+    analyze`);
+}, 300_000);
+
+async function planOf(query: string): Promise<string> {
+  const session = await openSessionAs(database, 'trunkline_messages');
+  await explain(session, query);
+  return await explain(session, query);
+}
+
+async function pages({ name }: Deployed, condition = 'true'): Promise<number> {
+  const query = `select * from trunkline.job_overview where job_name = '${name}' and ${condition}`;
+  return pagesIn(await planOf(query));
+}
+
+const few = 100;
+
+it('reads only the jobs of one name, even if others have failed', async () => {
+  expect(await pages(small)).toBeLessThan(few);
+  for (const large of [reminders, finished, failed]) {
+    expect(await pages(large)).toBeGreaterThan(2 * few);
+  }
+});
+
+it('reads only the places that a phase can be in', async () => {
+  for (const condition of [`phase = 'running'`, `phase in ('queued', 'running', 'retrying')`]) {
+    expect(await pages(finished, condition), condition).toBeLessThan(few);
+    expect(await pages(failed, condition), condition).toBeLessThan(few);
+  }
+  expect(await pages(reminders, `phase in ('done', 'canceled', 'dead_lettered')`)).toBeLessThan(
+    few,
+  );
+  expect(await pages(finished, `phase not in ('done', 'canceled')`)).toBeLessThan(few);
+  expect(await pages(failed, `phase = 'done'`)).toBeLessThan(few);
+});
+
+it('reads only the period of finished_at', async () => {
+  const newest = `(select max(archived_at) from trunkline.archive_entries)`;
+  const { rows } = await pool.query(`select (${newest} - interval '100 seconds')::text as since`);
+  const period = `finished_at > '${rows[0].since}' order by finished_at desc limit 50`;
+  expect(await pages(finished, period)).toBeLessThan(few);
+  expect(await pages(reminders, period)).toBeLessThan(few);
+  expect(await pages(reminders, `finished_at > now() - interval '1 minute'`)).toBeLessThan(few);
+});
+
+it.each(['join', 'left join'])(
+  "reads the jobs once for a %s with an application's table, and does not compare every pair",
+  async (join) => {
+    for (const [job, condition] of [
+      [finished, 'true'],
+      [finished, `phase = 'done'`],
+      [reminders, `phase <> 'done'`],
+      [reminders, `phase = 'queued'`],
+      [failed, `phase = 'dead_lettered'`],
+    ] as const) {
+      const plan = await planOf(
+        `select exports.*, phase from public.exports
+        ${join} trunkline.job_overview as job
+          on job.message_id = exports.message_id and job_name = '${job.name}' and ${condition}`,
+      );
+      expect(pagesIn(plan), plan).toBeLessThan((await pages(job, condition)) + few);
+      // Each job is also compared with the names of three phases.
+      const pairs = [...plan.matchAll(/Rows Removed by Join Filter: (\d+)/g)];
+      const most = Math.max(0, ...pairs.map(([, rows]) => Number(rows)));
+      expect(most, plan).toBeLessThan(3 * size);
+    }
+  },
+);
+
+it('lists the retrying jobs in one pass over the reminders', async () => {
+  const session = await openSession(database);
+  let total = 0;
+  const executor = {
+    async query(text: string, values: unknown[]) {
+      const result = await session.query(text, values);
+      total += pagesIn(await explain(session, text, values));
+      return result;
+    },
+  };
+  expect(await reminders.list({ phase: 'retrying' }, executor).next()).toMatchObject({
+    done: true,
+  });
+  expect(total).toBeLessThan((await pages(reminders)) * 2 + few);
+
+  total = 0;
+  const id = await reminders.send(2);
+  expect(await reminders.list({ id }, executor).next()).toMatchObject({ value: { value: 2 } });
+  expect(total).toBeLessThan(few);
+});

@@ -1,0 +1,59 @@
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { Trunkline } from '../../src/client/index.ts';
+import { migrate } from '../../src/postgres/migrate/migrate.ts';
+import { thisRelease } from '../../src/postgres/migrate/release.ts';
+import { applyQueues } from '../../src/setup/migrate.ts';
+import { listed } from '../client/jobs/job-harness.ts';
+import { temporaryRole } from '../sql/access/temporary-role.ts';
+import { useDatabase } from '../support/database.ts';
+import { openSessionAs } from '../support/sessions.ts';
+import { requireDefined } from '../support/values.ts';
+import { extractCommit, isInHistory } from './released-build.ts';
+import { releases } from './releases.ts';
+
+const database = useDatabase({ isMigrated: false });
+const { url, pool } = database;
+const { version, commit } = requireDefined(releases.find((each) => each.version === '0.16.0'));
+
+it.runIf(isInHistory(commit))(
+  'reads and clears jobs safely on the schema of 0.16.0, whose roles gain job_overview in the upgrade',
+  async () => {
+    const migrationsDirectory = join(await extractCommit(commit), 'migrations');
+    await migrate(url, undefined, { release: { ...thisRelease, version, migrationsDirectory } });
+    const job = new Trunkline(pool).declareJob('email');
+    await applyQueues(url, { jobs: [job] });
+    const id = await job.send('reminder', { delaySeconds: 86_400 });
+    await job.send('due');
+    const [worker, restricted] = [await temporaryRole(pool), await temporaryRole(pool)];
+    await pool.query(`
+      select trunkline.grant_queues(role, 'email', '{receive}') from unnest('{${worker},${restricted}}'::text[]) as role;
+      revoke select on trunkline.archived_messages from ${restricted};
+      revoke execute on function trunkline.search_messages, trunkline._clear_jobs from ${restricted}`);
+
+    const dueOnly = { phase: 'queued', dueOnly: true } as const;
+    await expect(job.clear(dueOnly)).rejects.toThrow('The schema may be older than the library');
+    expect(await listed(job, { phase: 'queued', newestFirst: true })).toEqual([
+      'due queued',
+      'reminder queued',
+    ]);
+    expect(await listed(job, { id })).toEqual(['reminder queued']);
+    expect(await job.clear({ phase: 'retrying' })).toBe(0);
+
+    await migrate(url);
+    const overview = 'select * from trunkline.job_overview order by first_sent_at';
+    const denied = await openSessionAs(database, restricted);
+    const refused = { code: '42501' };
+    await expect(denied.query(overview)).rejects.toMatchObject(refused);
+    await expect(job.list({ phase: 'queued' }, denied).next()).rejects.toMatchObject(refused);
+    await expect(job.clear(dueOnly, denied)).rejects.toMatchObject(refused);
+    const allowed = await openSessionAs(database, worker);
+    expect(await job.clear(dueOnly, allowed)).toBe(1);
+    for (const session of [allowed, await openSessionAs(database, 'trunkline_messages')]) {
+      expect((await session.query(overview)).rows).toMatchObject([
+        { value: 'reminder', phase: 'queued' },
+        { value: 'due', phase: 'canceled' },
+      ]);
+    }
+  },
+);
