@@ -53,7 +53,6 @@ async function readEverything(connection: Connection): Promise<Record<string, ob
     queue_history: '*',
     queue_messages: '*',
     dead_letter_reasons: '*',
-    job_overview: '*',
   };
   for (const [view, columns] of Object.entries(ofViews)) {
     const { rows } = await connection.query(
