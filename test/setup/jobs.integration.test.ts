@@ -1,6 +1,6 @@
-import { beforeEach, expect, it } from 'vitest';
+import { beforeEach, expect, it, onTestFinished } from 'vitest';
 import { z } from 'zod';
-import { Trunkline } from '../../src/client/index.ts';
+import { Trunkline, Worker } from '../../src/client/index.ts';
 import { applyQueues, migrate } from '../../src/setup/migrate.ts';
 import { useDatabase } from '../support/database.ts';
 
@@ -146,6 +146,33 @@ it('names the other jobs that have messages waiting, in one line', async () => {
   for (const queueName of ['gone-a', 'gone-b', 'renamed']) {
     await trunkline.purgeQueue({ queueName });
   }
+});
+
+it('does not take the jobs of a live worker for removed ones', async () => {
+  const other = define('billing', { cron, onFailed() {} });
+  await applyQueues(url, { jobs: [other] });
+  const queueNames = ['billing', 'billing-on-failed'];
+  for (const queueName of queueNames) {
+    await trunkline.sendMessage({ queueName, messageBody: '{}', delaySeconds: day });
+  }
+  const worker = new Worker([other]);
+  onTestFinished(async () => {
+    await worker.stop();
+    await Promise.all(queueNames.map((queueName) => trunkline.purgeQueue({ queueName })));
+  });
+  worker.start();
+  await expect.poll(() => pool.query('table trunkline.workers')).toMatchObject({ rowCount: 1 });
+  const notices: string[] = [];
+  const log = (notice: string) => notices.push(notice);
+  const jobs = [define('shipping')];
+  await applyQueues(url, { jobs }, { log, dryRun: true });
+  await migrate(url, { jobs, log });
+  expect(notices.filter((notice) => notice.includes('billing'))).toEqual([]);
+  await pool.query(`update trunkline.worker_reports set seen_at = now() - interval '1 hour'`);
+  expect((await deploy('shipping')).notices).toEqual([
+    expect.stringContaining('messages waiting: billing, billing-on-failed. '),
+    expect.stringContaining('The schedule job:billing belongs to none'),
+  ]);
 });
 
 it("says nothing about a job's other schedules, and mentions no file", async () => {
