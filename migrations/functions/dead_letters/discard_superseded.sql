@@ -65,6 +65,7 @@ begin
   end loop;
   if p_queue.archive_id is not null then
     perform trunkline._archive_messages(p_queue, p_tids, 'discarded', p_now);
+    perform trunkline._archive_heirs(p_queue, p_tids);
   end if;
   perform trunkline._remove_messages(p_queue.id, p_tids, 'discarded');
   return p_claimed_tids;

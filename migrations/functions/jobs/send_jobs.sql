@@ -36,7 +36,7 @@ begin
     outcome := 'kept';
   else
     outcome := v_sent.outcome;
-    perform trunkline._supersede_retries(p_queue, p_message_key);
+    perform trunkline._supersede_retries(p_queue, p_message_key, null, v_sent.message_id, p_replaces);
   end if;
 end
 $$;

@@ -4,7 +4,8 @@ import { readCommitted } from '../requests/read-committed.ts';
 import { sqlStateOf } from '../shared/errors/database-error.ts';
 import { TrunklineError } from '../shared/errors/error.ts';
 import type { Executor } from '../shared/executor.ts';
-import { endsWithin, TimeoutError } from '../shared/timers.ts';
+import { realNowMs, startTimer } from '../shared/real-time.ts';
+import { TimeoutError, timerErrorMs } from '../shared/timers.ts';
 import { rootContext } from '../watcher/commit-watcher.ts';
 import type { JobContext } from './context.ts';
 import { type FoundJob, findJobsStatement } from './find-jobs.ts';
@@ -28,6 +29,8 @@ export interface Waiter {
 }
 
 interface Turn {
+  /** The waiter's job, or its latest known heir. */
+  messageId: string;
   sinceMs: number;
   dueAtMs: number;
 }
@@ -51,7 +54,7 @@ class Polls {
   readonly #job: JobContext;
   readonly #onIdle: () => void;
   readonly #turns = new Map<Waiter, Turn>();
-  #timer: NodeJS.Timeout | undefined;
+  #stopTimer: (() => void) | undefined;
   #timerAtMs = Number.POSITIVE_INFINITY;
   #isPolling = false;
   #notBeforeMs = 0;
@@ -62,45 +65,53 @@ class Polls {
   }
 
   add(waiter: Waiter): void {
-    this.#turns.set(waiter, { sinceMs: performance.now(), dueAtMs: 0 });
+    this.#turns.set(waiter, { messageId: waiter.messageId, sinceMs: realNowMs(), dueAtMs: 0 });
     this.#schedule(0);
   }
 
   remove(waiter: Waiter): void {
     if (this.#turns.delete(waiter) && this.#turns.size === 0 && !this.#isPolling) {
-      clearTimeout(this.#timer);
+      this.#stopTimer?.();
       this.#onIdle();
     }
   }
 
   #schedule(dueAtMs: number): void {
     const atMs = Math.max(dueAtMs, this.#notBeforeMs);
-    if (this.#isPolling || atMs >= this.#timerAtMs) {
+    const delayMs = atMs - realNowMs();
+    if (this.#isPolling || (delayMs > 0 && atMs >= this.#timerAtMs)) {
       return;
     }
-    clearTimeout(this.#timer);
+    this.#stopTimer?.();
     this.#timerAtMs = atMs;
     // MikroORM and Sequelize would run the poll in the transaction of whichever wait has set the timer.
     const poll = (): void => void rootContext.runInAsyncScope(() => this.#poll(atMs));
-    this.#timer = setTimeout(poll, Math.max(atMs - performance.now(), 0)).unref();
+    if (delayMs > 0) {
+      this.#stopTimer = startTimer(poll, delayMs, { ref: false });
+    } else {
+      // A poll that is due needs no timer, so it runs even if the library was loaded under fake ones.
+      this.#isPolling = true;
+      void Promise.resolve().then(poll);
+    }
   }
 
   async #poll(atMs: number): Promise<void> {
-    // A timer can fire a little early.
-    const nowMs = Math.max(performance.now(), atMs);
+    // A timer can fire a little early. A fake one can fire at any time, which must not postpone later polls.
+    const firedAtMs = realNowMs();
+    const nowMs = atMs - firedAtMs > timerErrorMs ? firedAtMs : Math.max(firedAtMs, atMs);
     this.#isPolling = true;
     this.#timerAtMs = Number.POSITIVE_INFINITY;
     this.#notBeforeMs = nowMs + minPauseMs;
-    const due: Waiter[] = [];
+    const due: [Waiter, Turn][] = [];
     for (const [waiter, turn] of this.#turns) {
       if (turn.dueAtMs <= nowMs) {
-        due.push(waiter);
+        due.push([waiter, turn]);
         turn.dueAtMs = nextTurnAtMs(turn, nowMs);
       }
     }
     for (let start = 0; start < due.length; start += maxIdsPerStatement) {
       const waiters = due.slice(start, start + maxIdsPerStatement);
-      await this.#ask(waiters.filter((waiter) => this.#turns.has(waiter)));
+      await this.#ask(waiters.filter(([waiter]) => this.#turns.has(waiter)));
     }
     this.#isPolling = false;
     if (this.#turns.size === 0) {
@@ -111,29 +122,35 @@ class Polls {
     }
   }
 
-  async #ask(waiters: readonly Waiter[]): Promise<void> {
+  async #ask(waiters: readonly [Waiter, Turn][]): Promise<void> {
     if (waiters.length === 0) {
       return;
     }
     const { trunkline, callForValue, queue, schemas } = this.#job;
-    const ids = [...new Set(waiters.map(({ messageId }) => messageId))];
+    const ids = [...new Set(waiters.map(([, { messageId }]) => messageId))];
     const values = [queue.name, ids.join(), true, schemas.result !== undefined];
     try {
       const answer = callForValue<FoundJob[]>(findJobsStatement, values, limitedPool(trunkline));
-      if (!(await endsWithin(answer, pollTimeoutMs, { ref: false }))) {
-        throw new TimeoutError(pollTimeoutMs);
-      }
-      const byId = new Map((await answer).map((found) => [ids[found.index], found]));
-      for (const waiter of waiters) {
-        waiter.onAnswer(byId.get(waiter.messageId));
+      const byId = new Map((await inTime(answer)).map((found) => [ids[found.index], found]));
+      for (const [waiter, turn] of waiters) {
+        const found = byId.get(turn.messageId);
+        turn.messageId = found?.resumeId ?? turn.messageId;
+        waiter.onAnswer(found);
       }
     } catch (error) {
-      this.#notBeforeMs = performance.now() + maxPauseMs;
-      for (const waiter of waiters) {
+      this.#notBeforeMs = realNowMs() + maxPauseMs;
+      for (const [waiter] of waiters) {
         waiter.onFailure(error, isLasting(error));
       }
     }
   }
+}
+
+function inTime<Answer>(answer: Promise<Answer>): Promise<Answer> {
+  return new Promise((resolve, reject) => {
+    const timeOut = (): void => reject(new TimeoutError(pollTimeoutMs));
+    void answer.finally(startTimer(timeOut, pollTimeoutMs, { ref: false })).then(resolve, reject);
+  });
 }
 
 /** Turns are multiples of the pause, so that waits which began at different times fall into the same polls. */

@@ -4,7 +4,7 @@ const firstPauseMs = 100;
 const maxPauseMs = 5_000;
 /** Node.js fires a timer with a longer delay immediately. */
 const maxTimerMs = 2 ** 31 - 1;
-const timerErrorMs = 2;
+export const timerErrorMs = 2;
 
 /** Returns whether work ends in time. Waits no longer than that, and leaves no timer behind. */
 export async function endsWithin(

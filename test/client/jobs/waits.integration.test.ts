@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { getEventListeners } from 'node:events';
+import { mock } from 'node:test';
 import { MikroORM } from '@mikro-orm/postgresql';
 import { Pool } from 'pg';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
@@ -23,7 +24,7 @@ const proxy = useDatabaseProxy(database);
 const { trunkline, deploy, work, start, failNext } = jobHarness(database);
 const schemas = { result: z.string(), progress: z.number() };
 
-async function declare(options: { attempts?: number } = {}, suffix = '') {
+async function declare(options: { attempts?: number; limits?: object } = {}, suffix = '') {
   const job = trunkline.declareJob(`${randomUUID()}${suffix}`, { ...schemas, ...options });
   await applyQueues(url, { jobs: [job] });
   return job;
@@ -198,6 +199,42 @@ describe('wait', () => {
     });
   });
 
+  it.for([
+    { runner: 'Vitest', fake: () => vi.useFakeTimers(), restore: () => vi.useRealTimers() },
+    { runner: 'node:test', fake: () => mock.timers.enable(), restore: () => mock.timers.reset() },
+  ])('polls under the fake timers of $runner, and after them', async ({ fake, restore }) => {
+    const job = await declare();
+    const plain = trunkline.declareJob(job.name);
+    const [done, early] = [await job.send('a'), await job.send('b', { delaySeconds: 600 })];
+    await finishWithoutResult(job);
+    const before = plain.wait(early).catch((error: JobWaitError) => error.reason);
+    onTestFinished(() => void restore());
+    fake();
+    await plain.wait(done);
+    await expect(plain.wait(early, { timeoutMs: 1 })).rejects.toMatchObject({ reason: 'timeout' });
+    const during = plain.wait(await job.send('c'));
+    await finishWithoutResult(job);
+    await during;
+    restore();
+    await plain.wait(done);
+    await job.cancel(early);
+    expect(await before).toBe('canceled');
+  });
+
+  it('times out on fake timers, and is not held up by the time that they have skipped', async () => {
+    const job = await declare();
+    const id = await job.send('a');
+    onTestFinished(() => void vi.useRealTimers());
+    vi.useFakeTimers();
+    const lasting = job.wait(id, { timeoutMs: Infinity }).catch(({ reason }) => reason);
+    const brief = job.wait(id, { timeoutMs: 600_000 }).catch(({ reason }) => reason);
+    await vi.advanceTimersByTimeAsync(600_000);
+    expect(await brief).toBe('timeout');
+    vi.useRealTimers();
+    await job.cancel(id);
+    expect(await lasting).toBe('canceled');
+  });
+
   it('needs peek only for a result', async () => {
     const job = await declare();
     const id = await job.send('a');
@@ -211,6 +248,154 @@ describe('wait', () => {
     await expect(copyOn(session, job).wait(id)).rejects.toThrow('may not look into');
     expect(await job.status(id, session)).not.toHaveProperty('result');
     expect(await new Trunkline(session).declareJob(job.name).wait(id)).toBeUndefined();
+  });
+});
+
+describe('a wait for a job whose key is sent again', () => {
+  const key = 'report';
+  const keep = { key, onConflict: 'keep' } as const;
+  const outcomeOf = (job: Declared, id: string) =>
+    job.wait(id, { timeoutMs: 0 }).catch((error: JobWaitError) => error.reason);
+
+  /** Starts the job `a`, and sends `b` while it runs. */
+  async function overlap(options = {}, onConflict: 'keep' | 'replace' = 'keep') {
+    const job = await declare(options);
+    const first = await job.send('a', keep);
+    const fail = await start(job);
+    const second = await job.send('b', { key, onConflict });
+    const attempt = { queueName: job.name, receiptHandle: fail.receiptHandle };
+    return { job, first, second, fail, attempt };
+  }
+
+  type Overlap = Awaited<ReturnType<typeof overlap>>;
+  const release = ({ attempt }: Overlap, delaySeconds: number) =>
+    trunkline.releaseMessage({ ...attempt, delaySeconds });
+  const ends: Record<string, (overlapping: Overlap) => Promise<unknown>> = {
+    fails: ({ fail }) => fail(),
+    'gives up': ({ attempt }) => trunkline.deadLetterMessage({ ...attempt, reason: 'Down' }),
+    'postpones itself': (overlapping) => release(overlapping, 600),
+    'meets a deploy': (overlapping) => release(overlapping, 0),
+    'loses its worker': ({ attempt }) =>
+      trunkline.changeMessageVisibility({ ...attempt, visibilityTimeout: 0 }),
+  };
+
+  it.for(Object.entries(ends))('follows `keep` if the attempt %s', async ([, end]) => {
+    const overlapping = await overlap();
+    const { job, first } = overlapping;
+    await end(overlapping);
+    expect(await outcomeOf(job, first)).toBe('timeout');
+    echo(job);
+    expect(await job.wait(first)).toBe('b!');
+    await expect.poll(() => job.status(first)).toMatchObject({ phase: 'canceled' });
+    expect(await outcomeOf(job, first)).toBe('b!');
+  });
+
+  it('follows a successor that has ended first, and its retry, but no later job', async () => {
+    const { job, first, second, fail } = await overlap({ attempts: 1 });
+    await failNext(job, 'down');
+    const third = await job.send('c', keep);
+    await fail();
+    await expect(job.wait(first)).rejects.toMatchObject({ messageId: first, lastError: 'down' });
+    await job.cancel(third);
+    await job.retry(second);
+    echo(job);
+    expect(await job.wait(first)).toBe('b!');
+  });
+
+  it('follows a send that commits after the failure, without waiting for the backoff', async () => {
+    const job = await declare();
+    const first = await job.send('a', keep);
+    const fail = await start(job);
+    const sender = await openSession(database);
+    await sender.query('begin');
+    await job.send('b', keep, sender);
+    await fail();
+    expect(await outcomeOf(job, first)).toBe('timeout');
+    await sender.query('commit');
+    echo(job);
+    expect(await job.wait(first)).toBe('b!');
+  });
+
+  it('follows a long chain in steps', async () => {
+    const { job, first, fail } = await overlap();
+    await fail();
+    await pool.query(`do $$ declare v_handle text; begin for v_step in 1..110 loop
+      select receipt_handle into v_handle from trunkline.receive_message('${job.name}');
+      perform trunkline.send_keyed_job('${job.name}', '${key}', v_step::text, 'keep');
+      perform trunkline.fail_message('${job.name}', v_handle, 'down');
+    end loop; end $$`);
+    echo(job);
+    expect(await job.wait(first)).toBe('110!');
+    expect(await outcomeOf(job, first)).toBe('timeout');
+  });
+
+  it('follows a job that `replace` has overtaken before it started', async () => {
+    const job = await declare();
+    const first = await job.send('a', { key });
+    const locker = await openSession(database);
+    await locker.query('begin');
+    await locker.query('select from trunkline.messages where message_id = $1 for update', [first]);
+    await job.send('b', { key, priority: 1 });
+    await locker.query('rollback');
+    echo(job);
+    expect(await job.wait(first)).toBe('b!');
+  });
+
+  it('gets the value that replaces a waiting successor, but not a running one', async () => {
+    const [waiting, running] = [await overlap(), await overlap()];
+    const failSecond = await start(running.job);
+    for (const { job, fail } of [waiting, running]) {
+      await job.send('c', { key });
+      await fail();
+    }
+    await failSecond();
+    expect(await outcomeOf(running.job, running.first)).toBe('canceled');
+    echo(waiting.job);
+    expect(await waiting.job.wait(waiting.first)).toBe('c!');
+  });
+
+  it('does not follow `replace`, even if `keep` comes next', async () => {
+    const { job, first, fail } = await overlap({}, 'replace');
+    await job.send('c', keep);
+    await fail();
+    expect(await outcomeOf(job, first)).toBe('canceled');
+  });
+
+  const cancels: Record<string, (overlapping: Overlap) => Promise<unknown>> = {
+    'its ID': ({ job, first }) => job.cancel(first),
+    'the ID of its successor': ({ job, second }) => job.cancel(second),
+    'its key': ({ job }) => job.cancel({ key }),
+    clear: ({ job }) => job.clear({ phase: 'queued' }),
+  };
+
+  it.for(Object.entries(cancels))('rejects after a cancel by %s', async ([, cancel]) => {
+    const overlapping = await overlap();
+    const { job, first, fail } = overlapping;
+    await cancel(overlapping);
+    await job.send('c', keep);
+    await fail();
+    expect(await outcomeOf(job, first)).toBe('canceled');
+  });
+
+  it('rejects after a cancel that lets the attempt finish', async () => {
+    const job = await declare({ limits: { maxInFlightPerGroup: 2 } });
+    const first = await job.send('a', keep);
+    const fail = await start(job);
+    await job.send('b', keep);
+    await finishWithoutResult(job);
+    await job.cancel({ key });
+    await job.send('c', keep);
+    await fail();
+    expect(await outcomeOf(job, first)).toBe('canceled');
+  });
+
+  it('rejects at the first poll after a purge', async () => {
+    const { job, first, fail } = await overlap();
+    await fail();
+    await trunkline.purgeQueue({ queueName: job.name });
+    const { texts, copy } = observe(job);
+    await expect(copy.wait(first)).rejects.toMatchObject({ reason: 'unknown' });
+    expect(texts).toHaveLength(1);
   });
 });
 

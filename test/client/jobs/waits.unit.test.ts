@@ -2,6 +2,15 @@ import { randomUUID } from 'node:crypto';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { Trunkline } from '../../../src/client/index.ts';
 
+// Waits run in real time, so these tests have to fake that too.
+vi.mock('node:perf_hooks', () => ({ performance: { now: () => performance.now() } }));
+vi.mock('node:timers', () => ({
+  setTimeout: (callback: () => void, delayMs: number) => setTimeout(callback, delayMs),
+  clearTimeout: (timer: NodeJS.Timeout) => clearTimeout(timer),
+  setInterval: (callback: () => void, delayMs: number) => setInterval(callback, delayMs),
+  clearInterval: (timer: NodeJS.Timeout) => clearInterval(timer),
+}));
+
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
