@@ -12,6 +12,8 @@ const asJavaScript = (text: string): string => text.replaceAll('.mts', '.mjs');
 interface GuideFiles {
   /** By name, as the pages show them. */
   files: Map<string, string>;
+  /** Where a file is saved, as JavaScript. */
+  pathOf(file: string): string;
   /** Starts a file, which is killed after the test if it still runs. */
   run(file: string, env: NodeJS.ProcessEnv): ReturnType<typeof runFile>;
 }
@@ -58,5 +60,9 @@ export function useGuideFiles(pages: readonly string[], healthPort: number): Gui
 
   afterAll(() => rm(directory, { recursive: true, force: true }));
 
-  return { files, run: (file, env) => runFile(directory, file, env) };
+  return {
+    files,
+    pathOf: (file) => join(directory, asJavaScript(file)),
+    run: (file, env) => runFile(directory, file, env),
+  };
 }
