@@ -83,7 +83,7 @@ import {
 import { noteSend, wakingAfterCommit } from '../watcher/own-sends.ts';
 import { waitersOf } from '../watcher/waiters.ts';
 import { checkRequest, readRequest } from './check-request.ts';
-import { markOriginalMethods } from './overridden-methods.ts';
+import { markOriginalMethods } from '../shared/overridden-methods.ts';
 import { Schedules } from './schedules.ts';
 import { SharedSends } from './shared-sends.ts';
 

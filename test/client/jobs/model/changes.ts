@@ -24,10 +24,11 @@ export const changes: Players<
     const isRight = result ? removed.length > 0 : removed.every(({ fate }) => fate === 'canceled');
     must(sentence, isRight, `it returned ${result}`);
     for (const job of removed) {
-      model.end(job, 'canceled', sentence);
+      model.cancel(job, sentence);
     }
     for (const job of unfinished.filter(({ isRunning }) => isRunning)) {
       job.supersededBy = 'a cancel';
+      job.heir = undefined;
     }
   },
 
@@ -36,7 +37,7 @@ export const changes: Players<
     const result = await model.application.job.cancel(job.id);
     must(sentence, result === job.isUnfinished, `it returned ${result}`);
     if (result) {
-      model.end(job, 'canceled', sentence);
+      model.cancel(job, sentence);
     }
   }),
 
@@ -72,7 +73,7 @@ export const changes: Players<
     const result = await model.application.job.discard(job.id);
     must(sentence, result === (job.facts.phase === 'dead_lettered'), `it returned ${result}`);
     if (result) {
-      model.end(job, 'canceled', sentence);
+      model.cancel(job, sentence);
     }
   }),
 
@@ -110,7 +111,7 @@ export const changes: Players<
     const result = await model.application.job.clear({ phase });
     must(sentence, result === removed.length, `it returned ${result} for ${removed}`);
     for (const job of removed) {
-      model.end(job, 'canceled', sentence);
+      model.cancel(job, sentence);
     }
   },
 };

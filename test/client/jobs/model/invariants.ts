@@ -24,6 +24,7 @@ async function checkJobs(model: Model): Promise<void> {
   const listed = await application.list();
   const unknown = listed.find(({ messageId }) => !model.find(messageId));
   must('Each send or due time adds at most one job', !unknown, unknown?.body);
+  const ended: ModeledJob[] = [];
   for (const job of model.jobs) {
     const found = listed.find(({ messageId }) => messageId === job.id);
     if (found) {
@@ -34,12 +35,15 @@ async function checkJobs(model: Model): Promise<void> {
       job.see({ phase }, now);
       must('list yields the queued, running and retrying jobs', !job.isUnfinished, job);
       must('Only a job that is done has a result', isDeepStrictEqual(result, job.result), job);
-      await checkWait(model, job);
+      ended.push(job);
     }
     if (job.facts.phase === job.fate) {
       model.end(job, job.fate, job.sentenceOn('phase'));
     }
     job.seenPhase = job.facts.phase;
+  }
+  for (const job of ended) {
+    await checkWait(model, job);
   }
 
   const members = model.jobs.filter((job) => job.isUnfinished && job.facts.group === spacedKey);
@@ -74,16 +78,21 @@ async function checkTotals(model: Model): Promise<void> {
 }
 
 async function checkWait({ application }: Model, job: ModeledJob): Promise<void> {
-  const ending = await application.job.wait(job.id).catch((error: JobWaitError) => error.reason);
+  const ending = await application.job
+    .wait(job.id, { timeoutMs: 0 })
+    .catch((error: JobWaitError) => error.reason);
+  let last = job;
+  while (last.heir && (last.fate ?? last.facts.phase) === 'canceled') {
+    last = last.heir;
+  }
   const expected = {
-    done: job.result ?? (application.setup.hasResult ? 'no_result' : undefined),
+    done: last.result ?? (application.setup.hasResult ? 'no_result' : undefined),
     dead_lettered: 'failed',
-    // A job that was discarded has failed before.
-    canceled: job.seenPhase === 'dead_lettered' ? 'failed' : 'canceled',
-  }[job.facts.phase as 'done'];
+    canceled: last.wasDiscarded ? 'failed' : 'canceled',
+  }[last.facts.phase as 'done'];
   must(
-    'wait resolves with the result of a job that is done, or says why there is none',
-    isDeepStrictEqual(ending, expected),
+    'wait resolves with the result of a job that is done, or that of its heir, or says why there is none',
+    isDeepStrictEqual(ending, last.isUnfinished ? 'timeout' : expected),
     `it gave ${JSON.stringify(ending)} for ${job}`,
   );
 }

@@ -84,6 +84,12 @@ export class Model {
     );
   }
 
+  cancel(job: ModeledJob, sentence: string): void {
+    job.heir = undefined;
+    job.wasDiscarded = job.facts.phase === 'dead_lettered';
+    this.end(job, 'canceled', sentence);
+  }
+
   end(job: ModeledJob, phase: 'done' | 'canceled' | 'dead_lettered', sentence: string): void {
     job.promise(sentence, { phase: [phase] });
     job.fate = undefined;

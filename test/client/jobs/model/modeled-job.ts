@@ -38,8 +38,12 @@ export class ModeledJob {
   firstSentAtMs: number | undefined;
   /** `retry` has brought it back after it had failed for good. */
   wasRevived = false;
+  /** It was removed after it had failed for good. */
+  wasDiscarded = false;
   /** What has left it to finish its attempt. */
   supersededBy: ModeledJob | 'a cancel' | undefined;
+  /** The job whose outcome its waits get, if it ends as canceled because its key was sent again. */
+  heir: ModeledJob | undefined;
   /** At a due time, its schedule had both an older run and a newer one. */
   isSurplus = false;
   /** After a crash, the phase that it enters instead of starting again, at the latest when a worker looks for it. */

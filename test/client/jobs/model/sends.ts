@@ -41,9 +41,9 @@ export const sends: Players<'send' | 'sendKey' | 'sendKeyEightTimes' | 'keepKey'
     const kept = waiting.find((job) => job.id === id);
     if (kept === undefined) {
       must(sentence, waiting.length === 0, waiting);
-      recordKeyedSend(model, id, value, given);
+      recordKeyedSend(model, id, value, given, true);
     } else if (kept.last === 'sent' || kept.last === 'revived') {
-      supersedeOthers(model, kept, ofKey);
+      supersedeOthers(model, kept, ofKey, true);
     }
   },
 
@@ -78,7 +78,13 @@ function toOptions({ sendIn, delay, maxDelay }: { [Name in keyof Timing]: number
   };
 }
 
-function recordKeyedSend(model: Model, id: string, value: number, given: Steps['sendKey']): void {
+function recordKeyedSend(
+  model: Model,
+  id: string,
+  value: number,
+  given: Steps['sendKey'],
+  keeps = false,
+): void {
   const ofKey = model.jobs.filter((job) => job.key === given.key);
   // More than one waits after a `retry` of an older job, or after a crash.
   const waiting = ofKey.filter((job) => job.isWaiting);
@@ -98,11 +104,15 @@ function recordKeyedSend(model: Model, id: string, value: number, given: Steps['
   job.promise(replaces, { phase: ['queued'], value: [value] });
   job.key = given.key;
   job.last = 'sent';
-  supersedeOthers(model, job, ofKey);
+  supersedeOthers(model, job, ofKey, keeps);
 }
 
-function supersedeOthers(model: Model, job: ModeledJob, ofKey: ModeledJob[]): void {
+function supersedeOthers(model: Model, job: ModeledJob, ofKey: ModeledJob[], keeps: boolean): void {
   for (const other of ofKey.filter((other) => other !== job)) {
+    const hasStarted = other.last !== 'sent' && other.last !== 'revived';
+    if (other.isUnfinished && !other.supersededBy && (keeps || !hasStarted)) {
+      other.heir = job;
+    }
     if (other.isWaiting) {
       model.end(other, 'canceled', replaces);
     } else if (other.isRunning) {

@@ -1,1 +1,0 @@
-export { isOverridden, markOriginalMethods } from '../shared/overridden-methods.ts';
