@@ -39,9 +39,14 @@ it.runIf(isInHistory(commit))(
     ]);
     expect(await listed(job, { id })).toEqual(['reminder queued']);
     expect(await job.clear({ phase: 'retrying' })).toBe(0);
+    // A longer list asks whether the database can filter it.
+    const many = new Trunkline(pool).declareJob('many');
+    await applyQueues(url, { jobs: [job, many] });
+    await many.sendBatch(Array.from({ length: 60 }, String));
+    expect(await listed(many, { phase: 'queued' })).toHaveLength(60);
 
     await migrate(url);
-    const overview = 'select * from trunkline.job_overview order by first_sent_at';
+    const overview = `select * from trunkline.job_overview where job_name = 'email' order by first_sent_at`;
     const denied = await openSessionAs(database, restricted);
     const refused = { code: '42501' };
     await expect(denied.query(overview)).rejects.toMatchObject(refused);

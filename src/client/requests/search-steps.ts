@@ -1,4 +1,4 @@
-import { call } from '../shared/call.ts';
+import { call, onlyResult } from '../shared/call.ts';
 import type { Executor } from '../shared/executor.ts';
 import { type DescribedMessage, toFilterJson } from '../shared/messages/message-search.ts';
 import type { SearchMessagesRequest } from './requests.ts';
@@ -10,20 +10,32 @@ interface Step {
   next_cursor: string | null;
 }
 
-/** @param jobPhase the only phase to find, which needs the function `_search_jobs` */
+/** The matches of a first step that cannot filter by phase. */
+const maxUnfiltered = 50;
+
+/**
+ * @param jobPhase lets the database skip the jobs in other phases, if the schema and the role allow it. Finding that out
+ *   takes a statement, so the first step is a short one without the filter.
+ */
 export async function* searchInSteps(
   executor: Executor,
   { queueName, filter = {}, newestFirst = false, signal }: SearchMessagesRequest,
   matchesPerStep: number,
   jobPhase?: string,
 ): AsyncGenerator<Step> {
-  const values = [queueName, toFilterJson(filter), matchesPerStep, newestFirst];
   let cursor: string | null = null;
+  let filtersPhase: boolean | undefined;
   do {
     signal?.throwIfAborted();
-    const steps: Step[] = await (jobPhase === undefined
-      ? call<Step>(executor, statements.searchMessages, [...values, cursor])
-      : call<Step>(executor, statements.searchJobs, [...values, cursor, jobPhase]));
+    if (jobPhase !== undefined && cursor !== null) {
+      filtersPhase ??= onlyResult(await call<boolean>(executor, statements.maySearchJobs, []));
+    }
+    const limit: number =
+      jobPhase !== undefined && cursor === null ? maxUnfiltered : matchesPerStep;
+    const values: unknown[] = [queueName, toFilterJson(filter), limit, newestFirst, cursor];
+    const steps: Step[] = await (filtersPhase
+      ? call<Step>(executor, statements.searchJobs, [...values, jobPhase])
+      : call<Step>(executor, statements.searchMessages, values));
     yield* steps;
     cursor = steps[0]?.next_cursor ?? null;
   } while (cursor !== null);

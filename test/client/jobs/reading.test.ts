@@ -274,7 +274,7 @@ describe('list', () => {
 
   it('filters a phase itself for a role that may not call _search_jobs, even in a transaction', async () => {
     const job = await deploy();
-    await job.sendBatch(['a', 'b']);
+    await job.sendBatch(Array.from({ length: 60 }, String));
     await failNext(job);
     const role = await temporaryRole(pool);
     await pool.query(`
