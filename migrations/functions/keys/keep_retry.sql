@@ -36,7 +36,9 @@ begin
   -- keeps the retry from a receive with an older snapshot. A distant one is spared, or a busy key would leave many versions.
   if v_retry.visible_at <= p_now + interval '1 minute' then
     perform trunkline._count_timeouts(p_queue.id, array[v_retry.tid], null);
-    update trunkline.messages set receipt_nonce = null where ctid = v_retry.tid and queue_id + 0 = p_queue.id;
+    update trunkline.messages as message
+    set receipt_nonce = null, interruptions = trunkline._interruptions(message)
+    where ctid = v_retry.tid and queue_id + 0 = p_queue.id;
   end if;
   v_sends := case
     when v_retry.visible_at <= p_now and p_queue.paused_at is null then coalesce(p_key.overlapping_sends, 0) + 1

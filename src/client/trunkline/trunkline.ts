@@ -66,6 +66,7 @@ import {
   toMessageStatus,
 } from '../shared/messages/message-status.ts';
 import { requireBetween, requireFinite } from '../shared/number-range.ts';
+import { markOriginalMethods } from '../shared/overridden-methods.ts';
 import {
   type Named,
   type QueueTarget,
@@ -83,7 +84,6 @@ import {
 import { noteSend, wakingAfterCommit } from '../watcher/own-sends.ts';
 import { waitersOf } from '../watcher/waiters.ts';
 import { checkRequest, readRequest } from './check-request.ts';
-import { markOriginalMethods } from '../shared/overridden-methods.ts';
 import { Schedules } from './schedules.ts';
 import { SharedSends } from './shared-sends.ts';
 

@@ -1,4 +1,6 @@
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
+import { DatabaseSource } from '../../../src/client/index.ts';
+import { gate } from '../../support/consuming.ts';
 import { useDatabase } from '../../support/database.ts';
 import { openSession, openSessionAs } from '../../support/sessions.ts';
 import { jobHarness, listed } from './job-harness.ts';
@@ -598,4 +600,84 @@ it('does not deliver a replaced job together with a successor that goes first', 
   await (await twoWaiting(job, { priority: 2 })).unlock();
   expect(await receiveAll(job)).toEqual(['"new"']);
   expect(await listed(job)).toEqual(['new running']);
+});
+
+describe('A job that is given back from its first receive', () => {
+  /** Receives the next message of a queue, and returns the function that gives it back. */
+  async function prefetch(queueName: string) {
+    const messages = await trunkline.receiveMessages({ queueName });
+    return () =>
+      new DatabaseSource(trunkline, queueName).release(messages, 0, {
+        keepsPlace: true,
+        signal: new AbortController().signal,
+      });
+  }
+
+  const age = (queueName: string) =>
+    pool.query(
+      `update trunkline.message_keys set first_sent_at = first_sent_at - interval '1 minute'
+      where queue_id = (select id from trunkline.queues where name = $1)`,
+      [queueName],
+    );
+
+  it('keeps its ID in a full worker', async () => {
+    const [started, finish] = [gate(), gate()];
+    const video = await deploy({ handler: () => Promise.all([started.open(), finish.opened]) });
+    const job = await deploy();
+    const worker = work([video, job], { concurrency: 1 });
+    const released = new Promise((resolve) =>
+      worker.consumers.get(job.name)?.once('released', resolve),
+    );
+    await video.send('a');
+    await started.opened;
+    const id = await job.send('draft 1', { key });
+    await released;
+    expect(await job.send('draft 2', { key })).toBe(id);
+    finish.open();
+    await job.wait(id);
+    expect(await listed(job, { phase: 'done' })).toEqual(['draft 2 done']);
+  });
+
+  // A send holds a new message, and copies an older one.
+  it.each([false, true])(
+    'keeps its place and its maximum delay (sent long ago: %s)',
+    async (isOld) => {
+      const job = await deploy();
+      const id = await job.send('a', { key, maxDelaySeconds: 120 });
+      await job.send('backlog');
+      await (isOld && age(job.name));
+      await (await prefetch(job.name))();
+      expect(await job.send('b', { key })).toBe(id);
+      const giveBack = await prefetch(job.name);
+      expect(await job.status(id)).toMatchObject({ phase: 'running' });
+      await giveBack();
+      expect(await job.send('c', { key, delaySeconds: 900 })).toBe(id);
+      expect(Number((await job.status(id)).visibleAt)).toBeLessThan(Date.now() + 121_000);
+      expect((await listed(job)).toSorted()).toEqual(['backlog queued', 'c queued']);
+    },
+  );
+
+  it('does not run after a send that had yet to commit', async () => {
+    const job = await deploy();
+    await job.send('old', { key });
+    const giveBack = await prefetch(job.name);
+    const session = await openSession(database);
+    await session.query('begin');
+    await job.send('new', { key }, session);
+    await giveBack();
+    await session.query('commit');
+    const received = await trunkline.receiveMessages({
+      queueName: job.name,
+      maxNumberOfMessages: 10,
+    });
+    expect(received.map(({ body }) => body)).toEqual(['"new"']);
+  });
+
+  it('takes no key back if it is a plain message', async () => {
+    const request = { queueName: 'plain', messageKey: key, messageBody: 'a' };
+    await trunkline.createQueue({ queueName: 'plain' });
+    await trunkline.sendKeyedMessage(request);
+    await (await prefetch('plain'))();
+    expect(await trunkline.sendKeyedMessage(request)).toMatchObject({ outcome: 'sent' });
+  });
 });

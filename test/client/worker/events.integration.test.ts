@@ -389,48 +389,56 @@ it('runs a subclass that has its own on and off', async () => {
 
 it('refuses an event that it never emits', async () => {
   const worker = new Worker([await deploy()]);
-  expect(() => worker.on('completed' as never, () => {})).toThrow(/has no event completed.* use done/);
-});
-
-it.for(['handler', 'transactionalHandler'])('emits done once the job of a %s is finished', async (kind) => {
-  const [started, finish] = [gate(), gate()];
-  async function handle({ value }: { value: unknown }) {
-    if (value === 'failing') {
-      throw new DeadLetterError('No.');
-    } else if (value === 'canceled') {
-      started.open();
-      await finish.opened;
-    }
-  }
-  const onFailed = vi.fn();
-  const job = await deploy({ [kind]: handle, onFailed });
-  const [canceledId, , doneId] = await job.sendBatch(['canceled', 'failing', 'done']);
-  const { worker } = observe([job]);
-  const done: Promise<unknown>[] = [];
-  worker.on('done', ({ messageId, value }) => {
-    done.push(job.status(messageId).then(({ phase }) => [messageId, value, phase]));
-  });
-  await started.opened;
-  await job.cancel(canceledId as string);
-  finish.open();
-  await expect.poll(() => onFailed).toHaveBeenCalled();
-  await worker.stop({ timeoutMs: 60_000 });
-  expect(await Promise.all(done)).toEqual([[doneId, 'done', 'done']]);
-});
-
-it.for([true, false])('stores the cause of a DeadLetterError if recordErrors is %s', async (recordErrors) => {
-  const cause = new TypeError('No such user.', { cause: 'HTTP 404' });
-  const job = await deploy({ handler: throwing(new DeadLetterError('Giving up.', { cause })) });
-  const id = await job.send('a');
-  await observe([job], { recordErrors }).history(1);
-  const { rows } = await database.pool.query(
-    `select last_error, message_attributes #>> '{DeadLetterReason,StringValue}' as reason
-    from trunkline.queue_messages where message_id = $1`,
-    [id],
+  expect(() => worker.on('completed' as never, () => {})).toThrow(
+    /has no event completed.* use done/,
   );
-  const causes = recordErrors ? '\nCaused by: TypeError: No such user.\nCaused by: HTTP 404' : '';
-  expect(rows).toEqual([{ last_error: `Giving up.${causes}`, reason: 'Giving up.' }]);
 });
+
+it.for(['handler', 'transactionalHandler'])(
+  'emits done once the job of a %s is finished',
+  async (kind) => {
+    const [started, finish] = [gate(), gate()];
+    async function handle({ value }: { value: unknown }) {
+      if (value === 'failing') {
+        throw new DeadLetterError('No.');
+      } else if (value === 'canceled') {
+        started.open();
+        await finish.opened;
+      }
+    }
+    const onFailed = vi.fn();
+    const job = await deploy({ [kind]: handle, onFailed });
+    const [canceledId, , doneId] = await job.sendBatch(['canceled', 'failing', 'done']);
+    const { worker } = observe([job]);
+    const done: Promise<unknown>[] = [];
+    worker.on('done', ({ messageId, value }) => {
+      done.push(job.status(messageId).then(({ phase }) => [messageId, value, phase]));
+    });
+    await started.opened;
+    await job.cancel(canceledId as string);
+    finish.open();
+    await expect.poll(() => onFailed).toHaveBeenCalled();
+    await worker.stop({ timeoutMs: 60_000 });
+    expect(await Promise.all(done)).toEqual([[doneId, 'done', 'done']]);
+  },
+);
+
+it.for([true, false])(
+  'stores the cause of a DeadLetterError if recordErrors is %s',
+  async (recordErrors) => {
+    const cause = new TypeError('No such user.', { cause: 'HTTP 404' });
+    const job = await deploy({ handler: throwing(new DeadLetterError('Giving up.', { cause })) });
+    const id = await job.send('a');
+    await observe([job], { recordErrors }).history(1);
+    const { rows } = await database.pool.query(
+      `select last_error, message_attributes #>> '{DeadLetterReason,StringValue}' as reason
+    from trunkline.queue_messages where message_id = $1`,
+      [id],
+    );
+    const causes = recordErrors ? '\nCaused by: TypeError: No such user.\nCaused by: HTTP 404' : '';
+    expect(rows).toEqual([{ last_error: `Giving up.${causes}`, reason: 'Giving up.' }]);
+  },
+);
 
 it('tells the handler of a canceled job that it may have been canceled', async () => {
   const told = vi.fn();
@@ -442,5 +450,8 @@ it('tells the handler of a canceled job that it may have been canceled', async (
   await job.send('a');
   observe([job]);
   await expect.poll(() => told).toHaveBeenCalled();
-  expect(told.mock.calls[0]?.[0]).toMatchObject({ reason: 'message lost', message: expect.stringContaining('canceled') });
+  expect(told.mock.calls[0]?.[0]).toMatchObject({
+    reason: 'message lost',
+    message: expect.stringContaining('canceled'),
+  });
 });

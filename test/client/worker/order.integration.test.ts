@@ -15,7 +15,10 @@ const numbers = (length: number) => Array.from({ length }, (_, index) => index);
 async function fragment(): Promise<void> {
   const job = await deploy();
   const ids = await job.sendBatch(numbers(400).map((index) => 'a'.repeat((index * 37) % 900)));
-  await trunkline.cancelMessages({ queueName: job.name, messageIds: ids.filter((_, index) => index % 3) });
+  await trunkline.cancelMessages({
+    queueName: job.name,
+    messageIds: ids.filter((_, index) => index % 3),
+  });
   await database.pool.query('vacuum trunkline.messages');
 }
 
@@ -51,7 +54,10 @@ it('keeps the order of jobs that are given back twice', async () => {
   const take = (maxNumberOfMessages: number) =>
     trunkline.receiveMessages({ queueName: job.name, maxNumberOfMessages });
   for (const count of [40, 5]) {
-    await source.release((await take(count)).toReversed(), 0, { keepsPlace: true });
+    await source.release((await take(count)).toReversed(), 0, {
+      keepsPlace: true,
+      signal: new AbortController().signal,
+    });
   }
   const received: Message[] = [];
   while (received.length < 60) {

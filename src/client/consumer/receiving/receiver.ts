@@ -1,6 +1,6 @@
 import type { Message } from '../../requests/message.ts';
-import { pause, TimeoutError } from '../../shared/timers.ts';
 import { isOverridden } from '../../shared/overridden-methods.ts';
+import { pause, TimeoutError } from '../../shared/timers.ts';
 import type { Scope } from '../scope.ts';
 import type { Exchange } from '../source.ts';
 
