@@ -2,7 +2,9 @@ import { once } from 'node:events';
 import { readdir } from 'node:fs/promises';
 import { createServer, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { Readable } from 'node:stream';
 import { setImmediate } from 'node:timers/promises';
+import { gzipSync } from 'node:zlib';
 import cookies from '@fastify/cookie';
 import express from 'express';
 import fastify, { type FastifyInstance, type FastifyReply } from 'fastify';
@@ -208,6 +210,59 @@ it("gives Fastify's hooks its JSON as a string", async () => {
   );
   const response = await (await listenWithFastify(app, () => admin))('/api/session');
   expect([response.status, await response.json()]).toMatchObject([200, { requestId: 7 }]);
+});
+
+describe("A hook that rewrites Fastify's JSON", () => {
+  type Rewrite = (json: string, reply: FastifyReply) => unknown;
+  const wrap = (json: string): string => `{"code":0,"message":"OK","data":${json}}`;
+
+  function start(rewrite: Rewrite) {
+    const app = fastify().addHook('onSend', async (_, reply, payload) => {
+      await setImmediate();
+      reply.header('set-cookie', 'login=renewed');
+      return typeof payload === 'string' ? rewrite(payload, reply) : payload;
+    });
+    return listenWithFastify(app, () => admin);
+  }
+
+  function compress(json: string, reply: FastifyReply): Readable {
+    reply.header('content-encoding', 'gzip').removeHeader('content-length');
+    return Readable.from([gzipSync(json)]);
+  }
+
+  it.each<[string, Rewrite]>([
+    ['wraps it', wrap],
+    ['wraps it as a string', (json) => JSON.stringify({ data: json })],
+    [
+      'wraps it, and always answers 200',
+      (json, reply) => {
+        reply.code(200);
+        return wrap(json);
+      },
+    ],
+    ['wraps and compresses it', (json, reply) => compress(wrap(json), reply)],
+    ['renames its members', (json) => json.replace(/"\w+":/g, (name) => name.toUpperCase())],
+  ])('leaves the API as it is if it %s', async (_, rewrite) => {
+    const get = await start(rewrite);
+    const session = await get('/api/session');
+    expect(await session.json()).toMatchObject({ userName: admin.name });
+    expect(session.headers.getSetCookie()).toEqual(['login=renewed']);
+    const failure = await get('/api/queues/missing');
+    expect([failure.status, await failure.json()]).toEqual([
+      400,
+      { code: 'QueueDoesNotExist', message: expect.any(String) },
+    ]);
+  });
+
+  it.each<[string, Rewrite]>([
+    ['masks', (json) => json.replace(admin.name, '***')],
+    ['removes', (json) => JSON.stringify({ ...JSON.parse(json), userName: undefined, id: 7 })],
+    ['masks and compresses', (json, reply) => compress(json.replace(admin.name, '***'), reply)],
+  ])('still hides a value that it %s', async (_, rewrite) => {
+    const session = await (await (await start(rewrite))('/api/session')).json();
+    expect(session).toMatchObject({ isMounted: true });
+    expect(JSON.stringify(session)).not.toContain(admin.name);
+  });
 });
 
 it("lets Fastify report a session that cannot be saved, in place of the console's response", async () => {
