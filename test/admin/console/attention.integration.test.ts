@@ -30,6 +30,17 @@ it.skipIf(!hasBrowser)(
     await items.getByText('3 of the last 3 deliveries failed.').waitFor();
     expect(await items.getByText('has been paused').count()).toBe(1);
 
+    // The filters stand between the overview and their list, and stay in place while they are used.
+    const topOfFilters = () => page.evaluate<number>(`document.querySelector('.tools').offsetTop`);
+    await page.getByRole('heading', { name: 'Most common failures' }).waitFor();
+    expect(await page.locator('.tools + .queues').count()).toBe(1);
+    const top = await topOfFilters();
+    await page.getByRole('button', { name: 'With problems', exact: true }).click();
+    await page.getByRole('searchbox').fill(mail.name);
+    await page.locator('.totals').getByText('1 queue', { exact: true }).waitFor();
+    expect(await topOfFilters()).toBe(top);
+    await page.goto(await consoleUrl(database));
+
     await page.setViewportSize({ width: 390, height: 2_000 });
     const figures = page.getByRole('row', { name: mail.name }).locator('small');
     await expect.poll(() => figures.textContent()).toMatch(/^failing3 retrying/);
