@@ -1,4 +1,5 @@
 import { useRef, useState } from 'preact/hooks';
+import { isHashedKey } from '../../../src/admin/console/tenant-rules.ts';
 import type {
   PausedTenant,
   PausedTenants,
@@ -13,6 +14,7 @@ import { useShortcut } from '../../parts/shortcuts.tsx';
 import { Empty, Failure, Loading } from '../../parts/states.tsx';
 import { useTitle } from '../../parts/title.ts';
 import { useIsReadOnly } from '../../session.ts';
+import { Backlogs } from './backlogs.tsx';
 import { Outcome, useTenantTask } from './outcome.tsx';
 import { describeRetention, PauseForm } from './pause-form.tsx';
 import { ResumeDialog } from './resume-dialog.tsx';
@@ -57,6 +59,7 @@ export function TenantsPage() {
         <PauseForm queues={pausable.data.queues} task={task} />
       )}
       <Outcome task={task} />
+      <Backlogs />
       <div class="tools">
         <h2>Paused tenants</h2>
         <input
@@ -128,7 +131,7 @@ function TenantCells({ tenant }: { tenant: PausedTenant }) {
     <>
       <th scope="row">
         {name}
-        {/^[0-9a-f]{64}$/.test(name) && (
+        {isHashedKey(name) && (
           <small class="muted">This may be a hashed key. Search for a key to find its row.</small>
         )}
       </th>

@@ -1,5 +1,6 @@
 import type { FastifyRequest } from 'fastify';
 import Type from 'typebox';
+import { HangUpSignals } from '../../api/http/disconnects.ts';
 import type { RequestErrors } from '../../api/http/request-errors.ts';
 import type { LocatedQueue } from '../../engine/queue-database.ts';
 import { SqsError } from '../../sqs/errors.ts';
@@ -12,11 +13,13 @@ import {
   withQueue,
 } from './console-app.ts';
 import { userNameOf } from './session-routes.ts';
+import { listTenantBacklogs } from './tenant-backlogs.ts';
 import { groupPauseActions, longestPauseSeconds } from './tenant-rules.ts';
 import {
   pausedTenants,
   pausedTenantsQuery,
   type TenantOutcome,
+  tenantBacklogs,
   tenantChange,
   tenantOutcome,
   tenantQueues,
@@ -31,6 +34,7 @@ export function addTenantRoutes(
   errors: RequestErrors,
 ): void {
   const { database, accessOf } = calls;
+  const hangUps = new HangUpSignals();
 
   async function changeEach(
     request: FastifyRequest,
@@ -65,6 +69,20 @@ export function addTenantRoutes(
     async (request) => {
       const access = accessOf(request);
       return await listPausedTenants((await database()).engine.databases, access, request.query);
+    },
+  );
+
+  app.get(
+    '/tenants/backlogs',
+    {
+      schema: {
+        summary: 'The message groups with the most visible messages, across queues',
+        response: { 200: tenantBacklogs },
+      },
+    },
+    async (request) => {
+      const access = accessOf(request);
+      return await listTenantBacklogs(await database(), access, hangUps.of(request.socket));
     },
   );
 

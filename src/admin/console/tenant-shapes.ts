@@ -80,6 +80,24 @@ export const pausedTenants = Type.Object({
   isComplete: Type.Boolean(),
 });
 
+const tenantBacklog = Type.Object({
+  messageGroupId: Type.String(),
+  name: pausedTenant.properties.name,
+  visible: Type.Integer(),
+  oldestVisibleSeconds: Type.Number(),
+  /** Whether the count of any queue comes from a sample. */
+  isEstimate: Type.Boolean(),
+  /** The largest share first. */
+  queues: Type.Array(Type.Object({ name: Type.String(), visible: Type.Integer() })),
+});
+
+export const tenantBacklogs = Type.Object({
+  /** Up to 10, the largest first. */
+  tenants: Type.Array(tenantBacklog),
+  /** Only 20 queues are counted: those that are known to have groups, and then the largest. */
+  uncountedQueues: Type.Integer(),
+});
+
 export const tenantChange = Type.Object({
   name: tenantName,
   queueNames: Type.Array(Type.String(), { minItems: 1, maxItems: maxQueuesPerChange }),
@@ -98,4 +116,6 @@ export type TenantQueues = Static<typeof tenantQueues>;
 export type PausedTenantsQuery = Static<typeof pausedTenantsQuery>;
 export type PausedTenant = Static<typeof pausedTenant>;
 export type PausedTenants = Static<typeof pausedTenants>;
+export type TenantBacklog = Static<typeof tenantBacklog>;
+export type TenantBacklogs = Static<typeof tenantBacklogs>;
 export type TenantOutcome = Static<typeof tenantOutcome>;

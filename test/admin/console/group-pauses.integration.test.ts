@@ -6,6 +6,7 @@ import { PausableQueue } from '../../sql/lanes/pausable-queue.ts';
 import { pass } from '../../sql/reporting/passing-time.ts';
 import { hasBrowser, useBrowser } from '../../support/browser.ts';
 import { useDatabase } from '../../support/database.ts';
+import { send } from '../../support/sql-api-calls.ts';
 import { openConsole } from './console-port.ts';
 import { consoleUrl, createQueue, expectNoBarriers } from './pages.ts';
 
@@ -106,6 +107,40 @@ describe.skipIf(!hasBrowser)('The console in a browser', () => {
     await limited.pauseGroup('Initech Corp');
     await page.getByLabel('Search paused tenants').fill('Initech Corp');
     await page.getByRole('rowheader', { name: 'Initech Corp' }).waitFor();
+  });
+
+  it('lists the tenants with the most queued jobs, to a read-only user too', async () => {
+    const { deploy, trunkline, failNext } = jobHarness(database);
+    const limited = await deploy({ limits: { maxInFlightPerGroup: 5 } });
+    const plain = await deploy({ attempts: 1 });
+    const send = (job: typeof plain, count: number, options: object) =>
+      Promise.all(Array.from({ length: count }, () => job.send('a', options)));
+    await send(plain, 1, { messageGroupId: 'failed' });
+    await failNext(plain);
+    await send(plain, 9, { messageGroupId: 'reminded', delaySeconds: 600 });
+    await send(plain, 5, { messageGroupId: 'hooli' });
+    await send(plain, 4, { messageGroupId: 'initech' });
+    await send(limited, 3, { messageGroupId: 'initech' });
+    await send(limited, 1, { key: 'Stark Ltd' });
+
+    const page = await browser.open(
+      `${await consoleUrl(database, { console: 'read-only' })}tenants`,
+    );
+    const rows = page.getByRole('region', { name: 'Largest backlogs' }).locator('tbody tr');
+    await rows.first().waitFor();
+    const texts = await rows.allTextContents();
+    expect(texts.filter((text) => /^(failed|reminded|hooli|initech|Stark)/.test(text))).toEqual(
+      [
+        `^initech${plain.name} 4${limited.name} 37`,
+        `^hooli${plain.name} 5`,
+        `^Stark Ltd${limited.name} 1`,
+      ].map((pattern) => expect.stringMatching(pattern)),
+    );
+    await rows.first().getByRole('link', { name: limited.name }).click();
+    await page.getByText('found 3.').waitFor();
+    for (const { name: queueName } of [limited, plain]) {
+      await trunkline.deleteQueue({ queueName });
+    }
   });
 
   it('says on the page of a job that its tenant or its queue is paused', async () => {
@@ -239,6 +274,7 @@ it('shows and changes a tenant only in the queues that a key allows', async () =
   for (const name of queueNames) {
     await createQueue(database.pool, name);
     await database.pool.query(`select trunkline.pause_group($1, 'umbrella')`, [name]);
+    await send(database.pool, name, 'held', { message_group_id: 'umbrella' });
   }
   const key = await new TestKeys(database).issue(
     policyOf(
@@ -252,6 +288,10 @@ it('shows and changes a tenant only in the queues that a key allows', async () =
   expect((await call('tenants/queues', { headers })).body.queues).toMatchObject([
     { name: 'team-own' },
   ]);
+  expect((await call('tenants/backlogs', { headers })).body).toMatchObject({
+    tenants: [{ name: 'umbrella', visible: 2 }],
+    uncountedQueues: 0,
+  });
   const body = { name: 'umbrella', queueNames };
   for (const action of ['pause', 'resume']) {
     expect((await call(`tenants/${action}`, { headers, body })).body).toMatchObject({
