@@ -1,4 +1,4 @@
-import type { Message, Messages, QueueList } from '../src/admin/console/shapes.ts';
+import type { KeyedMessages, Message, Messages, QueueList } from '../src/admin/console/shapes.ts';
 import { ApiError, call, withQuery } from './api.ts';
 import { sourceOf } from './phases.ts';
 
@@ -7,6 +7,7 @@ export const maxQueues = 100;
 export const maxExamined = 20_000;
 const maxCandidates = 500;
 const maxMatchesPerPlace = 10;
+const maxKeyLength = 256;
 
 /** A queue, or its archive. */
 export interface Place {
@@ -19,10 +20,14 @@ export interface SearchProgress {
   examined: number;
   /** These have older messages, or more matches. */
   unfinished: Place[];
+  /** The same, for the whole text as a key. */
+  unfinishedByKey: Place[];
   /** Queues beyond the limit, and those that refused the search. */
   skipped: string[];
   /** Also counts the queues that the list does not name. */
   skippedCount: number;
+  /** Why failed and finished jobs could not be searched by key. */
+  keyProblem?: string;
   isDone: boolean;
 }
 
@@ -30,6 +35,7 @@ export const noProgress: SearchProgress = {
   matches: [],
   examined: 0,
   unfinished: [],
+  unfinishedByKey: [],
   skipped: [],
   skippedCount: 0,
   isDone: false,
@@ -63,15 +69,25 @@ function hasWords(message: Message, queueName: string, query: string): boolean {
   );
 }
 
+const mayBeKey = (query: string): boolean => [...query].length <= maxKeyLength;
+
+/** A message can match by both its key and its text. */
+function addMatches(progress: SearchProgress, place: Place, messages: readonly Message[]): void {
+  for (const message of messages) {
+    if (!progress.matches.some((known) => known.message.messageId === message.messageId)) {
+      progress.matches.push({ ...place, message });
+    }
+  }
+}
+
 /** Returns undefined if the queue has no archive. */
 async function readStep(
   { name, tab }: Place,
-  text: string,
-  cursor: string,
+  conditions: Record<string, string | number>,
   signal: AbortSignal,
 ): Promise<Messages | undefined> {
   const state = tab === 'archive' ? 'archived' : undefined;
-  const step = { text, state, newest: true, limit: maxCandidates, cursor };
+  const step = { state, newest: true, limit: maxCandidates, cursor: 'start', ...conditions };
   try {
     return await call(
       'GET',
@@ -88,6 +104,39 @@ async function readStep(
   }
 }
 
+/** Adds the unfinished jobs with a key, which an index finds in any queue and behind any backlog. */
+async function lookUpKey(
+  key: string,
+  progress: SearchProgress,
+  signal: AbortSignal,
+): Promise<void> {
+  const found = await call<KeyedMessages>('GET', withQuery('keys', { key }), undefined, signal);
+  for (const { queueName: name, id } of found.messages) {
+    const place: Place = { name, tab: 'messages' };
+    addMatches(progress, place, (await readStep(place, { id }, signal))?.messages ?? []);
+  }
+}
+
+/** Adds the newest messages with a key in one place, and returns whether it may have more. */
+async function searchKey(
+  place: Place,
+  key: string,
+  progress: SearchProgress,
+  signal: AbortSignal,
+): Promise<boolean> {
+  try {
+    const step = await readStep(place, { key, limit: maxMatchesPerPlace }, signal);
+    addMatches(progress, place, step?.messages ?? []);
+    return Boolean(step?.cursor);
+  } catch (error) {
+    if (error instanceof ApiError && error.code === 'UnsupportedOperation') {
+      progress.keyProblem = error.message;
+      return false;
+    }
+    throw error;
+  }
+}
+
 /** Adds the matches in one place. A step ends early if many messages contain the text, as with a short number. */
 async function searchPlace(
   place: Place,
@@ -96,19 +145,24 @@ async function searchPlace(
   signal: AbortSignal,
 ): Promise<void> {
   const found: Message[] = [];
-  const untilExamined = progress.examined + maxExamined;
+  const examinedBefore = progress.examined;
+  const untilExamined = examinedBefore + maxExamined;
   let cursor: string | null = 'start';
   while (cursor && progress.examined < untilExamined && found.length <= maxMatchesPerPlace) {
-    const step = await readStep(place, rarestWord(query), cursor, signal);
+    const step = await readStep(place, { text: rarestWord(query), cursor }, signal);
     found.push(...(step?.messages.filter((one) => hasWords(one, place.name, query)) ?? []));
     progress.examined += step?.examined ?? 0;
     cursor = step?.cursor ?? null;
   }
-  progress.matches.push(
-    ...found.slice(0, maxMatchesPerPlace).map((message) => ({ ...place, message })),
-  );
+  addMatches(progress, place, found.slice(0, maxMatchesPerPlace));
   if (cursor || found.length > maxMatchesPerPlace) {
     progress.unfinished.push(place);
+  }
+  const isEmpty = progress.examined === examinedBefore;
+  if (!isEmpty && mayBeKey(query) && !progress.keyProblem) {
+    if (await searchKey(place, query, progress, signal)) {
+      progress.unfinishedByKey.push(place);
+    }
   }
 }
 
@@ -124,6 +178,10 @@ export async function* searchEverywhere(
   const { queues, totals } = await call<QueueList>('GET', 'queues', undefined, signal);
   const names = queues.map(({ name }) => name);
   const progress = structuredClone(noProgress);
+  if (mayBeKey(query)) {
+    await lookUpKey(query, progress, signal);
+    yield { ...progress };
+  }
   for (const name of names.slice(0, maxQueues)) {
     try {
       await searchPlace({ name, tab: 'messages' }, query, progress, signal);

@@ -8,6 +8,7 @@ type Parameters = Record<string, string | undefined>;
 export function filterOf(parameters: Parameters): Parameters {
   const names = [
     'text',
+    'key',
     'attribute',
     'id',
     'group',

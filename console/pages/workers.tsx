@@ -6,6 +6,7 @@ import type {
 import { messageAddress, queueAddress } from '../addresses.ts';
 import { formatCount, formatDuration, formatTime, none, plural } from '../format.ts';
 import { useLive } from '../live.ts';
+import { Key } from '../parts/message-summary.tsx';
 import { useRowKeys } from '../parts/shortcuts.tsx';
 import { Empty, Failure, Loading } from '../parts/states.tsx';
 import { useTitle } from '../parts/title.ts';
@@ -114,13 +115,8 @@ function WorkerRow({ worker }: { worker: ListedWorker }) {
       </th>
       <td data-label="Handles" class="wide">
         <div class="names">
-          {busy.map(({ name, running, concurrency }) => (
-            <span key={name}>
-              <a href={queueAddress(name)}>{name}</a>{' '}
-              <span class="in-flight">
-                {formatCount(running)} of {formatCount(concurrency)}
-              </span>
-            </span>
+          {busy.map((queue) => (
+            <Load key={queue.name} {...queue} />
           ))}
           {idle.map(({ name }) => (
             <a key={name} class="muted" href={queueAddress(name)}>
@@ -149,6 +145,19 @@ function WorkerRow({ worker }: { worker: ListedWorker }) {
         {isLate(worker) && <small class="dead">It may have crashed.</small>}
       </td>
     </tr>
+  );
+}
+
+function Load({ name, running, concurrency, maxInFlight }: ListedWorker['queues'][number]) {
+  const isShared = maxInFlight !== null && maxInFlight <= concurrency;
+  return (
+    <span>
+      <a href={queueAddress(name)}>{name}</a>{' '}
+      <span class="in-flight">
+        {formatCount(running)} of {formatCount(isShared ? maxInFlight : concurrency)}
+      </span>
+      {isShared && <span class="muted"> for all workers</span>}
+    </span>
   );
 }
 
@@ -186,7 +195,10 @@ function JobRow({ job, isWorkerLate }: { job: RunningJob; isWorkerLate: boolean 
   const { queueName, messageId, startedAt } = job;
   return (
     <tr>
-      <th scope="row">{queueName}</th>
+      <th scope="row">
+        {queueName}
+        <Key text={job.messageKey} />
+      </th>
       <td data-label="ID" class="wide">
         {messageId === null ? (
           none

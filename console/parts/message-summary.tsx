@@ -11,6 +11,15 @@ export function State({ message, phase }: { message: Message; phase: Phase }) {
   );
 }
 
+/** Shows a key where a list has no column for it. */
+export function Key({ text }: { text: string | null }) {
+  return text === null ? null : (
+    <span class="key-line" title={text}>
+      <span class="muted">key</span> {text}
+    </span>
+  );
+}
+
 const previewLength = 160;
 
 export function Preview({ body }: { body: string }) {

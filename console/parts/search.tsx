@@ -6,6 +6,7 @@ import { useShortcut } from './shortcuts.tsx';
 
 const kinds = [
   { name: 'text', label: 'Text', hint: 'Body, error, message ID or group' },
+  { name: 'key', label: 'Key', hint: 'The whole key of a job' },
   { name: 'error', label: 'Error', hint: 'Part of the last error' },
   { name: 'attribute', label: 'Attribute', hint: 'name or name=value' },
   { name: 'id', label: 'ID', hint: 'Message ID or sequence number' },

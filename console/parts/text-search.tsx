@@ -8,11 +8,12 @@ import {
   maxExamined,
   maxQueues,
   noProgress,
+  type Place,
   rarestWord,
   type SearchProgress,
   searchEverywhere,
 } from '../search-everywhere.ts';
-import { Preview, State } from './message-summary.tsx';
+import { Key, Preview, State } from './message-summary.tsx';
 import { Failure } from './states.tsx';
 
 const maxNamed = 10;
@@ -98,6 +99,7 @@ export function TextSearch({
     );
   }
   const { matches, examined, unfinished, skipped, skippedCount, isDone } = progress;
+  const { unfinishedByKey, keyProblem } = progress;
   const text = rarestWord(query);
   const status = isDone ? 'Searched' : error ? 'Stopped after' : 'Searching:';
   const sentLast = matches.toSorted((a, b) => b.message.sentAt.localeCompare(a.message.sentAt));
@@ -107,20 +109,14 @@ export function TextSearch({
       <p aria-live="polite" aria-busy={!isDone && !error}>
         {status} {plural(examined, 'message')}, found {formatCount(matches.length)}.
       </p>
-      {unfinished.length > 0 && (
-        <p class="row">
-          There may be more in:
-          {unfinished.map(({ name, tab }) => (
-            <a
-              key={`${name} ${tab}`}
-              href={queueAddress(name, tab, { text, newest: 'yes' })}
-              onClick={onOpen}
-            >
-              {tab === 'archive' ? `the archive of ${name}` : name}
-            </a>
-          ))}
-        </p>
-      )}
+      <Places label="There may be more in:" places={unfinished} filter={{ text }} onOpen={onOpen} />
+      <Places
+        label="If it is a key, search further in:"
+        places={unfinishedByKey}
+        filter={{ key: query }}
+        onOpen={onOpen}
+      />
+      {keyProblem && <p>Only unfinished jobs were searched by key. {keyProblem}</p>}
       {skippedCount > 0 && (
         <p>
           Not searched: {skipped.slice(0, maxNamed).join(', ')}
@@ -134,6 +130,7 @@ export function TextSearch({
               <State message={message} phase={phaseOf(message, name)} />
               <b>{sourceOf(message) ?? name}</b>{' '}
               <span class="muted">{formatTime(message.sentAt)}</span>
+              <Key text={message.messageKey} />
               <code>
                 <Preview body={message.body} />
               </code>
@@ -144,9 +141,34 @@ export function TextSearch({
       <p class="hint">
         This reads about the newest {formatCount(maxExamined)} messages in each queue and archive,
         for up to {maxQueues} queues. Every word must occur
-        {/\p{L}/u.test(text) && `, and “${text}” in exactly this case`}. A finished message is kept
-        only if its queue has an archive.
+        {/\p{L}/u.test(text) && `, and “${text}” in exactly this case`}, unless the whole text is a
+        job's key. A finished message is kept only if its queue has an archive.
       </p>
     </section>
+  );
+}
+
+interface PlacesProps {
+  label: string;
+  places: readonly Place[];
+  filter: Record<string, string>;
+  onOpen: ((event: MouseEvent) => void) | undefined;
+}
+
+/** Links to the lists in which a search can be continued. */
+function Places({ label, places, filter, onOpen }: PlacesProps) {
+  return places.length === 0 ? null : (
+    <p class="row">
+      {label}
+      {places.map(({ name, tab }) => (
+        <a
+          key={`${name} ${tab}`}
+          href={queueAddress(name, tab, { ...filter, newest: 'yes' })}
+          onClick={onOpen}
+        >
+          {tab === 'archive' ? `the archive of ${name}` : name}
+        </a>
+      ))}
+    </p>
   );
 }

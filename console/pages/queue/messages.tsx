@@ -34,6 +34,8 @@ export function MessagesTab({ queue, archive }: TabProps & { archive?: ArchiveSt
   const byAge = filter.state === undefined;
   // Downloads and bulk actions would also take the retrying messages, which SQS counts as in flight.
   const running = filter.state === 'in_flight';
+  // Neither of them takes a key, so they would act on more than the list shows.
+  const hasKey = conditions['key'] !== undefined;
   const messagesPath = `queues/${encodeURIComponent(queue.name)}/messages`;
   const search = useSteps<Messages>(
     withQuery(messagesPath, { ...filter, newest: isNewestFirst, byAge, running, limit }),
@@ -74,7 +76,8 @@ export function MessagesTab({ queue, archive }: TabProps & { archive?: ArchiveSt
         </button>
         {archive ? (
           can('SendMessage') &&
-          isFiltered && <ReplayButton queue={queue} filter={filter} label="Replay all matches" />
+          isFiltered &&
+          !hasKey && <ReplayButton queue={queue} filter={filter} label="Replay all matches" />
         ) : (
           <>
             {can('ReceiveMessage') && (
@@ -82,7 +85,7 @@ export function MessagesTab({ queue, archive }: TabProps & { archive?: ArchiveSt
                 Receive
               </button>
             )}
-            {!running && (
+            {!running && !hasKey && (
               <a
                 class="button"
                 download
@@ -91,7 +94,7 @@ export function MessagesTab({ queue, archive }: TabProps & { archive?: ArchiveSt
                 {isFiltered ? 'Download all matches' : 'Download all'}
               </a>
             )}
-            {isFiltered && !running && <MatchingActions queue={queue} filter={filter} />}
+            {isFiltered && !running && !hasKey && <MatchingActions queue={queue} filter={filter} />}
           </>
         )}
       </MessageFilters>
@@ -115,6 +118,19 @@ export function MessagesTab({ queue, archive }: TabProps & { archive?: ArchiveSt
               : `The ${archive ? 'archive' : 'queue'} has no messages`
           }
         >
+          {conditions['text'] && !hasKey && (
+            <p>
+              <a
+                href={queueAddress(queue.name, archive ? 'archive' : 'messages', {
+                  ...conditions,
+                  text: undefined,
+                  key: conditions['text'],
+                })}
+              >
+                Search for this key
+              </a>
+            </p>
+          )}
           {isSearch && !archive && (
             <p>
               {queue.deadLetterQueue !== null && mayPeek(deadLetterPermissions(queue)) && (

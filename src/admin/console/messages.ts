@@ -7,9 +7,11 @@ import type { StatementRunner } from '../../postgres/statements/statement.ts';
 import type { Queue } from '../../postgres/stores/queue-store.ts';
 import { searchMessageIds } from '../../postgres/stores/search-messages.ts';
 import { SqsError } from '../../sqs/errors.ts';
+import { searchingForKey } from './message-keys.ts';
 import type { Message, Messages } from './shapes.ts';
 
 interface MessageQuery extends MessageFilter {
+  key?: string;
   newest: boolean;
   byAge: boolean;
   /** Narrows the state `in_flight` to the messages that a consumer holds. */
@@ -26,7 +28,7 @@ const maxBytes = 16 * 1024 * 1024;
 export async function readMessages(
   statements: StatementRunner,
   queue: Queue,
-  { newest, byAge, running, limit, cursor, ...filter }: MessageQuery,
+  { key, newest, byAge, running, limit, cursor, ...filter }: MessageQuery,
   signal: AbortSignal,
 ): Promise<Messages> {
   const isRunning = running && filter.state === 'in_flight';
@@ -46,7 +48,7 @@ export async function readMessages(
   if (filter.state === 'archived' && cursor === 'start' && !(await hasArchive(statements, queue))) {
     throw new SqsError('InvalidParameterValue', `The queue ${queue.name} has no archive.`);
   }
-  if (!byAge && !isSearch(filter)) {
+  if (!byAge && key === undefined && !isSearch(filter)) {
     const ids = 'trunkline._peek_ids(queue, $3, $4, $5, statement_timestamp())';
     const messages = await describe(ids, [newest, limit], maxBytes);
     return { messages, wasSearchedWhole: true, examined: messages.length, cursor: null };
@@ -54,9 +56,10 @@ export async function readMessages(
 
   const from = cursor === 'start' ? undefined : cursor;
   const options = { cursor: from, newestFirst: newest, limit, signal };
+  const search = key === undefined ? searchMessageIds : searchingForKey(key);
   const found: string[] = [];
   let examined = 0;
-  for await (const step of searchMessageIds(statements, queue.id, filter, options)) {
+  for await (const step of search(statements, queue.id, filter, options)) {
     if (cursor !== undefined) {
       // The step has already bounded the size, and its cursor is past all of its matches.
       const messages = await describe('$4', [step.ids], Infinity);

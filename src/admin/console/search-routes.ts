@@ -1,10 +1,12 @@
 import Type from 'typebox';
 import { HangUpSignals } from '../../api/http/disconnects.ts';
 import { isSearch } from '../../client/shared/messages/message-search.ts';
+import { storable } from '../topics/shapes.ts';
 import { allowedOnQueue } from './allowed-actions.ts';
 import { type ConsoleApp, type ConsoleRouteOptions, logChange, withQueue } from './console-app.ts';
 import { followMessage } from './follow-message.ts';
 import { locateMessage } from './locate-message.ts';
+import { findKeyedMessages } from './message-keys.ts';
 import { readMessages } from './messages.ts';
 import { queuePath } from './queue-routes.ts';
 import {
@@ -13,6 +15,7 @@ import {
   followedMessage,
   type JobReport,
   jobReport,
+  keyedMessages,
   type MessageStackTrace,
   messageFilter,
   messageLocation,
@@ -31,6 +34,16 @@ const cursor = Type.Optional(
     pattern: '^[ -~]{1,100}$',
   }),
 );
+
+const messageKey = Type.String({
+  description: 'The whole key of a job or a message.',
+  pattern: storable,
+  minLength: 1,
+  maxLength: 256,
+});
+
+/** Downloads and bulk actions take only the conditions of `messageFilter`. */
+const listFilter = { ...messageFilter.properties, key: Type.Optional(messageKey) };
 
 /** Adds the routes that read a queue's contents. */
 export function addSearchRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): void {
@@ -81,6 +94,22 @@ export function addSearchRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): vo
   );
 
   app.get(
+    '/keys',
+    {
+      schema: {
+        summary: 'Find the unfinished jobs and the waiting messages with a key in all queues',
+        querystring: Type.Object({ key: messageKey }),
+        response: { 200: keyedMessages },
+      },
+    },
+    async (request) => {
+      const access = calls.accessOf(request);
+      const { engine } = await calls.database();
+      return await findKeyedMessages(engine.databases, access, request.query.key);
+    },
+  );
+
+  app.get(
     '/queues/:name/oldest-message',
     {
       schema: {
@@ -109,7 +138,7 @@ export function addSearchRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): vo
         params: queuePath,
         querystring: Type.Object(
           {
-            ...messageFilter.properties,
+            ...listFilter,
             newest: Type.Boolean({ description: 'Begin with the latest.', default: false }),
             byAge: Type.Boolean({
               description:
@@ -149,7 +178,7 @@ export function addSearchRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): vo
         } = query;
         if (isSearch(filter) && from === 'start') {
           // Only the names are logged, since the values may be personal data.
-          const filters = Object.keys(messageFilter.properties).filter((name) => name in filter);
+          const filters = Object.keys(listFilter).filter((name) => name in filter);
           logChange(request, calls, queue, { filters }, 'A queue was searched.');
         }
         return found;

@@ -26,6 +26,8 @@ const worker = Type.Object({
       name: Type.String(),
       running: Type.Integer(),
       concurrency: Type.Integer(),
+      /** The queue's limit, which all its workers share. */
+      maxInFlight: Type.Union([Type.Integer(), Type.Null()]),
       isWaitingAfterCrash: Type.Boolean(),
     }),
   ),
@@ -36,6 +38,8 @@ const runningJob = Type.Object({
   queueName: Type.String(),
   /** Null without permission to receive. */
   messageId: Type.Union([Type.String(), Type.Null()]),
+  /** Null without a key or that permission, and once the job has ended. */
+  messageKey: Type.Union([Type.String(), Type.Null()]),
   startedAt: time,
   runningSeconds: Type.Number(),
 });

@@ -29,6 +29,7 @@ const workersStatement = `select
       to_json((array_agg(
         json_build_object(
           'name', queue_name, 'running', running, 'concurrency', concurrency,
+          'maxInFlight', (select max_in_flight from trunkline.queues where account_id = $1 and name = job.queue_name),
           'isWaitingAfterCrash', is_waiting_after_crash
         )
         order by running desc, is_waiting_after_crash desc, queue_name
@@ -42,11 +43,28 @@ const workersStatement = `select
 const runningStatement = `select
     worker_id as "workerId", host, pid, label, queue_name as "queueName", message_id as "messageId",
     trunkline._iso_time(since) as "startedAt",
-    date_part('epoch', statement_timestamp() - since) as "runningSeconds"
-  from (${viewableJobs}) as job
-  cross join lateral unnest(running_message_ids, running_since) as run (message_id, since)
-  order by since, message_id
-  limit ${maxRunningJobs}`;
+    date_part('epoch', statement_timestamp() - since) as "runningSeconds",
+    (
+      select stored.message_key
+      from trunkline._possible_locations(longest.message_id) as location
+      cross join lateral (
+        select message_id, message_key
+        from trunkline.messages
+        where id = location.id
+          and queue_id = (select id from trunkline.queues where account_id = $1 and name = longest.queue_name)
+        limit 1
+      ) as stored
+      where stored.message_id = longest.message_id
+      limit 1
+    ) as "messageKey"
+  from (
+    select worker_id, host, pid, label, queue_name, message_id, since
+    from (${viewableJobs}) as job
+    cross join lateral unnest(running_message_ids, running_since) as run (message_id, since)
+    order by since, message_id
+    limit ${maxRunningJobs}
+  ) as longest
+  order by since, message_id`;
 
 type WorkerRow = ListedWorker & { workerTotal: number; runningTotal: number };
 
@@ -83,7 +101,7 @@ export async function listWorkers(databases: Databases, access: Access): Promise
       .flatMap(({ running }) => running)
       .sort((a, b) => b.runningSeconds - a.runningSeconds)
       .slice(0, maxRunningJobs)
-      .map((job) => (mayPeek(job.queueName) ? job : { ...job, messageId: null })),
+      .map((job) => (mayPeek(job.queueName) ? job : { ...job, messageId: null, messageKey: null })),
     totals: { workers: sum('workerTotal'), running: sum('runningTotal') },
   };
 }
