@@ -67,12 +67,13 @@ async function takeScreenshots(url: string): Promise<void> {
 
     await page.goto(`${url}workers`);
     await page.getByRole('heading', { name: 'Running jobs' }).waitFor();
-    await save(page, 'console-workers', 620);
+    await save(page, 'console-workers', 680);
 
     await page.goto(`${url}tenants`);
     await page.getByLabel('Tenant', { exact: true }).fill('acme');
-    await page.getByRole('rowheader', { name: 'globex' }).waitFor();
-    await save(page, 'console-tenants', 620);
+    await page.getByRole('rowheader', { name: 'initech' }).waitFor();
+    await page.getByRole('button', { name: 'Resume globex' }).waitFor();
+    await save(page, 'console-tenants', 1000);
   } finally {
     await browser.close();
   }

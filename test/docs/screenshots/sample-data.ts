@@ -66,6 +66,9 @@ export async function addSampleData(db: TestDatabase): Promise<void> {
     select trunkline.send_message('webhooks', json_build_object('order', id)::text) from generate_series(1, 9) as id;
     select trunkline.fail_message('webhooks', receipt_handle, 'The endpoint responded with 502', 600)
     from trunkline.receive_message('webhooks', 6);
+    select trunkline.send_message(name, '{"order": 100300}', message_group_id => tenant)
+    from (values ('thumbnails', 'acme', 412), ('search-index', 'acme', 96), ('thumbnails', 'globex', 57), ('search-index', 'initech', 12))
+      as backlog (name, tenant, count), generate_series(1, count);
     select trunkline.pause_group(name, 'globex') from unnest('{emails, webhooks, thumbnails}'::text[]) as name`,
   );
   await addWorkers(db);
@@ -74,10 +77,13 @@ export async function addSampleData(db: TestDatabase): Promise<void> {
 }
 
 /** Writes the reports directly, since real workers would have this machine's name and drain the queues. */
-async function addWorkers({ pool }: TestDatabase): Promise<void> {
+async function addWorkers({ pool, trunkline }: TestDatabase): Promise<void> {
+  const emails = trunkline.declareJob('emails');
+  for (const order of [100_201, 100_202, 100_203, 100_204]) {
+    await emails.send({ order }, { key: `receipt:${order}`, priority: 1 });
+  }
   await pool.query(`
-    select trunkline.send_message(name, '{"order": 100200}')
-    from unnest('{emails, invoices}'::text[]) as name, generate_series(1, 4);
+    select trunkline.send_message('invoices', '{"order": 100200}') from generate_series(1, 4);
     insert into trunkline.worker_reports (id, started_at, seen_at, pid, is_stopping, account_id, role_name, host, label, jobs)
     select
       gen_random_uuid(), now() - interval '31 minutes', now(), 17, false, trunkline._account_id(), 'shop',
