@@ -118,6 +118,21 @@ it('shows a worker and its longest-running jobs until it has stopped', async () 
   expect(await rowsOf('workers', label)).toMatchObject([{ state: 'running' }]);
 });
 
+it.each([
+  [1, 3],
+  [2, 2],
+])('reports the limit that a pool of four sets for each of %i jobs', async (count, concurrency) => {
+  const label = randomUUID();
+  const trunkline = new Trunkline(openPool({ max: 4 }));
+  const jobs = [];
+  while (jobs.length < count) {
+    jobs.push(trunkline.defineJob((await deploy()).name, { transactionalHandler: handler }));
+  }
+  work(jobs, { label });
+  await reported();
+  expect(await rowsOf('worker_jobs', label)).toMatchObject(jobs.map(() => ({ concurrency })));
+});
+
 it('writes nothing for a job, and repeats its report at every sixth sample', async () => {
   const label = randomUUID();
   const { name, send, status } = await deploy();

@@ -69,6 +69,13 @@ export class Capacity {
     return Math.min(this.#peak, this.#share?.held ?? Number.POSITIVE_INFINITY);
   }
 
+  /** The most handlers that can run at once. An ORM's pool has no permits until a handler has needed one. */
+  get limit(): number {
+    const permits = this.#transactions?.permits.limit || Infinity;
+    const budget = this.#parts.settings.budget?.size ?? Infinity;
+    return Math.min(this.#concurrency, permits - this.#reserve, budget);
+  }
+
   get isBudgetUsedUp(): boolean {
     return this.#share?.free === 0;
   }
