@@ -131,7 +131,7 @@ function WorkerRow({ worker }: { worker: ListedWorker }) {
             {waiting.length === queues.length
               ? 'all jobs'
               : waiting.map(({ name }) => name).join(', ')}
-            . Interrupted jobs are retried separately.
+            . Jobs that were interrupted twice are retried separately.
           </small>
         )}
       </td>
