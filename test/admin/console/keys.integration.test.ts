@@ -126,6 +126,12 @@ describe.skipIf(!hasBrowser)('The console in a browser', () => {
     expect(details).not.toMatch(/Sender|\d B/);
   });
 
+  it('finds a job whose key looks like a message ID', async () => {
+    const key = randomUUID();
+    await (await deploy()).send('order', { key });
+    expect((await find(key)).found).toEqual([expect.stringContaining('"order"')]);
+  });
+
   it('finds a waiting job behind more messages than a search reads', async () => {
     const job = await deploy();
     await job.send('early', { key: 'reminder:7' });
