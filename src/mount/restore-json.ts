@@ -10,8 +10,8 @@ const decoders: Record<string, ((encoded: Buffer) => Buffer) | undefined> = {
 };
 
 /**
- * Sends the console's own JSON if Fastify's hooks only rearrange it, as an envelope does, since the pages could not
- * read the result. A response with added members stays. So does one that lacks a value, which may have been redacted.
+ * Sends the console's own JSON if Fastify's hooks wrap or rename it, since the pages could not read the result. Any other
+ * change stays, because it may be a redaction.
  *
  * A handler cannot add a hook after the application's, so this holds back what Fastify writes until it ends.
  */
@@ -50,7 +50,7 @@ export function restoreJson(response: ServerResponse, status: number, json: stri
   });
 }
 
-/** Whether the body has all the values of the JSON, but not all in their places. */
+/** Whether the body has all the values of the JSON, but not all in their places, or is an envelope with none there. */
 function isRearranged(json: string, body: Buffer, encoding: string): boolean {
   let given: Map<string, unknown>;
   let sent: Map<string, unknown>;
@@ -68,6 +68,10 @@ function isRearranged(json: string, body: Buffer, encoding: string): boolean {
   if ([...given].every(([path, value]) => sent.get(path) === value)) {
     return false;
   }
+  const hasNewMember = [...sent.keys()].some((path) => path !== '' && !given.has(path));
+  if (hasNewMember && ![...given.keys()].some((path) => sent.has(path))) {
+    return true;
+  }
   const counts = new Map<unknown, number>();
   const count = (value: unknown, change: number): number => {
     const sum = (counts.get(value) ?? 0) + change;
@@ -77,8 +81,7 @@ function isRearranged(json: string, body: Buffer, encoding: string): boolean {
   for (const value of sent.values()) {
     count(value, 1);
   }
-  // An envelope may also hold the JSON as one string.
-  return counts.has(json) || [...given.values()].every((value) => count(value, -1) >= 0);
+  return [...given.values()].every((value) => count(value, -1) >= 0);
 }
 
 /** An empty array or object counts as a value, so that an empty list has something to compare. */

@@ -240,6 +240,11 @@ describe("A hook that rewrites Fastify's JSON", () => {
         return wrap(json);
       },
     ],
+    [
+      'wraps it, and keeps only the message of an error',
+      (json, { statusCode }) =>
+        statusCode < 400 ? wrap(json) : JSON.stringify({ error: JSON.parse(json).message }),
+    ],
     ['wraps and compresses it', (json, reply) => compress(wrap(json), reply)],
     ['renames its members', (json) => json.replace(/"\w+":/g, (name) => name.toUpperCase())],
   ])('leaves the API as it is if it %s', async (_, rewrite) => {
