@@ -12,11 +12,16 @@ where queue.declared_limits ? 'archiveRetentionSeconds'
 
 create or replace view trunkline._stored_jobs with (security_barrier) as
 select
-  queue_id, message_id, message_key, body, group_id, attributes, sent_at, visible_at, last_error, dead_lettered_at,
+  queue_id, message_id, message_key, body, group_id, attributes, sent_at, last_error, dead_lettered_at,
   split_part(dead_letter_source_arn, ':', 6) as dead_letter_source,
   coalesce(original_sent_at, sent_at) as first_sent_at,
   coalesce(earlier_attempts, 0) + receive_count as total_attempts,
-  -- Readers may not execute _job_phase.
+  -- A job that was given back has a later visible_at. Readers may execute neither _due_at nor _job_phase.
+  case
+    when first_received_at is not null then visible_at
+    when received_at is not null then greatest(sent_at, received_at - make_interval(secs => waited))
+    else least(visible_at, case when waited is not null then inherited_due_at end)
+  end as due_at,
   case
     when visible_at <= statement_timestamp() then case when receive_count > 0 then 'retrying' else 'queued' end
     when received_at is null and receive_count = 0 then 'queued'
@@ -67,7 +72,8 @@ select
 from (
   select
     job.account_id, job.name as job_name, message_id, message_key, named.phase, body, group_id, attributes,
-    first_sent_at, case when message.phase <> 'running' then visible_at end as due_at, null::timestamptz as finished_at,
+    first_sent_at, case when message.phase <> 'running' then message.due_at end as due_at,
+    null::timestamptz as finished_at,
     total_attempts, last_error, progress, null::text as result
   from trunkline._peekable_jobs as job
   cross join lateral (

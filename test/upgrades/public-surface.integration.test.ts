@@ -1,5 +1,6 @@
 import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, it } from 'vitest';
@@ -8,6 +9,7 @@ import { packageDirectory } from '../../src/config/package.ts';
 import { secretFileNames } from '../../src/config/secret-files.ts';
 import { migrate } from '../../src/postgres/migrate/migrate.ts';
 import { thisRelease } from '../../src/postgres/migrate/release.ts';
+import { temporaryDirectory } from '../server/embedded/temporary-directory.ts';
 import { startServerProcess, useCompiledServer } from '../support/compiled-server.ts';
 import { useDatabase } from '../support/database.ts';
 import { createQueue, receive, send } from '../support/plain-requests.ts';
@@ -105,6 +107,22 @@ it('keeps the types of the library', async () => {
     (error: Error & { stdout: string }) => error.stdout || error.message,
   );
   expect(errors).toBe('');
+});
+
+it('keeps the types of a job for programs without strictNullChecks', async () => {
+  const compiler = join(packageDirectory, 'node_modules/typescript/bin/tsc');
+  const directory = await temporaryDirectory();
+  const program = `
+    import type { Job } from '${join(packageDirectory, 'dist/client/index.js')}';
+    export const doubleOf = (job: Job): Job => ({ ...job, wait: async () => {} });`;
+  await writeFile(join(directory, 'double.mts'), program);
+  const options = ['--noEmit', '--skipLibCheck', '--strict', 'false', '--module', 'nodenext'];
+  const { stdout } = await promisify(execFile)(
+    process.execPath,
+    [compiler, ...options, 'double.mts'],
+    { cwd: directory },
+  ).catch((error) => error);
+  expect(stdout).toBe('');
 });
 
 it('keeps the entry points of the packages', () => {

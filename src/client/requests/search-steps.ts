@@ -11,7 +11,7 @@ interface Step {
 }
 
 /** The matches of a first step that cannot filter by phase. */
-const maxUnfiltered = 50;
+const maxUnfiltered = 10;
 
 /**
  * @param jobPhase lets the database skip the jobs in other phases, if the schema and the role allow it. Finding that out

@@ -657,6 +657,21 @@ describe('A job that is given back from its first receive', () => {
     },
   );
 
+  it.each([{}, { key }])(
+    'keeps its due time in job_overview, if it is sent with %o',
+    async (options) => {
+      const job = await deploy();
+      await job.send('a', options);
+      await (await prefetch(job.name))();
+      await (await prefetch(job.name))();
+      const { rows } = await pool.query(
+        `select abs(date_part('epoch', due_at - first_sent_at)) as seconds from trunkline.job_overview where job_name = $1`,
+        [job.name],
+      );
+      expect(rows[0].seconds).toBeLessThan(0.0001);
+    },
+  );
+
   it('does not run after a send that had yet to commit', async () => {
     const job = await deploy();
     await job.send('old', { key });

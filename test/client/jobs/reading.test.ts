@@ -294,10 +294,14 @@ describe('list', () => {
     expect(search).toHaveBeenCalledOnce();
   });
 
-  it.each([{ id: null }, { id: 1 }, { id: '' }, { id: 'one' }, { newestFirst: 'true' }])(
-    'refuses %j',
-    async (filter) => {
-      await expect(listed(await deploy(), filter as never)).rejects.toThrow(/list takes|invalid/);
-    },
-  );
+  it.each([
+    { id: undefined },
+    { id: null },
+    { id: 1 },
+    { id: '' },
+    { id: 'one' },
+    { newestFirst: 'true' },
+  ])('refuses %j', async (filter) => {
+    await expect(listed(await deploy(), filter as never)).rejects.toThrow(/list takes|invalid/);
+  });
 });

@@ -80,6 +80,6 @@ it('deletes such a job in as many pages as a schema without results does', async
     .replace(/v_results constant.*/, '')
     .replace(/case\s+when v_results.*?end/s, 'null');
   expect(without).not.toContain('v_results');
-  await pool.query(`${without}; drop table trunkline.job_progress`);
+  await pool.query(`${without}; drop table trunkline.job_progress cascade`);
   expect(withResults).toBeLessThanOrEqual(await pagesOfDelete());
 });

@@ -427,9 +427,12 @@ it.for([true, false])(
   'stores the cause of a DeadLetterError if recordErrors is %s',
   async (recordErrors) => {
     const cause = new TypeError('No such user.', { cause: 'HTTP 404' });
-    const job = await deploy({ handler: throwing(new DeadLetterError('Giving up.', { cause })) });
+    const onFailed = vi.fn();
+    const handler = throwing(new DeadLetterError('Giving up.', { cause }));
+    const job = await deploy({ handler, onFailed });
     const id = await job.send('a');
-    await observe([job], { recordErrors }).history(1);
+    await observe([job], { recordErrors }).history(2);
+    expect(onFailed.mock.calls[0]?.[0].error).toBe('Giving up.');
     const { rows } = await database.pool.query(
       `select last_error, message_attributes #>> '{DeadLetterReason,StringValue}' as reason
     from trunkline.queue_messages where message_id = $1`,
