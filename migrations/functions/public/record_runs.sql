@@ -1,5 +1,6 @@
 -- Records the state of a Consumer's deliveries, which decides what their timeout means. Returns whether all the handles
--- were still valid. The call can be repeated. p_state is one of:
+-- were still valid. A suspect can wait for minutes, so nothing starts in a queue or a group that has been paused since
+-- its receive. The call can be repeated. p_state is one of:
 --
 --   waiting  the message has arrived and stays tentative, so the crashes of others do not use up its refunds
 --   started  the handler is about to start, so the receive now counts
@@ -21,6 +22,15 @@ begin
     raise exception 'The state must be waiting, started, alone or failed.' using errcode = 'TQ012';
   end if;
   v_tids := (trunkline._lock_held_messages(v_queue, p_handles, null)).tids;
+  if p_state <> 'failed' and (v_queue.paused_at is not null or v_queue.has_group_pauses is not null) then
+    if v_queue.paused_at is not null or exists (
+      select from trunkline.messages as message
+      where message.ctid = any (v_tids) and message.queue_id + 0 = v_queue.id
+        and message.group_id = any (trunkline._paused_groups(v_queue, clock_timestamp()))
+    ) then
+      return false;
+    end if;
+  end if;
   update trunkline.messages as message
   set tentative_receives = case when p_state = 'waiting' and message.tentative_receives > 0 then 1 end,
       interruptions = case when p_state <> 'failed' then message.interruptions end,

@@ -172,7 +172,7 @@ describe('job_overview, status and list', () => {
     expect(await rowsOf(job)).toMatchObject([{ value: 'mine' }]);
     expect(await rowsOf({ name: 'failed-jobs' })).toEqual([]);
     for (const id of [expired, forgotten, randomUUID(), await other.send(1)]) {
-      expect(await listed(job, { id })).toEqual([]);
+      expect(await listed(job, { id: String(id) })).toEqual([]);
     }
   });
 });

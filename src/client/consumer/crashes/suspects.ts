@@ -28,8 +28,8 @@ class Group {
   readonly receives = new Set<object>();
   /** The messages that have no outcome yet. */
   readonly held = new Map<Delivery, Held>();
-  /** The suspects among them, and whether each has been allowed to start. */
-  readonly suspects = new Map<Delivery, boolean>();
+  /** The suspects among them. One that stands aside is in neither map. */
+  readonly suspects = new Map<Delivery, 'waiting' | 'started'>();
   isPaused = false;
 }
 
@@ -49,7 +49,7 @@ export class Suspects {
   readonly #group: Group;
   /** The suspects that hold up nothing while they wait for a slow last attempt. */
   readonly #aside: Delivery[] = [];
-  /** When suspects first and last stood aside, since one has started. */
+  /** When suspects first and last stood aside. They return one by one, so the series ends only after a quiet time. */
   #asideMs = { first: 0, last: Number.NEGATIVE_INFINITY };
   /** Since when the queue has been waiting for a suspect, or with one. */
   #heldUpSinceMs: number | undefined;
@@ -101,7 +101,7 @@ export class Suspects {
     }
   }
 
-  /** Waits until the messages of a receive may start, and returns those. It gives back the others. Never rejects. */
+  /** Returns the messages of a receive that may start, once their start is recorded. It gives back the others. */
   async admit(receive: object, arrived: Delivery[]): Promise<Delivery[]> {
     const { source, records, hold } = this.#parts;
     const held = { queueName: source.queueName, sinceMs: performance.now() };
@@ -165,26 +165,31 @@ export class Suspects {
     }
     // These began too early to leave anything in their queues.
     const earlier = [...receives];
-    suspects.set(suspect, false);
+    suspects.set(suspect, 'waiting');
     this.#heldUpSinceMs = held.sinceMs;
     if (isLast) {
       void this.#pauseFor(suspect);
     }
     this.#announce();
-    await (isLast && records.record([suspect], 'waiting'));
-    await this.#waitWhile(() => {
+    const mustWait = (): boolean => {
       const other = this.#findHeld((each) => each !== suspect && (isLast || each.risk?.isLast));
       this.#logSuspectWait(held.sinceMs, suspect, isLast ? undefined : other);
-      return !givesUp() && (other !== undefined || earlier.some((each) => receives.has(each)));
-    }, holdUpLimitMs);
+      const isReceiving = this.#isRecent(held) && earlier.some((each) => receives.has(each));
+      return !givesUp() && (other !== undefined || isReceiving);
+    };
+    // The record also finds out whether an operator has paused the queue meanwhile.
+    let mayStart = true;
+    while (mayStart && mustWait()) {
+      mayStart = await records.record([suspect], 'waiting');
+      await (mayStart && this.#waitWhile(mustWait, longWaitMs));
+    }
     this.#heldUpSinceMs = undefined;
-    if (givesUp()) {
+    if (!mayStart || givesUp()) {
       return false;
     }
     // The wait must not shorten the time for which it keeps others from starting.
     held.sinceMs = performance.now();
-    suspects.set(suspect, true);
-    this.#asideMs.last = Number.NEGATIVE_INFINITY;
+    suspects.set(suspect, 'started');
     return true;
   }
 
@@ -209,7 +214,9 @@ export class Suspects {
     }
     await this.#waitWhile(() => {
       this.#asideMs = { first: this.#asideSinceMs, last: performance.now() };
-      const slow = this.#findSlowAttempt();
+      const slow = this.#aside.every((each) => each.isLost(performance.now()))
+        ? undefined
+        : this.#findSlowAttempt();
       this.#logSuspectWait(this.#asideMs.first, suspect, slow);
       return slow !== undefined;
     }, Number.POSITIVE_INFINITY);
@@ -239,17 +246,19 @@ export class Suspects {
 
   #findSuspect(mustHaveStarted = false): Delivery | undefined {
     return [...this.#group.suspects].find(
-      ([suspect, hasStarted]) => (hasStarted || !mustHaveStarted) && this.#holdsUp(suspect),
+      ([suspect, state]) => (state === 'started' || !mustHaveStarted) && this.#holdsUp(suspect),
     )?.[0];
   }
 
   /** A lost message has no attempt left to protect, so it counts only if it may kill the process. */
   #holdsUp(delivery: Delivery): boolean {
-    const nowMs = performance.now();
-    const { held, suspects } = this.#group;
-    const isRecent = nowMs - (held.get(delivery)?.sinceMs ?? -holdUpLimitMs) < holdUpLimitMs;
-    const hasStarted = suspects.get(delivery);
-    return hasStarted === false || (isRecent && (hasStarted ?? !delivery.isLost(nowMs)));
+    const state = this.#group.suspects.get(delivery);
+    const counts = state === 'started' || !delivery.isLost(performance.now());
+    return state === 'waiting' || (counts && this.#isRecent(this.#group.held.get(delivery)));
+  }
+
+  #isRecent(held: Held | undefined): boolean {
+    return held !== undefined && performance.now() - held.sinceMs < holdUpLimitMs;
   }
 
   async #waitWhile(mustWait: () => boolean, limitMs: number): Promise<void> {

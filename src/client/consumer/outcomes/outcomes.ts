@@ -1,6 +1,7 @@
 import { backoffSeconds } from '../../handlers/backoff.ts';
 import { DeadLetterError, RetryLaterError, unwrapFailure } from '../../handlers/errors.ts';
 import type { Message } from '../../requests/message.ts';
+import { isConnectionLoss } from '../../shared/errors/connection-loss.ts';
 import { ReceiptHandleExpiredError } from '../../shared/errors/error.ts';
 import type { RunRecords } from '../crashes/run-records.ts';
 import type { Delivery } from '../delivery.ts';
@@ -89,7 +90,7 @@ export class Outcomes {
         reporter.interrupted(delivery.message, stoppedAfterMs);
         interrupted.push(delivery);
       } else {
-        await this.#retry(delivery, error);
+        await this.#retry(delivery, error, this.#isRepeated(delivery, thrown));
       }
     }
     if (interrupted.length > 0) {
@@ -140,10 +141,19 @@ export class Outcomes {
     });
   }
 
-  async #retry(delivery: Delivery, error: unknown): Promise<void> {
+  /** Losing its transaction's connection interrupts a last attempt, which is repeated only if it times out. */
+  #isRepeated({ message, risk }: Delivery, thrown: unknown): boolean {
+    const isLastOfSeveral = risk?.record !== undefined && risk.isLast && message.receiveCount > 1;
+    const isLoss = (): boolean => isConnectionLoss(thrown, unwrapFailure(thrown) === thrown);
+    return isLastOfSeveral && this.#options.settings.isTransactional && isLoss();
+  }
+
+  async #retry(delivery: Delivery, error: unknown, timesOut: boolean): Promise<void> {
     const { source, settings, reporter, settlements } = this.#options;
     const { message } = delivery;
-    const retryInSeconds = await this.#allowedDelay(delivery, this.#backoffSeconds(message, error));
+    const retryInSeconds = timesOut
+      ? settings.visibilityTimeout
+      : await this.#allowedDelay(delivery, this.#backoffSeconds(message, error));
     const request = {
       message,
       retryInSeconds,
@@ -154,7 +164,7 @@ export class Outcomes {
     await settlements.settle([delivery], {
       kind: 'fail',
       async call(call) {
-        const outcome = await source.fail?.(request, call);
+        const outcome = timesOut ? 'retrying' : await source.fail?.(request, call);
         return outcome === 'retrying' ? 'done' : (outcome ?? 'unsupported');
       },
       conclude: async (result) => {

@@ -1,5 +1,12 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { DatabaseSource, type Message, Trunkline } from '../../../../src/client/index.ts';
+import {
+  DatabaseSource,
+  type Handler,
+  type Message,
+  Trunkline,
+} from '../../../../src/client/index.ts';
+import { temporaryRole } from '../../../sql/access/temporary-role.ts';
 import { gate, startConsumer } from '../../../support/consuming.ts';
 import { createTestPool } from '../../../support/test-pool.ts';
 import { never, useConsumedQueues } from '../consumed-queues.ts';
@@ -138,30 +145,72 @@ it('keeps the interruptions of a suspect that is given back, until an attempt fa
   expect((await next()).interruptions).toBeUndefined();
 });
 
-it('handles last attempts without a grant on _record_runs, and asks only once', async () => {
-  const role = `unrecorded_${process.pid}`;
-  await database.pool.query(`
-    create role ${role} in role trunkline_messages;
-    revoke execute on function trunkline._record_runs from trunkline_messages`);
-  const pool = createTestPool({ connectionString: database.url, options: `-c role=${role}` });
-  onTestFinished(async () => {
-    await pool.end();
+describe('Without a grant on _record_runs', () => {
+  async function connect() {
+    const role = await temporaryRole(database.pool);
     await database.pool.query(`
-      drop role ${role};
-      grant execute on function trunkline._record_runs to trunkline_messages`);
+      grant trunkline_messages to ${role};
+      revoke execute on function trunkline._record_runs from trunkline_messages`);
+    const pool = createTestPool({ connectionString: database.url, options: `-c role=${role}` });
+    onTestFinished(async () => {
+      await pool.end();
+      await database.pool.query(
+        'grant execute on function trunkline._record_runs to trunkline_messages',
+      );
+    });
+    const client = new Trunkline(pool);
+    return (queueName: string, handler: Handler) =>
+      startConsumer({ source: new DatabaseSource(client, queueName), maintenance: false, handler });
+  }
+
+  it('a consumer handles last attempts, and asks only once', async () => {
+    const queueName = await openWithAttempts(1);
+    await send(queueName, ['1', '2']);
+    const { history, errors, saw } = (await connect())(queueName, async () => {});
+    await Promise.all([saw('deleted 1'), saw('deleted 2')]);
+    const events = history.filter((entry) => !entry.startsWith('deleted'));
+    expect([events, errors]).toEqual([['released 1', 'handled 1', 'handled 2'], []]);
   });
-  const queueName = await openWithAttempts(1);
-  await send(queueName, ['1', '2']);
-  const { history, errors, saw } = startConsumer({
-    source: new DatabaseSource(new Trunkline(pool), queueName),
-    maintenance: false,
-    async handler() {},
+
+  it('interrupted last attempts run alone, since they would not be repeated', async () => {
+    const consume = await connect();
+    const queueNames = [await openWithAttempts(2), await openWithAttempts(2)];
+    const steps: string[] = [];
+    for (const queueName of queueNames) {
+      await send(queueName, ['export']);
+      await receive(queueName);
+    }
+    for (const queueName of queueNames) {
+      consume(queueName, async () => {
+        steps.push('start');
+        await sleep(500);
+        steps.push('end');
+      });
+    }
+    await Promise.all(queueNames.map(untilEmpty));
+    expect(steps).toEqual(['start', 'end', 'start', 'end']);
   });
-  await Promise.all([saw('deleted 1'), saw('deleted 2')]);
-  expect(history.filter((entry) => !entry.startsWith('deleted'))).toEqual([
-    'released 1',
-    'handled 1',
-    'handled 2',
-  ]);
-  expect(errors).toEqual([]);
 });
+
+it.each([
+  { attempts: 2, receiveCounts: [1, 2, 2] },
+  { attempts: 1, receiveCounts: [1] },
+])(
+  'repeats the last of $attempts attempts only if it is one of several, when its transaction loses its connection',
+  async (given) => {
+    const queueName = await openWithAttempts(given.attempts);
+    await send(queueName, ['export']);
+    const receiveCounts: number[] = [];
+    startConsumer({
+      source: new DatabaseSource(trunkline, queueName),
+      visibilityTimeout: 2,
+      async transactionalHandler({ receiveCount }, transaction) {
+        if (receiveCounts.push(receiveCount) < 3) {
+          await transaction.query('select pg_terminate_backend(pg_backend_pid())');
+        }
+      },
+    });
+    await untilEmpty(queueName);
+    expect(receiveCounts).toEqual(given.receiveCounts);
+  },
+);

@@ -164,6 +164,22 @@ describe('A suspect', () => {
     expect(steps).toEqual(['start last', 'email', 'end last']);
   });
 
+  it('does not start if its queue was paused while it waited to run alone', async () => {
+    const [other, queueName] = [await openWithAttempts(3), await openWithAttempts(3)];
+    await send(other, ['earlier']);
+    await addSuspect(queueName);
+    const { steps, finish, consume } = record('earlier');
+    await consume(sourceOf(other)).untilHeld('earlier');
+    const { untilHeld, saw } = consume(sourceOf(queueName));
+    await untilHeld('suspect');
+    await trunkline.pauseQueue({ queueName });
+    finish.open();
+    await saw('released suspect');
+    expect(steps).toEqual(inTurn('earlier'));
+    await trunkline.resumeQueue({ queueName });
+    await expect.poll(() => steps).toContain('end suspect');
+  });
+
   it('waits neither for first attempts nor for long polls', async () => {
     const [other, queueName] = [await openWithAttempts(3), await openWithAttempts(4)];
     await send(other, ['first']);
