@@ -1,9 +1,10 @@
+import { symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { Trunkline } from '../../src/client/index.ts';
+import { packageDirectory } from '../../src/config/package.ts';
 import { migrate } from '../../src/postgres/migrate/migrate.ts';
-import { thisRelease } from '../../src/postgres/migrate/release.ts';
-import { applyQueues } from '../../src/setup/migrate.ts';
+import type * as Setup from '../../src/setup/migrate.ts';
 import { listed } from '../client/jobs/job-harness.ts';
 import { temporaryRole } from '../sql/access/temporary-role.ts';
 import { useDatabase } from '../support/database.ts';
@@ -14,15 +15,17 @@ import { releases } from './releases.ts';
 
 const database = useDatabase({ isMigrated: false });
 const { url, pool } = database;
-const { version, commit } = requireDefined(releases.find((each) => each.version === '0.16.0'));
+const { commit } = requireDefined(releases.find((each) => each.version === '0.16.0'));
 
 it.runIf(isInHistory(commit))(
   'reads and clears jobs safely on the schema of 0.16.0, whose roles gain job_overview in the upgrade',
   async () => {
-    const migrationsDirectory = join(await extractCommit(commit), 'migrations');
-    await migrate(url, undefined, { release: { ...thisRelease, version, migrationsDirectory } });
+    const root = await extractCommit(commit);
+    await symlink(join(packageDirectory, 'node_modules'), join(root, 'node_modules'));
+    const released: typeof Setup = await import(join(root, 'src/setup/migrate.ts'));
     const job = new Trunkline(pool).declareJob('email');
-    await applyQueues(url, { jobs: [job] });
+    const many = new Trunkline(pool).declareJob('many');
+    await released.migrate(url, { jobs: [job, many], log() {} });
     const id = await job.send('reminder', { delaySeconds: 86_400 });
     await job.send('due');
     const [worker, restricted] = [await temporaryRole(pool), await temporaryRole(pool)];
@@ -40,8 +43,6 @@ it.runIf(isInHistory(commit))(
     expect(await listed(job, { id })).toEqual(['reminder queued']);
     expect(await job.clear({ phase: 'retrying' })).toBe(0);
     // A longer list asks whether the database can filter it.
-    const many = new Trunkline(pool).declareJob('many');
-    await applyQueues(url, { jobs: [job, many] });
     await many.sendBatch(Array.from({ length: 60 }, String));
     expect(await listed(many, { phase: 'queued' })).toHaveLength(60);
 

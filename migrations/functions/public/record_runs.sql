@@ -1,6 +1,5 @@
 -- Records the state of a Consumer's deliveries, which decides what their timeout means. Returns whether all the handles
--- were still valid. A suspect can wait for minutes, so nothing starts in a queue or a group that has been paused since
--- its receive. The call can be repeated. p_state is one of:
+-- were still valid. The call can be repeated. p_state is one of:
 --
 --   waiting  the message has arrived and stays tentative, so the crashes of others do not use up its refunds
 --   started  the handler is about to start, so the receive now counts
@@ -22,7 +21,8 @@ begin
     raise exception 'The state must be waiting, started, alone or failed.' using errcode = 'TQ012';
   end if;
   v_tids := (trunkline._lock_held_messages(v_queue, p_handles, null)).tids;
-  if p_state <> 'failed' and (v_queue.paused_at is not null or v_queue.has_group_pauses is not null) then
+  -- A suspect can wait for minutes, and must not go on if its queue or its group has been paused meanwhile.
+  if p_state = 'waiting' then
     if v_queue.paused_at is not null or exists (
       select from trunkline.messages as message
       where message.ctid = any (v_tids) and message.queue_id + 0 = v_queue.id

@@ -1,6 +1,11 @@
 // What a DatabaseSource adds to an exchange. None of it is exported from the library, unlike the types of source.ts.
 import type { Message } from '../../requests/message.ts';
-import type { Exchange, ExchangeReport, MessageCallOptions } from '../source.ts';
+import type {
+  Exchange,
+  ExchangeReport,
+  MessageCallOptions,
+  TransactionOptions,
+} from '../source.ts';
 
 /** `_record_runs` explains the states. */
 export type RunState = 'waiting' | 'started' | 'alone' | 'failed';
@@ -34,4 +39,9 @@ export interface RecordingReport extends ExchangeReport {
   /** A number if the source has counted them, which it does only for a `RecordingExchange`. */
   interruptions?: number | null;
   record?: RecordRuns;
+}
+
+export interface WatchedTransactionOptions extends TransactionOptions {
+  /** Called before the source rejects, if the transaction's own connection has broken. */
+  onConnectionLost?: (() => void) | undefined;
 }

@@ -157,9 +157,7 @@ export class Suspects {
     const { stopping, records } = this.#parts;
     const { suspects, receives } = this.#group;
     const givesUp = (): boolean =>
-      stopping.aborted ||
-      suspect.isLost(performance.now()) ||
-      (!isLast && !!this.#findSlowAttempt());
+      stopping.aborted || suspect.isLost() || (!isLast && !!this.#findSlowAttempt());
     if (givesUp()) {
       return false;
     }
@@ -178,10 +176,10 @@ export class Suspects {
       return !givesUp() && (other !== undefined || isReceiving);
     };
     // The record also finds out whether an operator has paused the queue meanwhile.
-    let mayStart = true;
+    let mayStart = !mustWait() || (await records.record([suspect], 'waiting'));
     while (mayStart && mustWait()) {
-      mayStart = await records.record([suspect], 'waiting');
-      await (mayStart && this.#waitWhile(mustWait, longWaitMs));
+      await this.#waitWhile(mustWait, longWaitMs);
+      mayStart = !givesUp() && (await records.record([suspect], 'waiting'));
     }
     this.#heldUpSinceMs = undefined;
     if (!mayStart || givesUp()) {
@@ -214,15 +212,13 @@ export class Suspects {
     }
     await this.#waitWhile(() => {
       this.#asideMs = { first: this.#asideSinceMs, last: performance.now() };
-      const slow = this.#aside.every((each) => each.isLost(performance.now()))
-        ? undefined
-        : this.#findSlowAttempt();
+      const slow = this.#aside.every((each) => each.isLost()) ? undefined : this.#findSlowAttempt();
       this.#logSuspectWait(this.#asideMs.first, suspect, slow);
       return slow !== undefined;
     }, Number.POSITIVE_INFINITY);
     const suspects = this.#aside.splice(0);
     // They may have been canceled since the last heartbeat.
-    await heartbeat.confirm(suspects.filter((each) => !each.isLost(performance.now())));
+    await heartbeat.confirm(suspects.filter((each) => !each.isLost()));
     await outcomes.giveBack(suspects);
   }
 
@@ -253,7 +249,7 @@ export class Suspects {
   /** A lost message has no attempt left to protect, so it counts only if it may kill the process. */
   #holdsUp(delivery: Delivery): boolean {
     const state = this.#group.suspects.get(delivery);
-    const counts = state === 'started' || !delivery.isLost(performance.now());
+    const counts = state === 'started' || !delivery.isLost();
     return state === 'waiting' || (counts && this.#isRecent(this.#group.held.get(delivery)));
   }
 

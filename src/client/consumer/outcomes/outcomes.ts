@@ -1,7 +1,6 @@
 import { backoffSeconds } from '../../handlers/backoff.ts';
 import { DeadLetterError, RetryLaterError, unwrapFailure } from '../../handlers/errors.ts';
 import type { Message } from '../../requests/message.ts';
-import { isConnectionLoss } from '../../shared/errors/connection-loss.ts';
 import { ReceiptHandleExpiredError } from '../../shared/errors/error.ts';
 import type { RunRecords } from '../crashes/run-records.ts';
 import type { Delivery } from '../delivery.ts';
@@ -77,7 +76,7 @@ export class Outcomes {
       } else if (!isStale && !(error instanceof RetryLaterError) && (await this.#isOutage(error))) {
         reporter.error(error, 'handler', true);
         await this.#release([delivery], { delaySeconds: outageDelaySeconds, cause: error });
-      } else if (isStale || delivery.isLost(performance.now())) {
+      } else if (isStale || delivery.isLost()) {
         reporter.failedStale(delivery, error);
         await this.#concludeLoss(delivery, error);
       } else if (error instanceof RetryLaterError) {
@@ -90,7 +89,7 @@ export class Outcomes {
         reporter.interrupted(delivery.message, stoppedAfterMs);
         interrupted.push(delivery);
       } else {
-        await this.#retry(delivery, error, this.#isRepeated(delivery, thrown));
+        await this.#retry(delivery, error);
       }
     }
     if (interrupted.length > 0) {
@@ -141,16 +140,10 @@ export class Outcomes {
     });
   }
 
-  /** Losing its transaction's connection interrupts a last attempt, which is repeated only if it times out. */
-  #isRepeated({ message, risk }: Delivery, thrown: unknown): boolean {
-    const isLastOfSeveral = risk?.record !== undefined && risk.isLast && message.receiveCount > 1;
-    const isLoss = (): boolean => isConnectionLoss(thrown, unwrapFailure(thrown) === thrown);
-    return isLastOfSeveral && this.#options.settings.isTransactional && isLoss();
-  }
-
-  async #retry(delivery: Delivery, error: unknown, timesOut: boolean): Promise<void> {
+  async #retry(delivery: Delivery, error: unknown): Promise<void> {
     const { source, settings, reporter, settlements } = this.#options;
-    const { message } = delivery;
+    // An interrupted last attempt is repeated only if it times out.
+    const { message, hasLostConnection: timesOut } = delivery;
     const retryInSeconds = timesOut
       ? settings.visibilityTimeout
       : await this.#allowedDelay(delivery, this.#backoffSeconds(message, error));
@@ -290,7 +283,7 @@ export class Outcomes {
     const { source, reporter, calls } = this.#options;
     // On a standard queue, an old receipt handle would expose a message that another consumer is now handling.
     const changes = deliveries
-      .filter((delivery) => !delivery.isLost(performance.now()))
+      .filter((delivery) => !delivery.isLost())
       .map(({ message }) => ({ message, visibilityTimeout }));
     if (changes.length === 0) {
       return false;

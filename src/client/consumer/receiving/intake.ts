@@ -25,7 +25,7 @@ const maxExtraSeconds = 60;
 /** A busy pool loses its read-only sessions over several receives, so their pause stops growing at about a second. */
 const maxReadOnlyDoublings = 3;
 
-interface IntakeParts extends Scope {
+export interface IntakeParts extends Scope {
   capacity: Capacity;
   waiting: Waiting;
   heartbeat: Heartbeat;

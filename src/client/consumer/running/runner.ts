@@ -22,17 +22,13 @@ interface RunnerParts extends CallScope {
 
 /** Calls the handler for messages that have a ticket, and takes each of them to its outcome. */
 export class Runner {
+  /** A stop has timed out, so no handler starts. */
+  isAborted = false;
   readonly #parts: RunnerParts;
   readonly #calls = new Set<HandlerCall>();
-  #isAborted = false;
 
   constructor(parts: RunnerParts) {
     this.#parts = parts;
-  }
-
-  /** Whether a stop has timed out, so that no handler starts. */
-  get isAborted(): boolean {
-    return this.#isAborted;
   }
 
   get running(): Activity['running'] {
@@ -63,7 +59,7 @@ export class Runner {
 
     for (let part = batch.next(); part !== undefined; part = batch.next()) {
       const call = new HandlerCall(part, ticket, this.#parts);
-      if (this.#isAborted) {
+      if (this.isAborted) {
         call.abort('consumer stopped');
       }
       this.#calls.add(call);
@@ -96,12 +92,12 @@ export class Runner {
     }
 
     if (batch.failures.size > 0) {
-      const stoppedAfterMs = this.#isAborted ? performance.now() - startedAtMs : undefined;
+      const stoppedAfterMs = this.isAborted ? performance.now() - startedAtMs : undefined;
       await outcomes.fail(batch.failures, stoppedAfterMs);
     }
     const { skipped } = batch;
     if (skipped.length > 0) {
-      waiting.skipsGathering ||= skipped.some((delivery) => delivery.isLost(performance.now()));
+      waiting.skipsGathering ||= skipped.some((delivery) => delivery.isLost());
       await outcomes.giveBack(skipped);
     }
     suspects.onEnd(deliveries);
@@ -109,7 +105,7 @@ export class Runner {
   }
 
   abort(): void {
-    this.#isAborted = true;
+    this.isAborted = true;
     for (const call of this.#calls) {
       call.abort('consumer stopped');
     }

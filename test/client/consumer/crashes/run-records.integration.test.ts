@@ -214,3 +214,29 @@ it.each([
     expect(receiveCounts).toEqual(given.receiveCounts);
   },
 );
+
+it("takes no error of a handler for the loss of its transaction's connection", async () => {
+  const queueName = await openWithAttempts(2);
+  await send(queueName, ['export']);
+  const { history, saw } = startConsumer({
+    source: new DatabaseSource(trunkline, queueName),
+    // PostgreSQL reports a missing parameter as a connection exception.
+    transactionalHandler: (_, transaction) => transaction.query('select $1::int, $2::int', [1]),
+  });
+  await saw('deadLettered export');
+  expect(history.filter((entry) => entry.startsWith('failed'))).toHaveLength(2);
+});
+
+it('starts a last attempt whose group was paused just after its receive, and so holds up no other group', async () => {
+  const queueName = await openWithAttempts(1);
+  await trunkline.sendMessage({ queueName, messageBody: 'charge', messageGroupId: 'acme' });
+  const { history, saw } = startConsumer({
+    source: overriding(queueName, async (messages) => {
+      await (messages.length > 0 && trunkline.pauseGroup({ queueName, messageGroupId: 'acme' }));
+      return messages;
+    }),
+    async handler() {},
+  });
+  await Promise.race([saw('released charge'), saw('deleted charge')]);
+  expect(history).not.toContain('released charge');
+});

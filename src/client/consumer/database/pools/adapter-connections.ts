@@ -9,7 +9,7 @@ import { Semaphore } from '../../../handlers/semaphore.ts';
 import { call, pingStatement } from '../../../shared/call.ts';
 import type { Connection, Executor } from '../../../shared/executor.ts';
 import { abortable, endsWithin, TimeoutError } from '../../../shared/timers.ts';
-import type { CallOptions } from '../../source.ts';
+import type { WatchedTransactionOptions } from '../../crashes/recording.ts';
 import { type Connections, permitsFor, permitsOf, type TransactionWork } from './connections.ts';
 
 /** How long a probe waits for the first connection, the second, and each further one. */
@@ -94,7 +94,7 @@ export class AdapterConnections implements Connections {
 
   async transaction(
     work: TransactionWork,
-    { signal }: CallOptions,
+    { signal, onConnectionLost }: WatchedTransactionOptions,
     database: Executor | Connection<unknown>,
   ): Promise<void> {
     const name = `trunkline-consumer-${randomBytes(8).toString('hex')}`;
@@ -107,6 +107,7 @@ export class AdapterConnections implements Connections {
         .catch(() => {});
     });
     const lost = new AbortController();
+    lost.signal.onabort = onConnectionLost ?? null;
     const failed = new AbortController();
     const ended = AbortSignal.any([signal, lost.signal, failed.signal]);
     const run: Work = async (transaction, executor) => {
