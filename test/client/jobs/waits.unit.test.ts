@@ -1,18 +1,21 @@
 import { randomUUID } from 'node:crypto';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { Trunkline } from '../../../src/client/index.ts';
+import * as realTime from '../../../src/client/shared/real-time.ts';
 
-// Waits run in real time, so these tests have to fake that too.
-vi.mock('node:perf_hooks', () => ({ performance: { now: () => performance.now() } }));
-vi.mock('node:timers', () => ({
-  setTimeout: (callback: () => void, delayMs: number) => setTimeout(callback, delayMs),
-  clearTimeout: (timer: NodeJS.Timeout) => clearTimeout(timer),
-  setInterval: (callback: () => void, delayMs: number) => setInterval(callback, delayMs),
-  clearInterval: (timer: NodeJS.Timeout) => clearInterval(timer),
-}));
-
-beforeEach(() => void vi.useFakeTimers());
-afterEach(() => void vi.useRealTimers());
+// Waits also run in real time, which would make these tests depend on the machine's speed.
+beforeEach(() => {
+  vi.useFakeTimers();
+  vi.spyOn(realTime, 'realNowMs').mockImplementation(() => performance.now());
+  vi.spyOn(realTime, 'startTimer').mockImplementation((callback, delayMs) => {
+    const timer = setTimeout(callback, delayMs);
+    return () => clearTimeout(timer);
+  });
+});
+afterEach(() => {
+  vi.restoreAllMocks();
+  vi.useRealTimers();
+});
 
 /** Returns a job on a database that answers each poll with what `find` returns for each ID. */
 function jobOn(find: (id: string) => object | undefined | Promise<undefined>) {
