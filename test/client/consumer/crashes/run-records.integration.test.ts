@@ -215,6 +215,25 @@ it.each([
   },
 );
 
+it('repeats the last of several attempts if its commit gets no response', async () => {
+  const queueName = await openWithAttempts(2);
+  await send(queueName, ['export']);
+  await receive(queueName);
+  const source = new DatabaseSource(trunkline, queueName);
+  vi.spyOn(source, 'deleteWith').mockImplementationOnce((_, work) =>
+    trunkline.transaction(work).then(never),
+  );
+  const receiveCounts: number[] = [];
+  startConsumer({
+    source,
+    visibilityTimeout: 4,
+    requestTimeoutMs: 1_000,
+    transactionalHandler: async ({ receiveCount }) => void receiveCounts.push(receiveCount),
+  });
+  await untilEmpty(queueName);
+  expect(receiveCounts).toEqual([2, 2]);
+});
+
 it("takes no error of a handler for the loss of its transaction's connection", async () => {
   const queueName = await openWithAttempts(2);
   await send(queueName, ['export']);
