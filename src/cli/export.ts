@@ -1,11 +1,10 @@
-import { once } from 'node:events';
 import type { Pool } from 'pg';
 import type { Argv } from 'yargs';
 import { exportMessages } from '../postgres/stores/export-messages.ts';
 import { withDatabases } from './command-database.ts';
 import { host } from './host.ts';
 import { queueName } from './options.ts';
-import { clearProgress, endWithReader, remark, showProgress } from './output.ts';
+import { clearProgress, endWithReader, remark, showProgress, writeOutput } from './output.ts';
 
 /** The command that writes the messages of a queue as text, for `import`. */
 export function exportCommand(parser: Argv<{ json: boolean }>) {
@@ -23,7 +22,7 @@ export function exportCommand(parser: Argv<{ json: boolean }>) {
         );
         let count = 0;
         for await (const lines of exportMessages(pool, rows[0]?.id)) {
-          await print(lines);
+          await writeOutput(lines.map((line) => `${line}\n`).join(''));
           count += lines.length;
           // It would stand between the messages.
           if (!host().stdout.isTTY) {
@@ -34,12 +33,6 @@ export function exportCommand(parser: Argv<{ json: boolean }>) {
         remark(`Messages exported: ${count}.`);
       }),
   );
-}
-
-async function print(lines: readonly string[]): Promise<void> {
-  if (!host().stdout.write(lines.map((line) => `${line}\n`).join(''))) {
-    await once(host().stdout, 'drain');
-  }
 }
 
 /** Raises the error when there is no such queue. */

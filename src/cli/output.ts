@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto';
+import { once } from 'node:events';
 import { clearLine, cursorTo } from 'node:readline';
 import { styleText } from 'node:util';
 import { escapeControls, escapeControlsInLines } from '../config/terminal-text.ts';
@@ -16,6 +17,34 @@ function forTerminal(text: string): string {
 export function report(isJson: boolean, data: unknown, text: string): void {
   const output = isJson ? escapeControlsInLines(JSON.stringify(data, null, 2)) : forTerminal(text);
   host().stdout.write(`${output}\n`);
+}
+
+/** Output below this length is printed at once, so that a command that fails prints no partial JSON. */
+const maxPendingLength = 16 * 1024 * 1024;
+
+/** Prints an array as `report` does, without holding all of it in memory. Returns its length. */
+export async function reportJsonArray(items: AsyncIterable<unknown>): Promise<number> {
+  let pending = '[';
+  let count = 0;
+  for await (const item of items) {
+    const indented = JSON.stringify([item], null, 2).slice('['.length, -'\n]'.length);
+    pending += `${count > 0 ? ',' : ''}${escapeControlsInLines(indented)}`;
+    count += 1;
+    if (pending.length > maxPendingLength) {
+      clearProgress();
+      await writeOutput(pending);
+      pending = '';
+    }
+  }
+  host().stdout.write(`${pending}${count > 0 ? '\n' : ''}]\n`);
+  return count;
+}
+
+/** Writes to standard output, and waits if its reader is behind. */
+export async function writeOutput(text: string): Promise<void> {
+  if (!host().stdout.write(text)) {
+    await once(host().stdout, 'drain');
+  }
 }
 
 /** As other programs do in front of `head`. */

@@ -15,7 +15,7 @@ import { withDatabases } from './command-database.ts';
 import { host } from './host.ts';
 import { filterOf, filterOptions } from './message-filter.ts';
 import { queueName, wholeNumber } from './options.ts';
-import { clearProgress, remark, report, showProgress, table } from './output.ts';
+import { clearProgress, remark, report, reportJsonArray, showProgress, table } from './output.ts';
 import { untilStopped } from './stopping.ts';
 
 interface Peek {
@@ -34,6 +34,7 @@ interface ReasonCount {
 
 const cellLength = 80;
 const maxMatchesPerStep = 1_000;
+const maxListedBytes = 16 * 1024 * 1024;
 
 export function peekCommand(parser: Argv<{ json: boolean }>) {
   return parser.command(
@@ -64,13 +65,13 @@ export function peekCommand(parser: Argv<{ json: boolean }>) {
           );
           return;
         }
-        const messages = await (isSearch(peek.filter)
-          ? untilStopped((signal) => search(pool, peek, signal))
-          : list(pool, peek));
-        report(json, messages, messages.length > 0 ? toTable(messages) : 'No messages found.');
+        const print = json ? reportJsonArray : reportTable;
+        const found = await (isSearch(peek.filter)
+          ? untilStopped((signal) => print(search(pool, peek, signal)))
+          : print(list(pool, peek)));
         if (searchesArchive(peek.filter)) {
           await warnOfOtherArchives(await findQueue(queue), databases);
-        } else if (messages.length === 0 && isSearch(peek.filter) && !json) {
+        } else if (found === 0 && isSearch(peek.filter) && !json) {
           remark(
             options.reason === undefined
               ? 'If the queue has a dead-letter queue or an archive (--state archived), search those too.'
@@ -82,12 +83,23 @@ export function peekCommand(parser: Argv<{ json: boolean }>) {
   );
 }
 
-async function list(pool: Pool, peek: Peek): Promise<DescribedMessage[]> {
-  const { rows } = await pool.query<{ message: DescribedMessage }>(
-    'select trunkline._peek_messages($1, $2, $3, $4) as message',
-    [peek.queueName, peek.count, peek.filter.state, peek.newestFirst],
+/** Yields the messages that one statement has room for, and then reads the others one by one. */
+async function* list(pool: Pool, peek: Peek): AsyncGenerator<DescribedMessage> {
+  const { rows } = await pool.query<{ message: DescribedMessage | { id: string } }>(
+    `select trunkline._peek_messages($1, $2, $3, $4) as message
+    from set_config('trunkline.max_bytes', $5, true)`,
+    [peek.queueName, peek.count, peek.filter.state, peek.newestFirst, maxListedBytes],
   );
-  return rows.map(({ message }) => message);
+  for (const { message } of rows) {
+    if ('body' in message) {
+      yield message;
+      continue;
+    }
+    const filter = { ...peek.filter, id: message.id };
+    for await (const step of searchInSteps(toConnection(pool), { ...peek, filter }, 1)) {
+      yield* step.messages;
+    }
+  }
 }
 
 /** Yields the matches of each step, until the end of the queue or Ctrl-C. */
@@ -117,17 +129,22 @@ async function* findMatches(
   }
 }
 
-async function search(pool: Pool, peek: Peek, signal: AbortSignal): Promise<DescribedMessage[]> {
-  const found: DescribedMessage[] = [];
+async function* search(
+  pool: Pool,
+  peek: Peek,
+  signal: AbortSignal,
+): AsyncGenerator<DescribedMessage> {
+  let found = 0;
   for await (const messages of findMatches(pool, peek, signal)) {
-    if (found.push(...messages) >= peek.count) {
+    yield* messages.slice(0, peek.count - found);
+    found += messages.length;
+    if (found >= peek.count) {
       break;
     }
   }
-  if (found.length >= peek.count) {
+  if (found >= peek.count) {
     remark(`Stopped at --count ${peek.count}. There may be more matches.`);
   }
-  return found.slice(0, peek.count);
 }
 
 /** Counts the dead letters and the messages with an error, the most common reason first. */
@@ -153,6 +170,18 @@ function toReasonTable(reasons: readonly ReasonCount[]): string {
   );
 }
 
+/** Prints a table of messages, and returns their number. It keeps only the start of each body. */
+async function reportTable(messages: AsyncIterable<DescribedMessage>): Promise<number> {
+  const rows: DescribedMessage[] = [];
+  for await (const message of messages) {
+    // A slice of a string keeps the whole string in memory, but a clone does not.
+    const body = structuredClone(inOneLine(innerMessage(message.body)));
+    rows.push({ ...message, body, messageAttributes: null, errors: [] });
+  }
+  report(false, rows, rows.length > 0 ? toTable(rows) : 'No messages found.');
+  return rows.length;
+}
+
 function toTable(messages: readonly DescribedMessage[]): string {
   const isArchive = messages.some(({ archivedAt }) => archivedAt !== null);
   const hasErrors = messages.some(({ lastError }) => lastError !== null);
@@ -173,7 +202,7 @@ function toTable(messages: readonly DescribedMessage[]): string {
       String(message.receiveCount),
       message.messageGroupId ?? '-',
       ...(hasErrors ? [inOneLine(message.lastError ?? '-')] : []),
-      inOneLine(innerMessage(message.body)),
+      message.body,
     ]),
   );
 }

@@ -29,6 +29,7 @@ end
 $$;
 
 -- Returns the messages of message_peek in the format of search_messages, which includes their errors. For the CLI.
+-- Once they have reached the setting trunkline.max_bytes, the remaining ones have only their id.
 create or replace function trunkline._peek_messages(p_queue_name text, p_limit bigint, p_state text, p_newest_first boolean)
 returns setof json
 language plpgsql
@@ -39,13 +40,21 @@ as $$
 declare
   v_queue constant trunkline.queues := trunkline._find_queue(p_queue_name, 'peek');
   v_now constant timestamptz := clock_timestamp();
+  v_free_bytes bigint := nullif(current_setting('trunkline.max_bytes', true), '');
+  v_id bigint;
+  v_message json;
 begin
   if p_limit is null or p_limit not between 1 and 1000 then
     perform trunkline._raise_invalid_number_of_messages(p_limit);
   end if;
   -- One row per message: a thousand large bodies do not fit into one value.
-  return query
-  select trunkline._describe_messages(v_queue, array[peeked.id], 'infinity', v_now) -> 0
-  from unnest(trunkline._peek_ids(v_queue, p_state, p_newest_first, p_limit, v_now)) as peeked (id);
+  for v_id in select unnest(trunkline._peek_ids(v_queue, p_state, p_newest_first, p_limit, v_now)) loop
+    v_message := case
+      when v_free_bytes <= 0 then json_build_object('id', v_id::text)
+      else trunkline._describe_messages(v_queue, array[v_id], 'infinity', v_now) -> 0
+    end;
+    v_free_bytes := v_free_bytes - octet_length(v_message::text);
+    return next v_message;
+  end loop;
 end
 $$;
