@@ -27,7 +27,7 @@ export interface LocatedQueue extends MovableQueue<LocatedQueue> {
   home: QueueDatabase;
 }
 
-export interface QueueDatabaseOptions extends Pick<MessagesOptions, 'inFlightLimits'> {
+export interface QueueDatabaseOptions extends Pick<MessagesOptions, 'inFlightLimits' | 'limits'> {
   region: string;
   /** Called for failures that the server survives. */
   warn(details: object, message: string): void;
@@ -42,7 +42,7 @@ export interface QueueDatabaseOptions extends Pick<MessagesOptions, 'inFlightLim
 export function createQueueDatabase(
   { name, takesNewQueues, queuePatterns, isNode }: Omit<DatabaseSettings, 'url' | 'directUrl'>,
   pools: Pools,
-  { region, inFlightLimits, warn, warnOfFailure = warn }: QueueDatabaseOptions,
+  { region, inFlightLimits, limits, warn, warnOfFailure = warn }: QueueDatabaseOptions,
   onWait?: () => void,
 ): QueueDatabase {
   const statements = new StatementRunner(pools.requests);
@@ -61,7 +61,7 @@ export function createQueueDatabase(
     pools,
     statements,
     store: new QueueStore(statements, typedDatabase(pools.requests)),
-    messages: new Messages(statements, { inFlightLimits, onMessages: wakePolls }),
+    messages: new Messages(statements, { inFlightLimits, limits, onMessages: wakePolls }),
     moveTasks: new MessageMoveTasks(statements, region),
     polls,
     wakePolls,

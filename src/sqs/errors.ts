@@ -75,6 +75,14 @@ export function overloaded(): SqsError {
   );
 }
 
+/** For when the server holds as many bytes of messages as it may. */
+export function noRoom(): SqsError {
+  return new SqsError(
+    'RequestThrottled',
+    'The server has no memory free for these messages. Try again later.',
+  );
+}
+
 /** For a connection, a client address or an access key that sends more than it may. */
 export function tooManyRequests(): SqsError {
   return new SqsError('RequestThrottled', 'Request is throttled.');

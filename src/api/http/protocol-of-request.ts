@@ -18,12 +18,14 @@ const formType = 'application/x-www-form-urlencoded';
 export interface RequestProtocol extends Protocol {
   /** Undefined for SQS. */
   service?: Service | undefined;
+  isXml: boolean;
 }
 
 /** Returns the protocol of a request, and the service that it is for. Never throws. */
 export function protocolOf(request: FastifyRequest, services: readonly Service[]): RequestProtocol {
   if (isJson(request)) {
     return {
+      isXml: false,
       decode: () => decodeJsonRequest(header(request, 'x-amz-target'), bodyOf(request)),
       writeError: writeJsonError,
     };
@@ -37,6 +39,7 @@ export function protocolOf(request: FastifyRequest, services: readonly Service[]
   const format = service ? 'xml' : queryFormat(header(request, 'accept'));
   return {
     service,
+    isXml: format === 'xml',
     decode() {
       if (parameters instanceof SqsError) {
         throw parameters;

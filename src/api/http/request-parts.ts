@@ -1,6 +1,7 @@
 import { isIPv6 } from 'node:net';
 import type { FastifyRequest } from 'fastify';
 import type { RequestOrigin, UnknownRequest } from '../../access/access-control.ts';
+import { uncountedBytes } from '../../engine/byte-budget.ts';
 
 export function header(request: FastifyRequest, name: string): string | undefined {
   const value = request.headers[name];
@@ -60,3 +61,8 @@ export function unknownRequest(request: FastifyRequest): UnknownRequest {
 }
 
 const noBody = Buffer.alloc(0);
+
+/** Returns the size of a request's body, or 0 if it is too small to count against the budgets. */
+export function countedBytesOf({ body }: FastifyRequest): number {
+  return Buffer.isBuffer(body) && body.length > uncountedBytes ? body.length : 0;
+}
