@@ -1,9 +1,13 @@
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 
+/** How long handlers may keep one turn of the event loop before further ones wait for the next. */
 const turnLimitMs = 500;
 const gapMs = 10;
-/** If this many handlers start within `turnLimitMs`, they are not blocking the event loop, and need no gaps. */
+/** A handler that takes longer may have blocked the event loop, so heartbeats need the gap after it. */
+const quickHandlerMs = 500;
+/** If this many handlers start within `quickRunWindowMs`, they are not blocking the event loop, and need no gaps. */
 const quickRunLength = 20;
+const quickRunWindowMs = 500;
 
 /** When the first handler of this turn of the event loop started, in any consumer. */
 let turnStartedAtMs: number | undefined;
@@ -38,10 +42,15 @@ async function yieldToLoop(): Promise<void> {
  * of the event loop, and no heartbeat could run between their synchronous parts.
  */
 export class Stagger {
+  readonly #sleep: (durationMs: number) => Promise<void>;
   readonly #latestStartsMs: number[] = [];
   #quickUntilMs = 0;
   #gap: Promise<void> = Promise.resolve();
   #endGap: (() => void) | undefined;
+
+  constructor(sleepFor: (durationMs: number) => Promise<void> = sleep) {
+    this.#sleep = sleepFor;
+  }
 
   async wait(): Promise<void> {
     const isQuick = this.#gap.then(() => performance.now() < this.#quickUntilMs);
@@ -50,13 +59,13 @@ export class Stagger {
       await nextTurn();
     }
     if (this.#latestStartsMs.push(performance.now()) >= quickRunLength) {
-      this.#quickUntilMs = Number(this.#latestStartsMs.shift()) + turnLimitMs;
+      this.#quickUntilMs = Number(this.#latestStartsMs.shift()) + quickRunWindowMs;
     }
   }
 
   /** Handlers that return at once follow each other without a gap, so that they share their delete. */
   onEnd(startedAtMs: number): void {
-    if (performance.now() - startedAtMs < turnLimitMs) {
+    if (performance.now() - startedAtMs < quickHandlerMs) {
       this.#endGap?.();
     }
   }
@@ -66,7 +75,7 @@ export class Stagger {
       this.#endGap = resolve;
       // By the next turn, the handler has reached its first await.
       void nextTurn()
-        .then(() => sleep(gapMs))
+        .then(() => this.#sleep(gapMs))
         .then(resolve);
     });
   }
