@@ -14,6 +14,8 @@ export interface TurnOptions {
   caller?: object;
   /** Puts the statement ahead of those that are not urgent. */
   isUrgent?: boolean;
+  /** Exempts the statement from the limit. Failures and releases come by the hundred, and would hold up receives. */
+  skipsLine?: boolean;
 }
 
 /** Returns the instance that a pool's consumers and idle checks share. */
@@ -40,9 +42,9 @@ export class ConnectionReuse {
 
   /** @param work checks out a connection, and has released it when it ends */
   async run<Result>(work: () => Promise<Result>, options: TurnOptions = {}): Promise<Result> {
-    const { caller = {}, isUrgent } = options;
+    const { caller = {}, isUrgent, skipsLine } = options;
     const turn = {};
-    const takesTurn = !this.#hangingCallers.has(caller);
+    const takesTurn = !skipsLine && !this.#hangingCallers.has(caller);
     if (takesTurn && !this.#hasWaiting && this.#hasRoom(0)) {
       this.#active.add(turn);
     } else if (takesTurn) {

@@ -1,7 +1,7 @@
 import { Client, Pool } from 'pg';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { maxActiveStatements as limit } from '../../../../src/client/database/connection-reuse.ts';
-import { DatabaseSource, Trunkline } from '../../../../src/client/index.ts';
+import { DatabaseSource, type Message, Trunkline } from '../../../../src/client/index.ts';
 import { useDatabase } from '../../../support/database.ts';
 
 const database = useDatabase();
@@ -20,10 +20,12 @@ async function openSource(queueName: string) {
   });
   const source = new DatabaseSource(trunkline, queueName);
   /** Returns the most connections that eight simultaneous statements have used at once. */
-  async function countConnections(): Promise<number> {
+  async function countConnections(
+    run: (index: number) => Promise<unknown> = () => source.ping({ signal }),
+  ): Promise<number> {
     const counts: number[] = [];
     pool.on('acquire', () => counts.push(pool.totalCount - pool.idleCount));
-    await Promise.all(Array.from({ length: 8 }, () => source.ping({ signal })));
+    await Promise.all(Array.from({ length: 8 }, (_, index) => run(index)));
     return Math.max(...counts);
   }
   return { trunkline, source, countConnections };
@@ -56,4 +58,26 @@ it.each([
   ]);
   const texts = query.mock.calls.map(([statement]) => Object(statement).text);
   expect(texts.findIndex((text) => text !== texts[0])).toBe(limit);
+});
+
+it.each([
+  { queueName: 'failing-skipping', options: { signal, onLocked() {} } },
+  { queueName: 'failing-waiting', options: { signal } },
+])('limits deletes, but not failures and releases ($queueName)', async ({ queueName, options }) => {
+  const { trunkline, source, countConnections } = await openSource(queueName);
+  await trunkline.createQueue({ queueName: 'dead' });
+  const deadLetterTargetArn = 'arn:aws:sqs:us-east-1:000000000000:dead';
+  const attributes = { RedrivePolicy: { deadLetterTargetArn, maxReceiveCount: 5 } };
+  await trunkline.setQueueAttributes({ queueName, attributes });
+  async function countFor(settle: (message: Message) => Promise<unknown>): Promise<number> {
+    await trunkline.sendMessageBatch({ queueName, entries: Array(8).fill({ messageBody: 'a' }) });
+    const messages = await trunkline.receiveMessages({ queueName, maxNumberOfMessages: 8 });
+    return await countConnections((index) => settle(messages[index] as Message));
+  }
+  expect({
+    delete: await countFor((message) => source.delete([message], options)),
+    fail: await countFor((message) => source.fail({ message, retryInSeconds: 600 }, options)),
+    release: await countFor((message) => source.release([message], 600, options)),
+    deadLetter: await countFor((message) => source.deadLetter(message, 'Invalid.', options)),
+  }).toEqual({ delete: limit, fail: 8, release: 8, deadLetter: 8 });
 });
