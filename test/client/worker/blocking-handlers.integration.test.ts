@@ -44,3 +44,35 @@ it.each([false, true])(
     expect(startsInSameTurn).not.toContain(true);
   },
 );
+
+it.each([
+  { blocksMs: 0, started: 5, queued: 0 },
+  { blocksMs: 600, started: 2, queued: 3 },
+])(
+  'starts $started of five single attempts during a stop if each blocks for $blocksMs ms',
+  async ({ blocksMs, started, queued }) => {
+    // Only the handlers move the clock, so a busy machine makes no job late.
+    let nowMs = performance.now();
+    const clock = vi.spyOn(performance, 'now').mockImplementation(() => nowMs);
+    onTestFinished(() => clock.mockRestore());
+    let starts = 0;
+    const trunkline = new Trunkline(database.pool);
+    const queueName = `stopping-${blocksMs}`;
+    const job = trunkline.defineJob<number>(queueName, {
+      attempts: 1,
+      async handler() {
+        starts += 1;
+        nowMs += blocksMs;
+        void worker.stop();
+      },
+    });
+    await migrate(database.url, { jobs: [job], log() {} });
+    await job.sendBatch([1, 2, 3, 4, 5]);
+    const worker: Worker = new Worker([job]);
+    await worker.run();
+    expect(starts).toBe(started);
+    expect(await job.counts()).toMatchObject({ queued, running: 0 });
+    const left = await trunkline.receiveMessages({ queueName, maxNumberOfMessages: 10 });
+    expect(left.map(({ receiveCount }) => receiveCount)).toEqual(Array(queued).fill(1));
+  },
+);

@@ -11,6 +11,12 @@ import { type CallScope, HandlerCall } from './handler-call.ts';
 import type { CallHandler } from './handlers.ts';
 import type { Waiting } from './waiting.ts';
 
+/**
+ * A stop gives back a last attempt that has waited longer to start, because a kill would fail it before it has run.
+ * The others still run, or a script that stops once nothing is queued would leave work behind.
+ */
+const lateStartMs = 1_000;
+
 interface RunnerParts extends CallScope {
   callHandler: CallHandler;
   waiting: Waiting;
@@ -49,6 +55,7 @@ export class Runner {
     waiting.block(groups);
     // Messages that start together all pass the next check before any handler runs. A last attempt cannot afford that.
     const stagger = deliveries[0]?.risk?.isLast ? this.#stagger : undefined;
+    const readyAtMs = performance.now();
     if (stagger !== undefined) {
       await stagger.wait();
     }
@@ -56,6 +63,9 @@ export class Runner {
     await (isLoopBlocked() && untilLoopIsFree());
     const batch = new Batch(deliveries, settings);
     const startedAtMs = performance.now();
+    // A stop lets the batches that have been gathered run.
+    const isLate =
+      stagger !== undefined && !settings.isBatched && startedAtMs - readyAtMs > lateStartMs;
     let hasTicket = true;
     const releaseTicket = (): void => {
       if (hasTicket) {
@@ -68,7 +78,7 @@ export class Runner {
 
     for (let part = batch.next(); part !== undefined; part = batch.next()) {
       const call = new HandlerCall(part, ticket, this.#parts);
-      if (this.isAborted) {
+      if (this.isAborted || (isLate && this.#parts.stopping.aborted)) {
         call.abort('consumer stopped');
       }
       this.#calls.add(call);
