@@ -1,5 +1,6 @@
 import { isUtf8 } from 'node:buffer';
 import { SqsError } from '../../sqs/errors.ts';
+import { hasTooMuchStructure, maxJsonStructure } from '../../sqs/json-structure.ts';
 import { Type } from '../../sqs/shapes/schema.ts';
 import type { DecodedRequest, WireResponse } from './codec.ts';
 import { readJsonShape } from './json-shape.ts';
@@ -15,6 +16,12 @@ function parseBody(body: Buffer): unknown {
     throw new SqsError('MalformedInput', 'The request body is not valid UTF-8.');
   }
   const text = body.toString('utf8');
+  if (hasTooMuchStructure(text)) {
+    throw new SqsError(
+      'MalformedInput',
+      `The request body can have at most ${maxJsonStructure} opening brackets, opening braces and commas outside strings.`,
+    );
+  }
   try {
     return JSON.parse(text === '' ? '{}' : text);
   } catch {

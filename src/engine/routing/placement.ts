@@ -2,6 +2,7 @@ import { LRUCache } from 'lru-cache';
 import { compilePattern } from '../../access/policy/pattern.ts';
 import { withResponseTimeout } from '../../postgres/statements/response-timeout.ts';
 import { invalidParameter } from '../../sqs/errors.ts';
+import { hasTooMuchStructure } from '../../sqs/json-structure.ts';
 import { addressFromArn, type QueueAddress } from '../../sqs/queue-address.ts';
 import type { QueueDatabase } from '../queue-database.ts';
 import type { DatabaseSet } from './database-set.ts';
@@ -89,6 +90,9 @@ export class Placement {
 
 /** Returns undefined for a policy that names no queue. The database refuses what is wrong. */
 export function deadLetterTarget(redrivePolicy = ''): QueueAddress | undefined {
+  if (hasTooMuchStructure(redrivePolicy)) {
+    return undefined;
+  }
   try {
     return addressFromArn(String(JSON.parse(redrivePolicy)?.deadLetterTargetArn));
   } catch {

@@ -313,6 +313,36 @@ describe('A body in JSON', () => {
     );
   });
 
+  it.each([
+    ['nested lists', '['.repeat(100_001)],
+    ['nested maps', '{"a":'.repeat(100_001)],
+    ['a long list', `{"a":[${'0,'.repeat(99_999)}0]}`],
+    ['lists after an escaped backslash', `{"a\\\\":${'['.repeat(100_000)}`],
+    ['lists after an escaped quote', `{"a\\"":${'['.repeat(100_000)}`],
+  ])('refuses too much structure before parsing it: %s', async (_what, body) => {
+    expect(jsonError(await sendJson(server.url, 'ListQueues', body))).toEqual(
+      malformed(
+        'The request body can have at most 100000 opening brackets, opening braces and commas outside strings.',
+      ),
+    );
+  });
+
+  it('accepts structure up to the limit, and any amount inside a string', async () => {
+    expect((await sendJson(server.url, 'ListQueues', { a: Array(99_999).fill(0) })).status).toBe(
+      200,
+    );
+    const MessageBody = '"[{,\\'.repeat(100_001);
+    expect((await onQueue('SendMessage', { MessageBody })).status).toBe(200);
+    const { body } = await onQueue('ReceiveMessage');
+    expect(JSON.parse(body).Messages[0].Body).toBe(MessageBody);
+  });
+
+  it('refuses a long string that never ends', async () => {
+    expect(jsonError(await sendJson(server.url, 'ListQueues', `"${'['.repeat(200_000)}`))).toEqual(
+      malformed('The request body is not valid JSON.'),
+    );
+  });
+
   it('accepts names that JavaScript objects already have', async () => {
     const Attributes = JSON.parse('{"__proto__":"1","constructor":"1"}');
     expect(jsonError(await onQueue('SetQueueAttributes', { Attributes }))).toMatchObject({
