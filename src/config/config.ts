@@ -55,6 +55,8 @@ interface ProcessConfig extends DatabaseConfig {
   requestLimits: RequestLimits;
   /** Connections of clients, of each server process. */
   connectionLimit: number;
+  /** It should exceed the idle timeouts of clients and proxies, so that they hang up first. */
+  keepAliveTimeoutMs: number;
   /** Undefined: no metrics, and no port for them. */
   admin:
     | (AdminAddress & {
@@ -170,6 +172,7 @@ export function readConfig(environment: NodeJS.ProcessEnv): GivenConfig {
       TRUNKLINE_TLS_CERT_FILE: str({ default: undefined }),
       TRUNKLINE_TLS_KEY_FILE: str({ default: undefined }),
       TRUNKLINE_CONNECTION_LIMIT: integerBetween(1, 1_000_000)({ default: 20_000 }),
+      TRUNKLINE_KEEP_ALIVE_SECONDS: integerBetween(1, 86_400)({ default: 75 }),
       TRUNKLINE_ADDRESS_REQUESTS_PER_SECOND: requestLimit({ default: undefined }),
       TRUNKLINE_ADDRESS_ACTIVE_REQUESTS: requestLimit({ default: undefined }),
       TRUNKLINE_ACCESS_KEY_REQUESTS_PER_SECOND: requestLimit({ default: undefined }),
@@ -245,6 +248,7 @@ export function readConfig(environment: NodeJS.ProcessEnv): GivenConfig {
       },
     },
     connectionLimit: settings.TRUNKLINE_CONNECTION_LIMIT,
+    keepAliveTimeoutMs: settings.TRUNKLINE_KEEP_ALIVE_SECONDS * 1000,
     admin:
       settings.TRUNKLINE_ADMIN_PORT === undefined
         ? undefined

@@ -19,15 +19,21 @@ export interface AdminServerOptions {
   logLevel: string;
   /** As of the server itself. */
   trustedProxies: readonly string[];
+  keepAliveTimeoutMs?: number;
   /** Adds routes beside those for metrics and health checks. */
   addRoutes?(app: FastifyInstance): void;
   /** Says in the log where the port can be reached. */
   describeLocation?(url: string): string;
 }
 
-export function createAdminApp({ logLevel, trustedProxies }: AdminServerOptions): FastifyInstance {
+export function createAdminApp({
+  logLevel,
+  trustedProxies,
+  keepAliveTimeoutMs,
+}: AdminServerOptions): FastifyInstance {
   const app = fastify({
     forceCloseConnections: true,
+    ...(keepAliveTimeoutMs !== undefined && { keepAliveTimeout: keepAliveTimeoutMs }),
     logger: { level: logLevel, serializers: { err: describeError } },
     logController: new QuietLogController(),
     genReqId: () => randomUUID(),

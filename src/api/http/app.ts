@@ -27,6 +27,7 @@ export interface AppOptions {
   certificate: Certificate | undefined;
   requestLimits: RequestLimits;
   connectionLimit: number;
+  keepAliveTimeoutMs: number;
   metrics: RequestObserver | undefined;
   /** The share of the requests that have a line in the log, from 0 to 1. */
   requestLogShare: number;
@@ -49,9 +50,6 @@ export interface AppOptions {
  */
 const requestTimeoutMs = 60_000;
 
-/** Longer than the idle timeouts of usual clients and proxies, so that they hang up first. */
-const keepAliveTimeoutMs = 75_000;
-
 /**
  * After this time and the time limit of a statement, a connection ends on which nothing moves though it has a request:
  * nobody reads the answer. It is longer than any long poll.
@@ -72,7 +70,7 @@ export function buildApp(options: AppOptions): FastifyInstance {
       : { http: nodeOptions }),
     logger: { level: options.logLevel, serializers: { err: describeError } },
     logController: new QuietLogController(),
-    keepAliveTimeout: keepAliveTimeoutMs,
+    keepAliveTimeout: options.keepAliveTimeoutMs,
     requestTimeout: requestTimeoutMs,
     connectionTimeout: options.statementTimeoutMs + unreadAnswerTimeoutMs,
     genReqId: () => randomUUID(),

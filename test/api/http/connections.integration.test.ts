@@ -3,6 +3,7 @@ import { connect, type Socket } from 'node:net';
 import aws4 from 'aws4';
 import { expect, it, onTestFinished } from 'vitest';
 import { type Config, readConfig } from '../../../src/config/config.ts';
+import { createAdminApp } from '../../../src/server/admin-server.ts';
 import { createCertificate, writeCertificate } from '../../support/certificates.ts';
 import { useDatabase } from '../../support/database.ts';
 import { inMainDatabase } from '../../support/other-databases.ts';
@@ -70,6 +71,16 @@ it.each(['HTTP', 'HTTPS'])('has the documented time limits over %s', async (prot
     .filter(({ description }) => description === 'handshake-timeout')
     .map((symbol) => Reflect.get(app.server, symbol));
   expect(handshakeTimeouts).toEqual(isSecure ? [10_000] : []);
+});
+
+it('keeps idle connections for TRUNKLINE_KEEP_ALIVE_SECONDS on both ports', async () => {
+  const config = readConfig({ TRUNKLINE_KEEP_ALIVE_SECONDS: '620' });
+  const { url } = await open({ keepAliveTimeoutMs: config.keepAliveTimeoutMs });
+  const socket = connectTo(url);
+  socket.write(healthRequest);
+  expect(String(await once(socket, 'data'))).toContain('Keep-Alive: timeout=620');
+  expect(createAdminApp(config).server.keepAliveTimeout).toBe(620_000);
+  expect(() => readConfig({ TRUNKLINE_KEEP_ALIVE_SECONDS: '0' })).toThrow('KEEP_ALIVE_SECONDS=0');
 });
 
 /** Sends only the head of a request, and returns the status. A server that waits for the body never responds. */
