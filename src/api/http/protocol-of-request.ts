@@ -8,6 +8,7 @@ import {
   decodeQueryRequest,
   queryFormat,
   readParameters,
+  requireUtf8Messages,
   writeQueryError,
 } from '../protocol/aws-query.ts';
 import type { Protocol } from '../protocol/codec.ts';
@@ -44,6 +45,10 @@ export function protocolOf(request: FastifyRequest, services: readonly Service[]
       if (parameters instanceof SqsError) {
         throw parameters;
       }
+      requireUtf8Messages(parameters, () => [
+        Buffer.from(splitUrl(request).query),
+        bodyOf(request),
+      ]);
       return decodeQueryRequest(parameters, format, request.id, service?.xmlNamespace);
     },
     writeError: (error) => writeQueryError(error, format, request.id, service?.xmlNamespace),

@@ -1,3 +1,4 @@
+import { isUtf8 } from 'node:buffer';
 import { SqsError } from '../../sqs/errors.ts';
 import { type TSchema, Type } from '../../sqs/shapes/schema.ts';
 import { type DecodedRequest, maxMembers, type WireResponse } from './codec.ts';
@@ -48,6 +49,40 @@ export function readParameters(text: string): URLSearchParams {
     }
   }
   throw new SqsError('MalformedInput', `A request can have at most ${maxMembers} parameters.`);
+}
+
+const sendingAction = /^(?:SendMessage|Publish)(?:Batch)?$/;
+const nonAsciiEscapes = /(?:%[89a-f][0-9a-f])+/gi;
+
+/**
+ * Refuses a message that {@link readParameters} has altered by replacing invalid bytes with U+FFFD. That character is
+ * legal too, so only the original query string and form can tell.
+ *
+ * @throws {SqsError} MalformedInput
+ */
+export function requireUtf8Messages(
+  parameters: ReadonlyMap<string, string>,
+  originals: () => Buffer[],
+): void {
+  if (
+    sendingAction.test(parameters.get('Action') ?? '') &&
+    [...parameters.values()].some((value) => value.includes('\u{FFFD}')) &&
+    !originals().every(isUtf8Form)
+  ) {
+    throw new SqsError('MalformedInput', 'The request parameters are not valid UTF-8.');
+  }
+}
+
+function isUtf8Form(form: Buffer): boolean {
+  try {
+    // Decoding the whole form would also refuse a lone percent sign, which is accepted.
+    for (const [escapes] of form.toString('latin1').matchAll(nonAsciiEscapes)) {
+      decodeURIComponent(escapes);
+    }
+  } catch {
+    return false;
+  }
+  return isUtf8(form);
 }
 
 /** Returns the request, or undefined when it names no action. */

@@ -242,7 +242,9 @@ describe('Parameters of a form', () => {
   it.each([
     ['a percent sign alone', 'Action=SendMessage&MessageBody=100%'],
     ['an escape that is none', 'Action=SendMessage&MessageBody=%zz'],
-    ['bytes that are no UTF-8', 'Action=SendMessage&MessageBody=%ff%fe'],
+    ['an escaped replacement character', 'Action=SendMessage&MessageBody=%EF%bf%BD%25E9+100%'],
+    ['an unescaped replacement character', 'Action=SendMessage&MessageBody=\u{FFFD}%C3%A9'],
+    ['invalid UTF-8 outside a message', 'Action=GetQueueAttributes&Unknown=caf%E9'],
   ])('accepts %s', async (_what, body) => {
     const { status } = await send(server.queueUrl, {
       method: 'POST',
@@ -250,6 +252,35 @@ describe('Parameters of a form', () => {
       body,
     });
     expect(status).toBe(200);
+  });
+
+  it.each([
+    'SendMessage&MessageBody=caf%E9',
+    'SendMessage&MessageBody=caf\xE9',
+    'SendMessage&MessageBody=%EF%BF%BD+%c3',
+    'SendMessage&MessageBody=%ED%A0%80',
+    'SendMessage&MessageBody=a&MessageAttribute.1.Value.StringValue=%E9',
+    'SendMessageBatch&SendMessageBatchRequestEntry.1.MessageBody=%E9',
+    'Publish&Message=%E9',
+    'PublishBatch&PublishBatchRequestEntries.member.1.Subject=%E9',
+  ])('refuses the invalid UTF-8 in %s', async (parameters) => {
+    const isSns = parameters.startsWith('Publish');
+    const answer = await send(isSns ? server.url : server.queueUrl, {
+      method: 'POST',
+      headers: { 'content-type': 'application/x-www-form-urlencoded' },
+      body: Buffer.from(`Action=${parameters}`, 'latin1'),
+    });
+    expect(xmlError(answer)).toEqual({
+      status: 400,
+      code: 'MalformedInput',
+      message: 'The request parameters are not valid UTF-8.',
+    });
+    expect(answer.body.includes('sns.amazonaws.com')).toBe(isSns);
+  });
+
+  it('refuses invalid UTF-8 in a query string', async () => {
+    const answer = await send(`${server.queueUrl}?Action=SendMessage&MessageBody=caf%E9`);
+    expect(xmlError(answer)).toMatchObject({ status: 400, code: 'MalformedInput' });
   });
 
   it('reads a plus sign as a space', async () => {
