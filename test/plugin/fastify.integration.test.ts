@@ -135,6 +135,19 @@ describe('The Fastify plugin', () => {
     await guarded.close();
   });
 
+  it('passes a large response to the hooks of the application as a string', async () => {
+    const hooked = fastify();
+    hooked.addHook('onSend', async (_request, _reply, payload: string) =>
+      payload.replaceAll('~', '!!'),
+    );
+    await hooked.register(trunkline, { pool: database.pool });
+    await hooked.trunkline.createQueue({ queueName: 'large' });
+    await hooked.trunkline.sendMessage({ queueName: 'large', messageBody: '~'.repeat(200_000) });
+    const { body } = await hooked.inject('/sqs/large?Action=ReceiveMessage');
+    expect(/<Body>(!*)</.exec(body)?.[1]).toHaveLength(400_000);
+    await hooked.close();
+  });
+
   it('only decorates the application if asked to', async () => {
     const bare = fastify();
     await bare.register(trunkline, { pool: database.pool, isApiOff: true });

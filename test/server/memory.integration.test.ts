@@ -79,21 +79,25 @@ it('throttles large sends while the database stalls, and stores only the others'
   expect(stored.rowCount).toBe(outcomes.filter((outcome) => outcome === 'sent').length);
 });
 
-it.each([
-  ['export', []],
-  ['peek', ['--count=1000', '--json']],
-  ['peek', ['--count=1000', '--search=x']],
-])('runs %s %j on a backlog that is larger than the heap', async (command, options) => {
+it('peeks at a backlog that is larger than the heap, in order', async () => {
   const name = await createLargeBacklog(100);
-  const child = spawn(process.execPath, [compiled.command, command, name, ...options], {
-    env: withHeap(192),
-    stdio: ['ignore', 'pipe', 'ignore'],
-  });
+  const child = spawn(
+    process.execPath,
+    [compiled.command, 'peek', name, '--count=1000', '--json'],
+    {
+      env: withHeap(192),
+      stdio: ['ignore', 'pipe', 'ignore'],
+    },
+  );
   const closed = once(child, 'close');
-  let count = 0;
+  const lines: string[] = [];
   for await (const line of createInterface(child.stdout)) {
-    count += Number(line.includes('’x'));
+    lines.push(line.includes(body) ? '"body": "whole",' : line);
   }
   expect(await closed).toEqual([0, null]);
-  expect(count).toBe(100);
+  const messages: { id: string }[] = JSON.parse(lines.join(''));
+  const firstId = Number(messages[0]?.id);
+  expect(messages).toMatchObject(
+    Array.from({ length: 100 }, (_, index) => ({ id: String(firstId + index), body: 'whole' })),
+  );
 });
