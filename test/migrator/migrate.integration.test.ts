@@ -200,6 +200,14 @@ it('installs in a SQL_ASCII database, and advises against it', async () => {
   const messages: string[] = [];
   await migrate(url.href, (message) => messages.push(message));
   expect(messages.join('\n')).toMatch(/Use a UTF8 database if you can.*\nInstalled \d+ functions/);
+
+  // Such a database could not read the body if U+FFFF were escaped.
+  const client = new Client(url.href);
+  await client.connect();
+  onTestFinished(() => client.end());
+  await client.query(`select trunkline.create_queue('a'), trunkline.send('a', '"\uFFFF"'::json)`);
+  const { rows } = await client.query('select body_json from trunkline.queue_messages');
+  expect(rows).toEqual([{ body_json: '\uFFFF' }]);
 });
 
 it('migrates under any settings of the database', async () => {

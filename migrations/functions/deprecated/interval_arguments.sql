@@ -74,7 +74,7 @@ begin
   -- concat() and not a cast: a cast from a caller's own type would run with the owner's privileges.
   return query
   select
-    sent.ordinality, sent.message_id, sent.sequence_number, md5(concat(sent.body)),
+    sent.ordinality, sent.message_id, sent.sequence_number, md5(trunkline._escape_noncharacters(concat(sent.body))),
     trunkline._message_attributes_md5(sent.attributes)
   from rows from (
     trunkline.send_message_batch(

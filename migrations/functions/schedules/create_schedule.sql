@@ -48,7 +48,7 @@ set search_path = pg_catalog, pg_temp
 as $$
 begin
   return trunkline._store_schedule(trunkline._with_schedule_owner(trunkline._accept_schedule(
-    schedule_name, queue_name, topic_name, message_body::text, cron, send_at, time_zone, missed_runs,
+    schedule_name, queue_name, topic_name, trunkline._body_text(message_body), cron, send_at, time_zone, missed_runs,
     trunkline._require_json_object(message_attributes, 'MessageAttributes'), message_group_id, subject
   ), owner));
 end
@@ -75,7 +75,7 @@ set search_path = pg_catalog, pg_temp
 as $$
 begin
   return trunkline._store_schedule(trunkline._with_schedule_owner(trunkline._accept_schedule(
-    schedule_name, queue_name, topic_name, message_body::text, cron, send_at, time_zone, missed_runs,
+    schedule_name, queue_name, topic_name, trunkline._body_text(message_body), cron, send_at, time_zone, missed_runs,
     trunkline._require_json_object(message_attributes, 'MessageAttributes'), message_group_id, subject
   ), owner));
 end

@@ -112,7 +112,7 @@ set search_path = pg_catalog, pg_temp
 as $$
 begin
   return trunkline._update_schedule(
-    schedule_name, queue_name, topic_name, message_body::text, cron, send_at, time_zone, missed_runs,
+    schedule_name, queue_name, topic_name, trunkline._body_text(message_body), cron, send_at, time_zone, missed_runs,
     case
       when message_attributes is not null then trunkline._require_json_object(message_attributes, 'MessageAttributes')
     end,
@@ -142,7 +142,7 @@ set search_path = pg_catalog, pg_temp
 as $$
 begin
   return trunkline._update_schedule(
-    schedule_name, queue_name, topic_name, message_body::text, cron, send_at, time_zone, missed_runs,
+    schedule_name, queue_name, topic_name, trunkline._body_text(message_body), cron, send_at, time_zone, missed_runs,
     case
       when message_attributes is not null then trunkline._require_json_object(message_attributes, 'MessageAttributes')
     end,

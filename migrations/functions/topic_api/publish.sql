@@ -47,8 +47,8 @@ as $$
 begin
   return query
   select * from trunkline.publish(
-    topic_name, message::text, subject, message_attributes, message_group_id, message_deduplication_id, trace_header,
-    message_structure
+    topic_name, trunkline._body_text(message), subject, message_attributes, message_group_id, message_deduplication_id,
+    trace_header, message_structure
   );
 end
 $$;
@@ -71,8 +71,8 @@ as $$
 begin
   return query
   select * from trunkline.publish(
-    topic_name, message::text, subject, message_attributes, message_group_id, message_deduplication_id, trace_header,
-    message_structure
+    topic_name, trunkline._body_text(message), subject, message_attributes, message_group_id, message_deduplication_id,
+    trace_header, message_structure
   );
 end
 $$;
@@ -106,8 +106,8 @@ begin
     raise exception 'Each array must be null or have one element for each message.' using errcode = 'TQ012';
   end if;
   v_published := trunkline._publish(
-    trunkline._find_topic(topic_name, 'publish'), messages::text[], subjects, message_attributes, message_group_ids,
-    message_deduplication_ids, trace_headers, message_structures
+    trunkline._find_topic(topic_name, 'publish'), trunkline._body_text(messages), subjects, message_attributes,
+    message_group_ids, message_deduplication_ids, trace_headers, message_structures
   );
   return query select unnest(v_published.message_ids), unnest(v_published.sequence_numbers);
 end

@@ -1,0 +1,66 @@
+-- JSON escapes every character that SQS forbids, except U+FFFE and U+FFFF. A SQL_ASCII database accepts those two in a
+-- body, and could not read their escapes, which is also why they are written as bytes here.
+create or replace function trunkline._escape_noncharacters(p_json text)
+returns text
+language sql
+stable
+return case
+  when getdatabaseencoding() = 'SQL_ASCII' then p_json
+  else replace(replace(p_json, E'\xef\xbf\xbe', E'\\ufffe'), E'\xef\xbf\xbf', E'\\uffff')
+end;
+
+create or replace function trunkline._escape_noncharacters(p_json text[])
+returns text[]
+language plpgsql
+stable
+strict
+set search_path = pg_catalog, pg_temp
+as $$
+declare
+  v_all constant text := array_to_string(p_json, '');
+begin
+  -- One search costs less than one for each element.
+  if trunkline._escape_noncharacters(v_all) = v_all then
+    return p_json;
+  end if;
+  return array(select trunkline._escape_noncharacters(unnest(p_json)));
+end
+$$;
+
+-- Returns the text to store for a body, or for an array of bodies. The overload is chosen and inlined when the caller is
+-- planned, so text costs nothing.
+create or replace function trunkline._body_text(p_body text)
+returns text
+language sql
+stable
+return p_body;
+
+create or replace function trunkline._body_text(p_body json)
+returns text
+language sql
+stable
+return trunkline._escape_noncharacters(p_body::text);
+
+create or replace function trunkline._body_text(p_body jsonb)
+returns text
+language sql
+stable
+return trunkline._escape_noncharacters(p_body::text);
+
+create or replace function trunkline._body_text(p_bodies text[])
+returns text[]
+language sql
+stable
+return p_bodies;
+
+create or replace function trunkline._body_text(p_bodies json[])
+returns text[]
+language sql
+stable
+return trunkline._escape_noncharacters(p_bodies::text[]);
+
+create or replace function trunkline._body_text(p_bodies jsonb[])
+returns text[]
+language sql
+stable
+return trunkline._escape_noncharacters(p_bodies::text[]);
