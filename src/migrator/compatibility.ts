@@ -26,6 +26,13 @@ export const isRoutingCoordinator = `to_regnamespace('trunkline_workers') is not
 export const routingNotice =
   'deploy/citus/set-up.sh has set up this Citus coordinator, so its queues are on the workers. Connect servers and commands to the workers, and run that script again to upgrade.';
 
+/** Whether another tool has run the numbered migrations. Such a schema has never been able to store a message. */
+const hasOnlyTables = `array(
+      select relname from pg_class
+      where relnamespace = to_regnamespace('trunkline') and relname in ('count_deltas', 'schema_migrations')
+    ) = '{count_deltas}'
+    and not exists (select from pg_proc where pronamespace = to_regnamespace('trunkline') and proname = 'send_message')`;
+
 export interface Compatibility {
   /** Such as 18.1. */
   version: string;
@@ -45,13 +52,15 @@ export async function checkCompatibility(connection: ClientBase | Pool): Promise
     encoding: string;
     is_read_only: boolean;
     is_routing: boolean;
+    has_only_tables: boolean;
   }>(
     `select
       current_setting('server_version_num')::integer as number,
       current_setting('server_version') as version,
       current_setting('server_encoding') as encoding,
       current_setting('transaction_read_only')::boolean as is_read_only,
-      ${isRoutingCoordinator} as is_routing`,
+      ${isRoutingCoordinator} as is_routing,
+      ${hasOnlyTables} as has_only_tables`,
   );
   const { number = 0, version = 'unknown', encoding, is_read_only: isReadOnly } = rows[0] ?? {};
   let obstacle: string | undefined;
@@ -66,6 +75,9 @@ export async function checkCompatibility(connection: ClientBase | Pool): Promise
     isTransient = true;
     obstacle =
       'The database is read-only: it is a standby, or is configured to reject writes. Set its URL to the primary.';
+  } else if (rows[0]?.has_only_tables) {
+    obstacle =
+      'The schema trunkline has tables but no functions, because a tool such as node-pg-migrate ran only the numbered migrations. Move any objects of your own out of it, run `drop schema trunkline cascade`, and then run `trunkline migrate`.';
   }
   const advice =
     encoding === 'SQL_ASCII'
