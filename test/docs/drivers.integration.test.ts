@@ -44,7 +44,7 @@ interface Runnable {
 }
 
 const runnable: Runnable[] = [
-  ...['Knex', 'Drizzle'].map((driver) => ({
+  ...['Knex', 'Drizzle', 'postgres.js'].map((driver) => ({
     driver,
     command: 'node',
     flags: ['--input-type=module', '--eval'],

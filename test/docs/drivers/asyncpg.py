@@ -10,7 +10,7 @@ async def main():
     async with connection.transaction():
         order = await connection.fetchval("insert into orders (customer) values ($1) returning id", "Ada")
         await connection.execute(
-            "select trunkline.send_message($1, $2, delay_seconds => $3)", "orders", json.dumps({"order": order}), 0
+            "select trunkline.send($1, $2, delay_seconds => $3)", "orders", json.dumps({"order": order}), 0
         )
 
     message = await connection.fetchrow(
@@ -21,7 +21,7 @@ async def main():
     print("acknowledged", message["body"])
 
     try:
-        await connection.execute("select trunkline.send_message($1, $2)", "missing", "x")
+        await connection.execute("select trunkline.send($1, $2)", "missing", "x")
     except asyncpg.PostgresError as error:
         print(error.sqlstate)
     await connection.close()

@@ -25,7 +25,7 @@ with transaction.atomic(), connection.cursor() as cursor:
     cursor.execute("insert into orders (customer) values (%s) returning id", ["Ada"])
     [order] = cursor.fetchone()
     cursor.execute(
-        "select trunkline.send_message(%s, %s, delay_seconds => %s)", ["orders", json.dumps({"order": order}), 0]
+        "select trunkline.send(%s, %s, delay_seconds => %s)", ["orders", json.dumps({"order": order}), 0]
     )
 
 with connection.cursor() as cursor:
@@ -39,7 +39,7 @@ print("acknowledged", body)
 
 try:
     with connection.cursor() as cursor:
-        cursor.execute("select trunkline.send_message(%s, %s)", ["missing", "x"])
+        cursor.execute("select trunkline.send(%s, %s)", ["missing", "x"])
 except DatabaseError as error:
     # The underlying driver error: psycopg2 calls it pgcode, psycopg calls it sqlstate.
     print(getattr(error.__cause__, "sqlstate", None) or error.__cause__.pgcode)

@@ -9,7 +9,7 @@ await db.transaction(async (transaction) => {
   );
   const body = JSON.stringify({ order: placed.rows[0].id });
   await transaction.execute(
-    sql`select trunkline.send_message(${'orders'}, ${body}, delay_seconds => ${0})`,
+    sql`select trunkline.send(${'orders'}, ${body}, delay_seconds => ${0})`,
   );
 });
 
@@ -25,7 +25,7 @@ await db.transaction(async (transaction) => {
 process.stdout.write(`acknowledged ${message.body}\n`);
 
 try {
-  await db.execute(sql`select trunkline.send_message(${'missing'}, ${'x'})`);
+  await db.execute(sql`select trunkline.send(${'missing'}, ${'x'})`);
 } catch (error) {
   process.stdout.write(`${error.cause.code}\n`);
 }

@@ -4,7 +4,7 @@ const knex = createKnex({ client: 'pg', connection: process.env.DATABASE_URL });
 
 await knex.transaction(async (transaction) => {
   const [order] = await transaction('orders').insert({ customer: 'Ada' }).returning('id');
-  await transaction.raw('select trunkline.send_message(?, ?, delay_seconds => ?)', [
+  await transaction.raw('select trunkline.send(?, ?, delay_seconds => ?)', [
     'orders',
     JSON.stringify({ order: order.id }),
     0,
@@ -25,7 +25,7 @@ await knex.transaction(async (transaction) => {
 process.stdout.write(`acknowledged ${message.body}\n`);
 
 try {
-  await knex.raw('select trunkline.send_message(?, ?)', ['missing', 'x']);
+  await knex.raw('select trunkline.send(?, ?)', ['missing', 'x']);
 } catch (error) {
   process.stdout.write(`${error.code}\n`);
 }

@@ -5,7 +5,7 @@ from sqlalchemy import create_engine, text
 from sqlalchemy.exc import DBAPIError
 
 engine = create_engine(os.environ["DATABASE_URL"])
-send = text("select trunkline.send_message(:queue, :body, delay_seconds => :delay)")
+send = text("select trunkline.send(:queue, :body, delay_seconds => :delay)")
 receive = text("select body, receipt_handle from trunkline.receive_message(:queue, visibility_timeout => :timeout)")
 delete = text("select trunkline.delete_message(:queue, :receipt_handle)")
 
