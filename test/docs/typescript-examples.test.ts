@@ -1,10 +1,12 @@
 import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
-import { expect, it } from 'vitest';
+import { transform } from 'esbuild';
+import { Kysely, PostgresDialect, sql } from 'kysely';
+import { beforeAll, expect, it } from 'vitest';
 import { Trunkline } from '../../src/client/index.ts';
 import { useDatabase } from '../support/database.ts';
 
-/** The example has no imports or type annotations, so it runs as the body of a function. */
+/** Each example runs as the body of a function. */
 
 const { pool } = useDatabase();
 const AsyncFunction = Object.getPrototypeOf(async () => {}).constructor;
@@ -19,14 +21,30 @@ async function readBlocks(guide: string, language: string): Promise<string[]> {
     .map((match) => match[2] ?? '');
 }
 
-it('stores an order with its message, as the guide to transactions shows', async () => {
+beforeAll(async () => {
   const [setup = ''] = await readBlocks('transactions', 'sql');
-  const [example] = await readBlocks('transactions', 'ts');
   await pool.query(setup);
+});
+
+it('stores an order with its message, as the guide to transactions shows', async () => {
+  const [example] = await readBlocks('transactions', 'ts');
   await new AsyncFunction('trunkline', example)(new Trunkline(pool));
   const { rows } = await pool.query(
     `select customer from public.orders
     join trunkline.queue_messages on body_json ->> 'order' = orders.id::text`,
   );
   expect(rows).toEqual([{ customer: 'Ada' }]);
+});
+
+it('sends in the returning clause of a Kysely insert', async () => {
+  const blocks = await readBlocks('transactions', 'ts');
+  const example = blocks.find((block) => block.includes('insertInto')) ?? '';
+  const { code } = await transform(example.replace(/^import .*/, ''), { loader: 'ts' });
+  const db = new Kysely({ dialect: new PostgresDialect({ pool }) });
+  const order = await new AsyncFunction('db', 'sql', `${code} return order;`)(db, sql);
+  const { rows } = await pool.query(
+    'select body_json from trunkline.queue_messages where message_id = $1',
+    [order.messageId],
+  );
+  expect(rows).toEqual([{ body_json: { order: Number(order.id) } }]);
 });
