@@ -12,7 +12,7 @@ select
   message.message_group_id,
   message.sequence_number
 from trunkline.queues as queue
-cross join clock_timestamp() as clock (now)
+cross join trunkline._clock() as clock (now)
 cross join lateral trunkline._report_in_flight(queue.id, clock.now) as message;
 
 comment on view trunkline.in_flight_messages is

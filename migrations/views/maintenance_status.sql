@@ -6,7 +6,7 @@ select
   coalesce(state.last_run_at < clock.now - interval '5 minutes', true) as is_overdue,
   state.last_error,
   state.last_error_at
-from clock_timestamp() as clock (now)
+from trunkline._clock() as clock (now)
 left join (select * from trunkline.maintenance_state order by version desc limit 1) as state on true;
 
 comment on view trunkline.maintenance_status is 'When maintenance last ran in this database. Always one row.';

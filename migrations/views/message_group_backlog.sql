@@ -16,7 +16,7 @@ select
   case when live.visible_at > clock.now then head.receive_count end as blocked_by_receive_count,
   head.sent_at as oldest_sent_at
 from trunkline.queues as queue
-cross join clock_timestamp() as clock (now)
+cross join trunkline._clock() as clock (now)
 join trunkline.message_groups as live on live.queue_id = queue.id and live.emptied_at is null
 cross join lateral trunkline._report_group_head(
   queue.id, live.group_id, live.head_id, clock.now - make_interval(secs => queue.message_retention_seconds)
@@ -34,7 +34,7 @@ select
   case when head.visible_at > clock.now then head.receive_count end,
   head.sent_at
 from trunkline.queues as queue
-cross join clock_timestamp() as clock (now)
+cross join trunkline._clock() as clock (now)
 join trunkline.message_groups as emptied on emptied.queue_id = queue.id and emptied.emptied_at is not null
   and not emptied.is_confirmed_empty
 cross join lateral trunkline._report_group_head(

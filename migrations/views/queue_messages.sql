@@ -59,7 +59,7 @@ select
   message.first_sent_at,
   message.total_attempts
 from trunkline._peekable_queues as queue
-cross join clock_timestamp() as clock (now)
+cross join trunkline._clock() as clock (now)
 cross join lateral (
   select *
   from trunkline._stored_messages as stored

@@ -27,7 +27,7 @@ select
   trunkline._report_failed_run(account_id, queue_name, earlier_message_ids || previous_message_id || last_message_id)
     as failed_run_message_id
 from trunkline.schedules
-cross join clock_timestamp() as clock (now);
+cross join trunkline._clock() as clock (now);
 
 comment on view trunkline.schedule_overview is 'One row per schedule.';
 comment on column trunkline.schedule_overview.account_id is 'Owning account.';

@@ -2,7 +2,7 @@
 create or replace view trunkline._live_workers as
 select id, started_at, seen_at, pid, is_stopping, account_id, role_name, host, label, jobs, waiting_queue_names
 from trunkline.worker_reports
-where seen_at > (select clock_timestamp()) - interval '150 seconds';
+where seen_at > (select trunkline._clock()) - interval '150 seconds';
 
 create or replace view trunkline.workers as
 select

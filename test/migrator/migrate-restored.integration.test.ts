@@ -122,7 +122,9 @@ it('restores privileges after pg_restore --no-acl', async () => {
   );
   await migrate(url);
   const { rows } = await pool.query(executable);
-  expect(rows.filter(({ grantee }) => grantee === 'public')).toEqual([]);
+  expect(rows.filter(({ grantee }) => grantee === 'public')).toEqual([
+    { grantee: 'public', oid: 'trunkline._clock()' },
+  ]);
   expect(rows).toEqual((await fresh.pool.query(executable)).rows);
 });
 

@@ -42,6 +42,7 @@ begin
   revoke all on schema trunkline from public;
   revoke all on all routines in schema trunkline from public;
   revoke all on all tables in schema trunkline from public;
+  grant execute on function trunkline._clock to public;
   perform trunkline._grant_functions(role_name) from trunkline._managed_roles() where not is_initialized;
 end
 $$;

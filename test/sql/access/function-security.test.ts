@@ -30,7 +30,7 @@ describe('A function that everybody may call', () => {
       from pg_proc as function
       where function.pronamespace = 'trunkline'::regnamespace
         and (
-          has_function_privilege('public', function.oid, 'execute')
+          has_function_privilege('public', function.oid, 'execute') <> (function.proname = '_clock')
           -- A procedure that commits can have neither a search path nor the privileges of its owner.
           or function.prokind = 'f' and function.prosqlbody is null
             and not coalesce('search_path=pg_catalog, pg_temp' = any (function.proconfig), false)

@@ -1,0 +1,16 @@
+-- Returns the current time for the views. Calling the volatile clock_timestamp() would keep the planner from inlining a
+-- reader's CTE, which would then read every queue. A view calls this once, in FROM, if its columns must agree.
+--
+-- PUBLIC may execute it, because several views require no privilege but SELECT.
+create or replace function trunkline._clock()
+returns timestamptz
+language plpgsql
+stable
+parallel safe
+cost 1
+set search_path = pg_catalog, pg_temp
+as $$
+begin
+  return clock_timestamp();
+end
+$$;
