@@ -217,6 +217,7 @@ CREATE TABLE trunkline.hourly_statistics (
   elapsed interval,
   outcomes trunkline.outcomes,
   timed_out bigint,
+  peak_visible bigint,
   CONSTRAINT hourly_statistics_pkey PRIMARY KEY (queue_name, account_id, sampled_at)
 );
 CREATE INDEX hourly_statistics_sampled_at_idx ON trunkline.hourly_statistics USING btree (sampled_at)

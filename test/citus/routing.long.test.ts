@@ -205,6 +205,19 @@ describe.runIf(citusBin)('A cluster', { timeout: 300_000 }, () => {
     expect(await asGuest(send('two'))).toEqual(denied);
   });
 
+  it("charts a worker's queue from every node", async () => {
+    await createOn('node-1', 'charted');
+    await query(owner(first), send('charted'), 'select trunkline._sample_statistics()');
+    for (const node of nodes) {
+      const rows = await query(
+        owner(node),
+        `select visible from trunkline.backlog_history('charted', step => '5 minutes') where sent > 0`,
+      );
+      expect(rows).toEqual([{ visible: '1' }]);
+    }
+    await query(owner(), `select trunkline.delete_queue('charted')`);
+  });
+
   it('records the real caller of a routed change', async () => {
     await query(
       `${application()}?application_name=shop`,

@@ -103,14 +103,19 @@ begin
         else coalesce(v_hour.elapsed, '0') + (v_row.sampled_at - v_hour.sampled_at)
       end,
       case when v_row.sent is null then v_hour.outcomes else trunkline._add_outcomes(v_hour.outcomes, v_row.outcomes) end,
-      coalesce(v_hour.timed_out + v_row.timed_out, v_hour.timed_out, v_row.timed_out)
+      coalesce(v_hour.timed_out + v_row.timed_out, v_hour.timed_out, v_row.timed_out),
+      greatest(v_hour.peak_visible, v_row.visible)
     );
   end loop;
 
-  delete from trunkline.hourly_statistics as hour
-  where hour.account_id = p_account_id
-    and hour.queue_name = p_queue_name
-    and hour.sampled_at between v_start and v_hour.sampled_at;
+  with replaced as (
+    delete from trunkline.hourly_statistics as hour
+    where hour.account_id = p_account_id
+      and hour.queue_name = p_queue_name
+      and hour.sampled_at between v_start and v_hour.sampled_at
+    returning hour.peak_visible
+  )
+  select greatest(v_hour.peak_visible, max(replaced.peak_visible)) into v_hour.peak_visible from replaced;
   insert into trunkline.hourly_statistics select (v_hour).*;
   delete from trunkline.queue_statistics as sample
   where sample.account_id = p_account_id and sample.queue_name = p_queue_name and sample.sampled_at < v_hour.sampled_at;

@@ -143,6 +143,14 @@ begin
         select (changed).account_id, (changed).queue_name, (outcomes).*
         from trunkline._former_outcomes()
         where outcomes <> trunkline._add_outcomes(null, null)
+          -- The history of a deleted queue must not end with a backlog.
+          or (
+            select sample.queue_id = (changed).queue_id and sample.visible + sample.in_flight + sample.delayed > 0
+            from trunkline.queue_statistics as sample
+            where sample.account_id = (changed).account_id and sample.queue_name = (changed).queue_name
+            order by sample.sampled_at desc
+            limit 1
+          )
       ) as former
       group by former.account_id, former.queue_name
     )

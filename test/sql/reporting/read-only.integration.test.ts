@@ -73,6 +73,8 @@ async function readEverything(connection: Connection): Promise<Record<string, ob
     const groups =
       'select array_agg(message_group_id), sum(visible) from trunkline.group_backlog($1)';
     reports[`group_backlog ${queue_name}`] = (await connection.query(groups, [queue_name])).rows;
+    const history = 'select max(peak_visible), sum(sent) from trunkline.backlog_history($1)';
+    reports[`backlog_history ${queue_name}`] = (await connection.query(history, [queue_name])).rows;
     reports[`get_queue_attributes ${queue_name}`] = await call(connection, 'get_queue_attributes', {
       queue_name,
     });
