@@ -1,5 +1,5 @@
 # Scales the consumers of a queue by the messages that they may receive, with KEDA (https://keda.sh) and Prometheus.
-# Unlike consumers.yaml, it adds no consumers for a backlog that a pause or a limit holds back.
+# Unlike consumers.yaml, it adds no consumers for a backlog that the queue's pause or a limit holds back.
 apiVersion: keda.sh/v1alpha1
 kind: ScaledObject
 metadata:

@@ -146,8 +146,12 @@ begin atomic
   select counted.in_flight, counted.hidden - counted.in_flight, counted.retrying
   from trunkline._recount_hidden(p_queue_id, p_now) as counted
   where p_sampled_hidden <= trunkline._max_counted_hidden()
-    and (select state.last_run_at from trunkline.maintenance_state as state order by state.version desc limit 1)
-      < p_now - interval '90 seconds'
+    and coalesce(
+      (select state.last_run_at from trunkline.maintenance_state as state order by state.version desc limit 1)
+        < p_now - interval '90 seconds',
+      -- If maintenance has never run, zero stands for a missing sample.
+      p_sampled_hidden = 0
+    )
   -- This makes the condition a filter that precedes the call.
   offset 0;
 end;

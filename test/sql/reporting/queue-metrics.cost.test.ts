@@ -34,8 +34,8 @@ async function metricsOf(maxQueues: number): Promise<{ queue_name: string }[]> {
   return rows;
 }
 
-it('has the queues with most messages, then those used last, and none that was never used', async () => {
-  const [few, many, none] = [
+it('has the queues with most messages, then those used last, and then unused ones', async () => {
+  const [few, many, none, unused] = [
     await createQueue(pool),
     await createQueue(pool, { FifoQueue: true, ContentBasedDeduplication: true }),
     await createQueue(pool),
@@ -50,9 +50,29 @@ it('has the queues with most messages, then those used last, and none that was n
   await foldAllCountDeltas(pool);
   const names = async (maxQueues: number) =>
     (await metricsOf(maxQueues)).map(({ queue_name }) => queue_name);
-  expect(await names(10)).toEqual([many, few, none]);
+  expect(await names(10)).toEqual([many, few, none, unused]);
   expect(await names(2)).toEqual([many, few]);
   expect(await names(0)).toEqual([]);
+
+  await call(pool, 'purge_queue', { queue_name: many });
+  expect(await names(10)).toEqual([few, none, many, unused]);
+  await sendMany(unused, 2);
+  expect(await names(1)).toEqual([unused]);
+  // This is how a forwarding queue is retired.
+  await pool.query(
+    `update trunkline.queues set account_id = '//' || account_id where name = any ($1)`,
+    [[many, unused]],
+  );
+  expect(await names(10)).toEqual([few, none]);
+});
+
+it('counts the messages of a new queue although maintenance has never run', async () => {
+  const name = await createQueue(pool);
+  await sendMany(name, 4);
+  await sendMany(name, 2, 900);
+  await receive(pool, name, { visibility_timeout: 900 });
+  const figures = (await metricsOf(10)).find(({ queue_name }) => queue_name === name);
+  expect(figures).toMatchObject({ sent: 6, visible: 3, in_flight: 1, delayed: 2 });
 });
 
 it('shows hidden messages as of the latest sample, and everything else as it is', async () => {
