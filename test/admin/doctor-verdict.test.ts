@@ -38,3 +38,40 @@ it('separates the problems from the notices of the same cause', async () => {
   expect(output).toMatch(/^problem +consumers: .*queues: urgent \([^)]+\)\./m);
   expect(output).toMatch(/^notice +consumers: .*queues: nightly \([^)]+\)\./m);
 });
+
+it('names the in-flight quota instead of advising more consumers', async () => {
+  await pool.query(`
+    update trunkline.settings set in_flight_limit_standard = 2, in_flight_limit_fifo = 3;
+    select trunkline.create_queue('full'),
+      trunkline.create_queue('full.fifo', '{"FifoQueue": true, "ContentBasedDeduplication": true}');
+    select trunkline.send(name, id::text, message_group_id => id::text)
+    from unnest('{full,full.fifo}'::text[]) as name, generate_series(1, 5) as id;
+    select from unnest('{full,full.fifo}'::text[]) as name, trunkline.receive_message(name, 10, 3600)`);
+  await pass(pool, 400);
+  const problems = async () =>
+    (
+      await pool.query(
+        `select problem, severity, substring(detail from 'quota of (.*)') as quota
+      from trunkline.queue_problems where queue_name like 'full%' order by queue_name`,
+      )
+    ).rows;
+  expect(await problems()).toEqual(
+    [
+      '2 messages, which is set by TRUNKLINE_IN_FLIGHT_LIMIT_STANDARD.',
+      '3 messages, which is set by TRUNKLINE_IN_FLIGHT_LIMIT_FIFO.',
+    ].map((quota) => ({ problem: 'unattended', severity: 'problem', quota })),
+  );
+  const { output } = await run(['doctor']);
+  expect(output).toMatch(
+    /^problem +consumers: .*quota: full .*full.fifo .*will not help.*raise TRUNKLINE_IN_FLIGHT/m,
+  );
+  expect(output).not.toMatch(/Nobody receives from these queues.*full/);
+
+  await pool.query(`
+    update trunkline.settings set in_flight_limit_standard = 3, in_flight_limit_fifo = 4;
+    select from trunkline.receive_message('full', 10, 3600)`);
+  expect(await problems()).toMatchObject([
+    { problem: 'behind', quota: expect.stringContaining('3 messages') },
+    { problem: 'unattended', quota: null },
+  ]);
+});
