@@ -22,11 +22,13 @@ const examples = [...guide.matchAll(/^```sql\n(.*?)^```\n\n((?:\|[^\n]*\n)*)/gms
   ([, code = '', table = '']) => ({ code, table }),
 );
 
-const setup = examples.filter(({ table }) => table === '');
+const panel = examples.find(({ code }) => code.includes('$__'))?.code ?? '';
+const setup = examples.filter(({ code, table }) => table === '' && code !== panel);
 const queries = examples.filter(({ table }) => table !== '');
 
 const [firstTraffic = '', laterTraffic = '', maintenance = ''] = setup.map(({ code }) => code);
-const isAboutHistory = ({ code }: { code: string }) => /queue_history|queue_timings/.test(code);
+const isAboutHistory = ({ code }: { code: string }) => /_history|queue_timings/.test(code);
+const isChart = ({ code }: { code: string }) => code.includes('backlog_history');
 
 /** As in psql, each statement commits by itself. */
 async function paste(code: string): Promise<void> {
@@ -51,7 +53,7 @@ beforeAll(async () => {
 const asText = { getTypeParser: () => String };
 
 /** Durations, rates and hours differ from run to run. */
-const varying = [/^\d\d:\d\d:\d\d(\.\d+)?$/, /^\d+\.\d\d$/, /^[\d-]{10} \d\d:00:00[+-]/];
+const varying = [/^\d\d:\d\d:\d\d(\.\d+)?$/, /^\d+\.\d\d$/, /^[\d-]{10} \d\d:\d\d:00[+-]/];
 
 function expectedCell(cell: string): unknown {
   const pattern = varying.find((candidate) => candidate.test(cell));
@@ -90,11 +92,30 @@ async function expectAnswers(selected: typeof queries): Promise<void> {
 }
 
 it('gives the answers that the guide shows', async () => {
-  expect([setup.length, queries.length]).toEqual([3, 12]);
+  expect([setup.length, queries.length]).toEqual([3, 15]);
   await expectAnswers(queries.filter((query) => !isAboutHistory(query)));
   await waitTwoMinutes();
   await paste(maintenance);
-  await expectAnswers(queries.filter(isAboutHistory));
+  await expectAnswers(queries.filter((query) => isAboutHistory(query) && !isChart(query)));
+
+  // Steps ignore the time zone, so the samples move to a fixed hour, and the chart's period moves with them.
+  await pool.query(
+    `update trunkline.queue_statistics set sampled_at = timestamptz '2020-01-01 21:45Z' + (sampled_at - now())`,
+  );
+  const [since, until] = [`'2020-01-01T19:45:00Z'`, `'2020-01-01T21:46:00Z'`];
+  await expectAnswers(
+    queries.filter(isChart).map(({ code, table }) => ({
+      code: code.replace(`now() - interval '2 hours'`, `${since}, ${until}`),
+      table,
+    })),
+  );
+  const { rows } = await pool.query(
+    panel
+      .replace('$__timeFrom()', since)
+      .replace('$__timeTo()', until)
+      .replace('$__interval_ms', '20000'),
+  );
+  expect(rows.at(-1)).toMatchObject({ time: new Date('2020-01-01T21:45Z'), visible: '40' });
 });
 
 it('finds the dead letter by its contents', async () => {
