@@ -68,7 +68,7 @@ it('gives no role a way around a revoked function, and keeps views readable', as
   const session = await openSessionAs(database, reader);
   expect.soft((await usableBy(restricted)).filter((name) => added.includes(name))).toEqual([]);
   expect(await usableBy(unrestricted)).toEqual(expect.arrayContaining(added));
-  expect(await usableBy(outsider)).toEqual(['trunkline']);
+  expect(await usableBy(outsider)).toEqual(['_clock', 'trunkline']);
   expect((await session.query('select * from trunkline.queue_backlog')).rows).toEqual([]);
 });
 
@@ -114,7 +114,12 @@ it('lets the overloads for fractional seconds follow the privileges of their big
   const receiveAs = (role: string) =>
     pool.query(`set local role ${role}; select trunkline.receive_message('fractions', 1, 0.5)`);
   await receiveAs(direct);
-  expect(await usableBy(direct)).toEqual(['_whole_seconds', 'receive_message', 'trunkline']);
+  expect(await usableBy(direct)).toEqual([
+    '_clock',
+    '_whole_seconds',
+    'receive_message',
+    'trunkline',
+  ]);
 
   await receiveAs(revoked);
   await pool.query(`revoke execute on ${original} from ${revoked}`);

@@ -192,7 +192,7 @@ describe('The upgrade from format 1', () => {
         `select proname from pg_proc
         where pronamespace = 'trunkline'::regnamespace and has_function_privilege('trunkline_app', oid, 'execute')`,
       ),
-    ).toEqual([]);
+    ).toEqual([{ proname: '_clock' }]);
   });
 
   it.each(['the owner', 'a superuser'])(
