@@ -26,12 +26,24 @@ export const isRoutingCoordinator = `to_regnamespace('trunkline_workers') is not
 export const routingNotice =
   'deploy/citus/set-up.sh has set up this Citus coordinator, so its queues are on the workers. Connect servers and commands to the workers, and run that script again to upgrade.';
 
-/** Whether another tool has run the numbered migrations. Such a schema has never been able to store a message. */
-const hasOnlyTables = `array(
+/**
+ * Whether another tool has run the numbered migrations. A partial restore looks the same, but has data that must not be
+ * dropped. Measuring a table locks it, so `case` keeps that from happening in a complete schema.
+ */
+export const hasOnlyTables = `(case
+    when array(
       select relname from pg_class
       where relnamespace = to_regnamespace('trunkline') and relname in ('count_deltas', 'schema_migrations')
-    ) = '{count_deltas}'
-    and not exists (select from pg_proc where pronamespace = to_regnamespace('trunkline') and proname = 'send_message')`;
+    ) = array[name 'count_deltas']
+      and not exists (select from pg_proc where pronamespace = to_regnamespace('trunkline') and proname = 'send_message')
+    then (
+      select sum(pg_relation_size(oid)) = 0 from pg_class
+      where relnamespace = to_regnamespace('trunkline') and relname in ('queues', 'topics', 'access_keys')
+    )
+  end) is true`;
+
+export const onlyTablesNotice =
+  'The schema trunkline has tables but no functions, because a tool such as node-pg-migrate ran only the numbered migrations. Move any objects of your own out of it, run `drop schema trunkline cascade`, and then run `trunkline migrate`.';
 
 export interface Compatibility {
   /** Such as 18.1. */
@@ -76,8 +88,7 @@ export async function checkCompatibility(connection: ClientBase | Pool): Promise
     obstacle =
       'The database is read-only: it is a standby, or is configured to reject writes. Set its URL to the primary.';
   } else if (rows[0]?.has_only_tables) {
-    obstacle =
-      'The schema trunkline has tables but no functions, because a tool such as node-pg-migrate ran only the numbered migrations. Move any objects of your own out of it, run `drop schema trunkline cascade`, and then run `trunkline migrate`.';
+    obstacle = onlyTablesNotice;
   }
   const advice =
     encoding === 'SQL_ASCII'
@@ -96,10 +107,15 @@ export async function findDatabaseProblem(
   { onlyReads = false, urlSetting = 'DATABASE_URL' } = {},
 ): Promise<string | undefined> {
   const known = await readMigrationNames(thisRelease.migrationsDirectory);
-  const { rows: tables } = await pool.query<{ is_format_1: boolean; is_installed: boolean }>(
+  const { rows: tables } = await pool.query<{
+    is_format_1: boolean;
+    is_installed: boolean;
+    has_history: boolean;
+  }>(
     `select
       to_regclass('trunkline.installed_functions') is not null as is_format_1,
-      to_regclass('trunkline.schema_version') is not null as is_installed`,
+      to_regclass('trunkline.schema_version') is not null as is_installed,
+      to_regclass('trunkline.schema_migrations') is not null as has_history`,
   );
   if (tables[0]?.is_format_1) {
     return format1Notice;
@@ -108,6 +124,12 @@ export async function findDatabaseProblem(
     return (await pool.query(`select where ${isRoutingCoordinator}`)).rows.length > 0
       ? routingNotice
       : 'The database has no schema trunkline yet. To set it up, start a server, run `trunkline migrate` or call migrate().';
+  }
+  if (
+    !tables[0].has_history &&
+    (await pool.query(`select where ${hasOnlyTables}`)).rows.length > 0
+  ) {
+    return onlyTablesNotice;
   }
   const database = typedDatabase(pool);
   const migrations = database.selectFrom('trunkline.schema_migrations').select('name');

@@ -3,8 +3,10 @@ import { citusSettings } from './citus-settings.ts';
 import {
   describeEncoding,
   describeOldPostgres,
+  hasOnlyTables,
   isRoutingCoordinator,
   oldestPostgres,
+  onlyTablesNotice,
   routingNotice,
 } from './compatibility.ts';
 import { dependentsMessage } from './dependents.ts';
@@ -97,6 +99,8 @@ const checkDatabase = `if current_setting('server_version_num')::integer < ${old
     ${refuse(routingNotice)}
   elsif to_regclass('trunkline.installed_functions') is not null then
     ${refuse(format1Notice)}
+  elsif ${hasOnlyTables} then
+    ${refuse(onlyTablesNotice)}
   elsif exists (
     select from pg_subscription_rel join pg_class on oid = srrelid where relnamespace = to_regnamespace('trunkline')
   ) then

@@ -51,6 +51,15 @@ it('names the cause and the remedy after node-pg-migrate has run the numbered mi
   await expect(migrate(mistaken.url)).rejects.toThrow(
     new RegExp(`no functions.*node-pg-migrate.*${remedy}`),
   );
+  expect(await findDatabaseProblem(mistaken.pool)).toContain(remedy);
+  await expect(mistaken.pool.query(await buildScript())).rejects.toThrow(remedy);
+
+  // A restore of the tables alone has queues.
+  await mistaken.pool.query(
+    `insert into trunkline.queues (account_id, name) values ('000000000000', 'restored')`,
+  );
+  await expect(migrate(mistaken.url)).rejects.not.toThrow(remedy);
+
   await mistaken.pool.query(remedy);
   await migrate(mistaken.url);
   expect(await findDatabaseProblem(mistaken.pool)).toBeUndefined();
