@@ -42,12 +42,13 @@ const client = new Client({ connectionString: database.url });
 
 const present: Statement[] = [];
 
-/** Leaves out the commands and the test helpers, which need their own version's schema. */
+/** Leaves out the commands and the test helpers, which need their own version's schema, and the types of the schema. */
 function readSource(part: 'server' | 'library'): string {
   const root = resolve(import.meta.dirname, '../../src');
   return readdirSync(root, { recursive: true, encoding: 'utf8' })
     .filter((file) => file.endsWith('.ts') && !/^(cli|testing)\//.test(file))
     .filter((file) => file.startsWith('client/') === (part === 'library'))
+    .filter((file) => file !== 'client/shared/views.ts')
     .map((file) => readFileSync(join(root, file), 'utf8'))
     .filter((source) => !source.startsWith('// Generated'))
     .join('\n');
