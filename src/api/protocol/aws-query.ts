@@ -74,13 +74,10 @@ export function requireUtf8Messages(
 }
 
 function isUtf8Form(form: Buffer): boolean {
-  try {
-    // Decoding the whole form would also refuse a lone percent sign, which is accepted.
-    for (const [escapes] of form.toString('latin1').matchAll(nonAsciiEscapes)) {
-      decodeURIComponent(escapes);
+  for (const [escapes] of form.toString('latin1').matchAll(nonAsciiEscapes)) {
+    if (!isUtf8(Buffer.from(escapes.replaceAll('%', ''), 'hex'))) {
+      return false;
     }
-  } catch {
-    return false;
   }
   return isUtf8(form);
 }
