@@ -1,3 +1,4 @@
+import { Semaphore } from '../shared/semaphore.ts';
 import { type Pool, perPool } from './pools.ts';
 
 /** More would help a distant database, but slow down an overloaded one, and a client cannot tell them apart. */
@@ -30,6 +31,8 @@ export class ConnectionReuse {
   readonly #ordinary: (() => void)[] = [];
   /** The running statements that count toward the limit. */
   readonly #active = new Set<object>();
+  /** Keeps the statements that skip the line from filling the pool's own queue, where heartbeats cannot pass them. */
+  readonly #skipping: Semaphore;
   readonly #hangingCallers = new WeakSet<object>();
   /** For how long any statement has been waiting since the pool last grew. A short burst of many adds little. */
   #waitedMs = 0;
@@ -38,6 +41,7 @@ export class ConnectionReuse {
 
   constructor(pool: Pool) {
     this.#pool = pool;
+    this.#skipping = new Semaphore(Math.max(pool.options.max, maxActiveStatements));
   }
 
   /** @param work checks out a connection, and has released it when it ends */
@@ -45,7 +49,9 @@ export class ConnectionReuse {
     const { caller = {}, isUrgent, skipsLine } = options;
     const turn = {};
     const takesTurn = !skipsLine && !this.#hangingCallers.has(caller);
-    if (takesTurn && !this.#hasWaiting && this.#hasRoom(0)) {
+    if (skipsLine) {
+      await this.#skipping.acquire();
+    } else if (takesTurn && !this.#hasWaiting && this.#hasRoom(0)) {
       this.#active.add(turn);
     } else if (takesTurn) {
       const line = isUrgent ? this.#urgent : this.#ordinary;
@@ -70,6 +76,9 @@ export class ConnectionReuse {
       clearImmediate(immediate);
       this.#hangingCallers[hangs ? 'add' : 'delete'](caller);
       this.#update(() => this.#active.delete(turn));
+      if (skipsLine) {
+        this.#skipping.release();
+      }
     }
   }
 

@@ -3,10 +3,10 @@ import { lenderOf } from '../../database/adapters/drivers.ts';
 import { backgroundOf } from '../../database/background-work.ts';
 import { type DatabaseLike, toConnection } from '../../database/database.ts';
 import { poolSizeOf } from '../../database/pools.ts';
-import { Semaphore } from '../../handlers/semaphore.ts';
 import { call, onlyResult } from '../../shared/call.ts';
 import { sqlStateOf } from '../../shared/errors/database-error.ts';
 import type { Connection, Executor } from '../../shared/executor.ts';
+import { Semaphore } from '../../shared/semaphore.ts';
 import { endsWithin } from '../../shared/timers.ts';
 
 /** SQLSTATE read_only_sql_transaction. */

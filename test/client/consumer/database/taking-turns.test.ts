@@ -81,3 +81,25 @@ it.each([
     deadLetter: await countFor((message) => source.deadLetter(message, 'Invalid.', options)),
   }).toEqual({ delete: limit, fail: 8, release: 8, deadLetter: 8 });
 });
+
+it('lets a heartbeat pass a burst of failures', async () => {
+  const queueName = 'burst';
+  const { trunkline, source } = await openSource(queueName);
+  await trunkline.sendMessageBatch({ queueName, entries: Array(61).fill({ messageBody: 'a' }) });
+  const messages = await trunkline.receiveMessages({ queueName, maxNumberOfMessages: 61 });
+  const query = vi.spyOn(Client.prototype, 'query');
+  onTestFinished(() => query.mockRestore());
+  const failures = messages
+    .slice(1)
+    .map((message) => source.fail({ message, retryInSeconds: 600 }, { signal }));
+  await Promise.race(failures);
+  await Promise.all([
+    ...failures,
+    source.changeVisibility([{ message: messages[0] as Message, visibilityTimeout: 60 }], {
+      signal,
+    }),
+  ]);
+  const texts = query.mock.calls.map(([statement]) => Object(statement).text);
+  expect(texts).toHaveLength(61);
+  expect(texts.findIndex((text) => text !== texts[0])).toBeLessThan(30);
+});

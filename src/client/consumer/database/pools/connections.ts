@@ -1,7 +1,7 @@
 import type { TurnOptions } from '../../../database/connection-reuse.ts';
 import { perPool } from '../../../database/pools.ts';
-import { Semaphore } from '../../../handlers/semaphore.ts';
 import type { Connection, Executor } from '../../../shared/executor.ts';
+import { Semaphore } from '../../../shared/semaphore.ts';
 import type { TransactionOptions, TransactionPermits } from '../../source.ts';
 
 export interface TransactionDetails {
