@@ -1,4 +1,6 @@
 import { once } from 'node:events';
+import { connect } from 'node:http2';
+import { text } from 'node:stream/consumers';
 import fastify, { type FastifyInstance } from 'fastify';
 import { Pool } from 'pg';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -140,12 +142,38 @@ describe('The Fastify plugin', () => {
     hooked.addHook('onSend', async (_request, _reply, payload: string) =>
       payload.replaceAll('~', '!!'),
     );
+    hooked.addHook('onRoute', (route) => {
+      route.onSend = [route.onSend ?? []]
+        .flat()
+        .concat((_request, _reply, payload, done) => done(null, String(payload)));
+    });
     await hooked.register(trunkline, { pool: database.pool });
     await hooked.trunkline.createQueue({ queueName: 'large' });
     await hooked.trunkline.sendMessage({ queueName: 'large', messageBody: '~'.repeat(200_000) });
     const { body } = await hooked.inject('/sqs/large?Action=ReceiveMessage');
     expect(/<Body>(!*)</.exec(body)?.[1]).toHaveLength(400_000);
     await hooked.close();
+  });
+
+  it('gives back over HTTP/2 only what it could not deliver', async () => {
+    const http2 = fastify({ http2: true });
+    await http2.register(trunkline, { pool: database.pool });
+    await http2.trunkline.createQueue({
+      queueName: 'http2',
+      attributes: { VisibilityTimeout: 600 },
+    });
+    await http2.trunkline.sendMessage({ queueName: 'http2', messageBody: 'x'.repeat(1_000_000) });
+    const origin = await http2.listen({ port: 0 });
+    const [leaving, staying] = [connect(origin), connect(origin)];
+    const poll = (seconds: number) => ({
+      ':path': `/sqs/http2?Action=ReceiveMessage&WaitTimeSeconds=${seconds}`,
+    });
+    await once(leaving.request(poll(0)), 'response');
+    leaving.destroy();
+    expect((await text(staying.request(poll(20)))).length).toBeGreaterThan(1_000_000);
+    expect((await text(staying.request(poll(1)))).length).toBeLessThan(1_000);
+    staying.close();
+    await http2.close();
   });
 
   it('only decorates the application if asked to', async () => {

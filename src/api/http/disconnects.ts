@@ -1,5 +1,6 @@
 import { setMaxListeners } from 'node:events';
 import type { ServerResponse } from 'node:http';
+import type { Http2ServerResponse } from 'node:http2';
 import type { Socket } from 'node:net';
 
 /**
@@ -20,8 +21,7 @@ export function onResponseLost(
   };
   const finish = () => {
     hangUp.removeEventListener('abort', lose);
-    // 'finish' also comes when the connection broke while the answer was written, and then before it is destroyed.
-    if (socket.destroyed || socket.errored || response.statusCode !== 200) {
+    if (hasBroken(socket, response) || response.statusCode !== 200) {
       callBack();
     }
   };
@@ -31,6 +31,13 @@ export function onResponseLost(
   }
   hangUp.addEventListener('abort', lose, { once: true });
   response.once('finish', finish);
+}
+
+/** A response also finishes if its connection breaks. Over HTTP/2, its socket counts as destroyed in either case. */
+function hasBroken(socket: Socket, response: ServerResponse | Http2ServerResponse): boolean {
+  return 'stream' in response && response.req.httpVersionMajor === 2
+    ? response.stream.aborted || Boolean(response.stream.rstCode)
+    : socket.destroyed || Boolean(socket.errored);
 }
 
 /** Signals that clients have hung up: one for each connection, with one listener for all of its requests. */

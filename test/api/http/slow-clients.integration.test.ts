@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { type IncomingMessage, request } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { SQS } from '@aws-sdk/client-sqs';
 import { afterEach, expect, it, onTestFinished } from 'vitest';
 import { stallLimit } from '../../../src/api/http/transfer.ts';
 import { budgets } from '../../../src/engine/byte-budget.ts';
@@ -114,7 +115,7 @@ it.each([
 ] as const)('throttles only large sends when %s have no room', async (kind, mebibytes) => {
   const QueueUrl = await createBacklog(database.pool, 0);
   const release = occupy(budgets[kind], mebibytes);
-  for (const sqs of [jsonClient(server.url), queryClient(server.url)]) {
+  for (const sqs of [jsonClient(server.url), queryClient(server.url) as unknown as SQS]) {
     await expect(sqs.sendMessage({ QueueUrl, MessageBody })).rejects.toMatchObject({
       name: 'RequestThrottled',
     });
