@@ -25,6 +25,15 @@ it('lets a condition pass through a CTE', async () => {
   expect(await explain(pool, query)).not.toContain('CTE Scan');
 });
 
+it("keeps the views of the built-in roles after PUBLIC's privileges are revoked", async () => {
+  const results = await pool.query(`begin;
+    revoke execute on all functions in schema trunkline from public;
+    set local role trunkline_report;
+    table trunkline.maintenance_status;
+    rollback`);
+  expect(results).toHaveProperty('3.rowCount', 1);
+});
+
 it('requires only SELECT for the views that call nothing but the clock, also after a repair', async () => {
   const reader = await openSessionAs(database, 'pg_read_all_data');
   const query = ['maintenance_status', 'paused_groups', 'workers', 'worker_jobs']
