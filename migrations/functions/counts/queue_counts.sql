@@ -208,7 +208,14 @@ begin atomic
   from trunkline._progress_totals((p_queue).id, p_progress) as totals
   cross join trunkline._latest_sample(p_queue, p_progress) as sample
   left join lateral trunkline._count_unsampled(
-    (p_queue).id, case when totals.added > totals.removed then sample.in_flight + sample.delayed end, p_now
+    (p_queue).id,
+    case
+      -- Until maintenance has run, only the queue's size bounds the cost of counting.
+      when totals.added - totals.removed > trunkline._max_counted_hidden()
+        and (select last_run_at from trunkline.maintenance_state order by version desc limit 1) is null then null
+      when totals.added > totals.removed then sample.in_flight + sample.delayed
+    end,
+    p_now
   ) as counted on true
   cross join lateral trunkline._counts_by_state(
     totals.added - totals.removed, coalesce(counted.in_flight, sample.in_flight), coalesce(counted.delayed, sample.delayed)

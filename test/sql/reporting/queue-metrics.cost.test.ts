@@ -178,3 +178,14 @@ it('counts hidden messages only once maintenance has stopped', async () => {
   expect(counted).toMatchObject({ visible: 1, in_flight: 1, retrying: 1, delayed: 10_000 });
   expect(sampled.pages).toBeLessThan(counted.pages - 200);
 });
+
+it('looks up neither every queue with unfolded changes nor a large backlog before maintenance has run', async () => {
+  await pool.query('delete from trunkline.maintenance_state');
+  await sendMany(await createQueue(pool), 150_001, 900);
+  await pool.query(`
+    select trunkline.create_queue('busy-' || number), trunkline.send('busy-' || number, 'a')
+    from generate_series(1, 300) as number`);
+  const statement = 'select * from trunkline._metrics_of_queues(1)';
+  await explain(pool, statement);
+  expect(pagesIn(await explain(pool, statement))).toBeLessThan(300);
+});
