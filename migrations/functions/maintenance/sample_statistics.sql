@@ -207,9 +207,14 @@ begin
         )
       ) as visible_from
     ) as mark
+    -- Charts take the age from unpaused_from wherever the mark would mislead them.
     cross join lateral (
-      select case when (candidate.queue).has_group_pauses then
-        coalesce(trunkline._oldest_unpaused(candidate.queue, mark.visible_from, p_now, p_now), 'infinity')
+      select case
+        when (candidate.queue).has_group_pauses
+          then coalesce(trunkline._oldest_unpaused(candidate.queue, mark.visible_from, p_now, p_now), 'infinity')
+        -- The horizon stands still in an idle database, so it can be hours older than the first new message.
+        when stored.visible > 0 and mark.visible_from = v_horizon_at and v_horizon_at < p_now - interval '10 seconds'
+          then trunkline._oldest_message((candidate.queue).id, v_horizon_at, p_now)
       end as visible_from
       offset 0
     ) as unpaused
@@ -235,6 +240,7 @@ begin
       or carried.queue_id is not null
       or oldest.ids is distinct from (candidate.sample).oldest_ids
       or stored.visible > 0 and unpaused.visible_from is distinct from (candidate.sample).unpaused_from
+        and coalesce(unpaused.visible_from, mark.visible_from) is distinct from (candidate.sample).unpaused_from
       -- _queue_counts needs a new sample.
       or counted.hidden > trunkline._max_counted_hidden()
       or mark.visible_from < (candidate.sample).visible_from

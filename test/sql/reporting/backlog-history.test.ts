@@ -64,6 +64,14 @@ it('has the last counts, the peak and the sums of each step', async () => {
   expect(await chart(1.5, 1.6, 5)).toMatchObject({ visible: [5], sent: [9] });
 });
 
+it('does not add the idle time before a send to its age', async () => {
+  await pool.query(`select trunkline.send($1, 'a')`, [queue]);
+  await pool.query('update trunkline.messages set visible_at = $1', [at(0)]);
+  await pool.query('update trunkline.commit_horizon set horizon_at = $1', [at(-480)]);
+  await sample(pool, at(0));
+  expect(await chart(0, 3, 1)).toMatchObject({ age: [0, 1, 2] });
+});
+
 it('has the counts and outcomes of queue_history, for the account of the session', async () => {
   await change(1, 1);
   await pool.query(
