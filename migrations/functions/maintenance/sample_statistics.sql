@@ -329,7 +329,11 @@ begin
     or (latest.sample).in_flight > 0
     or (latest.sample).delayed > 0
     -- A pause or a resume changes no count.
-    or (latest.sample).visible > 0 and ((known.queue).has_group_pauses or (latest.sample).unpaused_from is not null)
+    or (latest.sample).visible > 0 and (
+      (known.queue).has_group_pauses
+      or (latest.sample).unpaused_from is not null and (latest.sample).unpaused_from is distinct from
+        trunkline._oldest_message((known.queue).id, trunkline._message_low_water_mark(known.queue), p_now)
+    )
     or (
       select true
       from trunkline.messages as message
