@@ -83,7 +83,8 @@ describe('The installation guide', { timeout }, () => {
     const environment = await install(`npm@${major}`);
     const application = await follow('The library alone', 'function', environment);
     expect((await runShell(`node ${libraryJob}`, application)).stdout).toBe(jobOutput);
-    expect(await megabytesIn(application)).toBeLessThan(9);
+    // The guide says "under 10 MB", which is 9.5 MiB.
+    expect(await megabytesIn(application)).toBeLessThan(9.5);
     await expectWorkingServer(await follow('From a tarball', version, environment));
     await expectWorkingServer(await follow('From a git URL', version, environment));
   });
