@@ -39,13 +39,13 @@ jobs:
       # A full run takes every combination. Any other takes five, which include every version of both programs.
       matrix: >-
         ${{ fromJSON((github.event_name == 'schedule' || inputs.full)
-          && '{"postgres": [15, 16, 17, 18, 19], "node": [20, 22, 24]}'
+          && '{"postgres": [15, 16, 17, 18, 19], "node": [20, 22, 24, 26]}'
           || '{"include": [
             {"postgres": 15, "node": 20},
             {"postgres": 16, "node": 22},
             {"postgres": 17, "node": 20},
-            {"postgres": 18, "node": 22},
-            {"postgres": 19, "node": 24}
+            {"postgres": 18, "node": 24},
+            {"postgres": 19, "node": 26}
           ]}') }}
     # Prepared transactions disable the bell, so their tests need a second cluster.
     services:
