@@ -74,10 +74,16 @@ describe('reference/sql-api.md', () => {
         and pronamespace = 'trunkline'::regnamespace and function.proname not like '\\_%'
       order by name`,
     );
-    const documented = [...text.matchAll(/^### (\w+)$/gm)].map(([, name]) => name);
+    const views = await readDocument('reference/views.md');
+    // On the page of the views, a function's section begins with its signature.
+    const sections = [
+      ...text.matchAll(/^### (\w+)\n.*?(?=\n##)/gms),
+      ...views.matchAll(/^## (\w+)\n\n`\1\(.*?(?=\n##)/gms),
+    ];
+    const documented = sections.map(([, name]) => name);
     expect(documented.toSorted()).toEqual([...new Set(rows.map(({ name }) => name))]);
-    for (const { name, arguments: names } of rows.filter((row) => row.name !== 'message_peek')) {
-      const section = text.split(`### ${name}\n`)[1]?.split('\n### ')[0] ?? '';
+    for (const { name, arguments: names } of rows) {
+      const section = sections[documented.indexOf(name)]?.[0] ?? '';
       expect({ name, missing: names.filter((argument) => !section.includes(argument)) }).toEqual({
         name,
         missing: [],
