@@ -22,7 +22,7 @@ export function startupBanner({ baseUrl, region }: Config, url: string, isOpen: 
   return [
     `Trunkline listens on ${url}.`,
     isOpen
-      ? 'Without access keys (`trunkline keys create <user>`), it accepts requests of everybody who can reach it. Try:'
+      ? 'Anyone who can reach it can use it until you create an access key (`trunkline keys create <user>`). Try:'
       : 'It accepts requests that are signed with an access key (`trunkline keys create <user>`). Try:',
     `  AWS_ACCESS_KEY_ID=${id} AWS_SECRET_ACCESS_KEY=${secret} aws --endpoint-url ${baseUrl ?? url} --region ${region} sqs create-queue --queue-name first`,
   ].join('\n');

@@ -28,6 +28,7 @@ export function introduction(isEndpoint: boolean): WireResponse {
       'content-type': 'text/plain; charset=utf-8',
       'x-content-type-options': 'nosniff',
     },
-    body: 'Trunkline: Amazon SQS on PostgreSQL. Programs use it through an AWS SDK or the AWS CLI; README.md and docs/ in its repository say how.\n',
+    // The admin port is private, so its address is left out.
+    body: 'Trunkline: Amazon SQS on PostgreSQL. This is the endpoint for AWS SDKs and the AWS CLI. The web console, if enabled, has a separate address, which the server prints at startup. To get started, see README.md in the Trunkline repository.\n',
   };
 }

@@ -153,7 +153,7 @@ describe('The protocol of a request', () => {
 
 describe('A browser', () => {
   const accept = 'text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8';
-  const text = /^Trunkline: Amazon SQS on PostgreSQL\. .*README\.md.*\n$/;
+  const text = /^Trunkline: Amazon SQS on PostgreSQL\. .*web console.*README\.md.*\n$/;
 
   it.each([
     ['/', 200],
