@@ -11,9 +11,9 @@ import { citusBin, count, query, storePassword, useCluster } from './cluster.ts'
 import { createOrders, findKey, insertOrder } from './commits.ts';
 import { openLibrary, spreadDatabase } from './spread.ts';
 
-/** Returns the code block of a page that contains a text. */
-async function example(page: string, text: string) {
-  const parts = (await readFile(`docs/operations/${page}.md`, 'utf8')).split(/^```\w*$/m);
+/** Returns the code block of the manual that contains a text. */
+async function example(text: string) {
+  const parts = (await readFile('docs/operations/scaling.md', 'utf8')).split(/^```\w*$/m);
   return String(parts.find((part, index) => index % 2 === 1 && part.includes(text)));
 }
 
@@ -44,7 +44,7 @@ describe.runIf(citusBin)('A cluster in operation', { timeout: 400_000 }, () => {
   // This comes first, because the guide creates the roles.
   it("works without a warning under the security guide's owner", async () => {
     const { administrator, application } = await createEmpty('app');
-    await query(administrator(), ...(await example('security', 'trunkline_owner')).split(';'));
+    await query(administrator(), ...(await example('trunkline_owner')).split(';'));
     const url = coordinator.url('app', 'trunkline_owner');
     expect(await commandsFor({ url }).runText(['migrate', '--cluster'])).not.toContain('Warning');
     await query(
@@ -67,7 +67,7 @@ describe.runIf(citusBin)('A cluster in operation', { timeout: 400_000 }, () => {
       `select trunkline.grant_queues('application')`,
       'grant create on database passed to trunkline_owner',
     );
-    const handOver = await example('security', 'owner to');
+    const handOver = await example('owner to');
     for (const node of [coordinator, ...workers]) {
       await query(administrator(node), storePassword('trunkline_owner'), handOver);
     }
@@ -177,8 +177,8 @@ describe.runIf(citusBin)('A cluster in operation', { timeout: 400_000 }, () => {
       await original.createOn(name, `on-${name}`);
       await query(original.owner(), `select trunkline.send('on-${name}', 'before')`);
     }
-    await run(await example('backup', 'pg_dump --format'), 'dumped');
-    const restore = await example('backup', 'pg_restore');
+    await run(await example('pg_dump --format'), 'dumped');
+    const restore = await example('pg_restore');
 
     const whole = await createEmpty('whole');
     await run(restore, 'whole');
@@ -218,7 +218,7 @@ describe.runIf(citusBin)('A cluster in operation', { timeout: 400_000 }, () => {
     expect(await command('doctor', 1)).toMatch(/Routed calls to node-1.*\n.*is a clone/);
     expect(await command('migrate', 1)).toContain('is a clone');
 
-    await query(owner(clone), await example('scaling', 'drop schema'));
+    await query(owner(clone), await example('drop schema'));
     expect(await command('migrate')).toContain('has joined');
     await query(owner(), send);
     await query(owner(clone), send);
