@@ -14,11 +14,13 @@ const migrated = useDatabase();
 const empty = useDatabase({ isMigrated: false });
 const damaged = useDatabase();
 
-const page = readFileSync(new URL('../../docs/operations/postgresql.md', import.meta.url), 'utf8');
+const pages = ['postgresql', 'backup']
+  .map((name) => readFileSync(new URL(`../../docs/operations/${name}.md`, import.meta.url), 'utf8'))
+  .join('\n');
 
 /** Returns the code block that contains the text. */
 function blockWith(text: string): string {
-  const blocks = [...page.matchAll(/^```\w+\n(.*?)^```$/gms)].map(([, code = '']) => code);
+  const blocks = [...pages.matchAll(/^```\w+\n(.*?)^```$/gms)].map(([, code = '']) => code);
   return blocks.find((code) => code.includes(text)) ?? expect.unreachable(`No block has ${text}.`);
 }
 
