@@ -5,6 +5,7 @@ import { batches } from './batches.ts';
 import { bell } from './bell/benchmark.ts';
 import { budget } from './budget.ts';
 import { cluster } from './cluster/benchmark.ts';
+import { enqueue } from './enqueue/benchmark.ts';
 import { fair } from './fair.ts';
 import { growth } from './growth/benchmark.ts';
 import type { Benchmark, Report, Run } from './harness/benchmark.ts';
@@ -43,6 +44,7 @@ import { wal } from './wal.ts';
 const benchmarks: Record<string, Benchmark> = {
   http,
   sql,
+  enqueue,
   fifo,
   'fifo-cycle': fifoCycle,
   wal,

@@ -6,7 +6,7 @@ import { UsageError } from '../harness/options.ts';
 import { repository } from '../harness/paths.ts';
 import { openClient } from '../harness/postgres.ts';
 import { median } from '../harness/statistics.ts';
-import { type Cluster, hasValgrind, startCluster } from './callgrind.ts';
+import { type Cluster, hasValgrind, startCluster, valgrindMissingNote } from './callgrind.ts';
 import { cells, cyclesOf, install } from './cycles.ts';
 
 /** PostgreSQL keeps a generic plan from the sixth call on. */
@@ -19,8 +19,7 @@ export const instructions: Benchmark = {
   cells,
   async run(run) {
     if (!(await hasValgrind())) {
-      const note = 'No instructions were counted, because valgrind is not on the path.';
-      return { tables: [], notes: [note] };
+      return { tables: [], notes: [valgrindMissingNote] };
     }
     const others = run.checkout === undefined ? [] : [run.checkout];
     if (others.some((other) => !existsSync(resolve(other, 'dist/client/index.js')))) {

@@ -22,6 +22,9 @@ export interface Cluster {
   counterFor(client: Client): Promise<Count>;
 }
 
+export const valgrindMissingNote =
+  'No instructions were counted, because valgrind is not on the path.';
+
 export async function hasValgrind(): Promise<boolean> {
   return (await runProgram('valgrind', ['--version'], {})).hasSucceeded;
 }

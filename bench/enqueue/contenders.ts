@@ -1,0 +1,109 @@
+import { execFile } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { promisify } from 'node:util';
+import type { Client } from 'pg';
+import type { CloseAtEnd } from '../harness/closers.ts';
+import { nodeOfPrograms } from '../harness/node.ts';
+import { peersDirectory } from '../harness/paths.ts';
+import { installPgmq } from '../sql/pgmq.ts';
+
+/** A way to store a message together with an order. */
+export interface Contender {
+  name: string;
+  /** The role that sends, unless it is the owner of the schema. */
+  role?: string;
+  install(owner: Client, url: string, closeAtEnd: CloseAtEnd): Promise<unknown>;
+  /** Extends an insert that ends with `returning id`. */
+  statement(insert: string): string;
+  /** A query for the `body` of each stored message. */
+  stored?: string;
+}
+
+const body = `jsonb_build_object('order', id)`;
+
+export const bareInsert: Contender = {
+  name: 'The insert alone',
+  install: async () => {},
+  statement: (insert) => insert,
+};
+
+export const outbox: Contender = {
+  name: 'An outbox table',
+  install: (owner) =>
+    owner.query(`create table outbox (
+      id bigint generated always as identity primary key,
+      topic text not null,
+      body jsonb not null,
+      created_at timestamptz not null default now()
+    )`),
+  statement: (insert) => `
+    with placed as (${insert}),
+      sent as (insert into outbox (topic, body) select 'orders', ${body} from placed)
+    select id from placed`,
+  stored: 'select body from outbox',
+};
+
+function trunkline(name: string, queue: string): Contender {
+  const isFifo = queue.endsWith('.fifo');
+  const attributes = isFifo ? { FifoQueue: 'true' } : {};
+  const ids = ', message_group_id => (id % 10)::text, message_deduplication_id => id::text';
+  return {
+    name,
+    install: (owner) => owner.query('select trunkline.create_queue($1, $2)', [queue, attributes]),
+    statement: (insert) => `${insert}, trunkline.send('${queue}', ${body}${isFifo ? ids : ''})`,
+    stored: `select body from trunkline.messages
+      where queue_id = (select id from trunkline.queues where name = '${queue}')`,
+  };
+}
+
+export const standard: Contender = trunkline('Trunkline', 'orders');
+export const fifo: Contender = trunkline('Trunkline, FIFO', 'orders.fifo');
+
+const role = `trunkline_bench_${process.pid}_sender`;
+
+export const granted: Contender = {
+  ...trunkline('Trunkline, with a queue grant', 'granted'),
+  role,
+  async install(owner, _url, closeAtEnd) {
+    await owner.query(`
+      create role ${role};
+      grant ${role} to current_user;
+      grant insert, select on orders to ${role};
+      select trunkline.create_queue('granted');
+      select trunkline.grant_queues('${role}', 'granted', '{send}')`);
+    // A role outlives the database.
+    closeAtEnd(async () => {
+      await owner.query(`drop owned by ${role}; drop role ${role}`);
+    });
+  },
+};
+
+export function pgmq(statements: string): Contender {
+  return {
+    name: 'pgmq',
+    install: (owner) => installPgmq(owner, statements),
+    statement: (insert) => `${insert}, (select pgmq.send('bench', ${body}))`,
+    stored: 'select message as body from pgmq.q_bench',
+  };
+}
+
+const graphileCli = resolve(peersDirectory, 'node_modules/graphile-worker/dist/cli.js');
+
+export const hasGraphileWorker: boolean = existsSync(graphileCli);
+
+export const graphileWorker: Contender = {
+  name: 'Graphile Worker',
+  async install(owner, url) {
+    const env = { ...process.env, DATABASE_URL: url };
+    await promisify(execFile)(nodeOfPrograms, [graphileCli, '--schema-only'], { env });
+    // With the statistics of a small table, each add_job would read all of it.
+    await owner.query(`select from graphile_worker.add_jobs(array_fill(
+      json_populate_record(null::graphile_worker.job_spec, '{"identifier": "other"}'), '{10000}'
+    ))`);
+  },
+  statement: (insert) =>
+    `${insert}, (graphile_worker.add_job('orders', json_build_object('order', id))).id as job_id`,
+  stored: `select payload as body from graphile_worker._private_jobs
+    where task_id = (select id from graphile_worker._private_tasks where identifier = 'orders')`,
+};
