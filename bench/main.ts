@@ -1,6 +1,7 @@
 import { open, readFile } from 'node:fs/promises';
 import { constants } from 'node:os';
 import { archive } from './archive.ts';
+import { backlog } from './backlog.ts';
 import { batches } from './batches.ts';
 import { bell } from './bell/benchmark.ts';
 import { budget } from './budget.ts';
@@ -64,6 +65,7 @@ const benchmarks: Record<string, Benchmark> = {
   growth,
   horizon,
   views,
+  backlog,
   search,
   fair,
   limits,
