@@ -9,14 +9,25 @@ const connectionCostMs = 100;
 const forgivenPerMs = 0.1;
 /** Longer than a hiccup, which more connections would only prolong, and shorter than the lock timeout. */
 const hangMs = 500;
+/** A database counts as slow once `slowRunLength` statements in a row have each taken this long. */
+const slowMs = 30;
+const slowRunLength = 6;
 
 export interface TurnOptions {
   /** After one of its statements has hung, the next ones neither wait nor make others wait, until one is quick. */
   caller?: object;
   /** Puts the statement ahead of those that are not urgent. */
   isUrgent?: boolean;
-  /** Exempts the statement from the limit. Failures and releases come by the hundred, and would hold up receives. */
+  /**
+   * Exempts the statement from the limit while the database is slow, because failures and releases come by the hundred
+   * and would hold up receives. On a quick database, they would only fill the application's pool.
+   */
   skipsLine?: boolean;
+}
+
+interface Waiter {
+  skipsLine: boolean;
+  resume(hasTurn: boolean): void;
 }
 
 /** Returns the instance that a pool's consumers and idle checks share. */
@@ -27,8 +38,8 @@ export function reuseOf(pool: Pool): ConnectionReuse {
 /** Lets a statement wait for the connection of another. Only a few run at once, apart from those that hang. */
 export class ConnectionReuse {
   readonly #pool: Pool;
-  readonly #urgent: (() => void)[] = [];
-  readonly #ordinary: (() => void)[] = [];
+  readonly #urgent: Waiter[] = [];
+  readonly #ordinary: Waiter[] = [];
   /** The running statements that count toward the limit. */
   readonly #active = new Set<object>();
   /** Keeps the statements that skip the line from filling the pool's own queue, where heartbeats cannot pass them. */
@@ -37,6 +48,7 @@ export class ConnectionReuse {
   /** For how long any statement has been waiting since the pool last grew. A short burst of many adds little. */
   #waitedMs = 0;
   #countedAtMs = 0;
+  #slowInARow = 0;
   #timer: NodeJS.Timeout | undefined;
 
   constructor(pool: Pool) {
@@ -46,19 +58,24 @@ export class ConnectionReuse {
 
   /** @param work checks out a connection, and has released it when it ends */
   async run<Result>(work: () => Promise<Result>, options: TurnOptions = {}): Promise<Result> {
-    const { caller = {}, isUrgent, skipsLine } = options;
+    const { caller = {}, isUrgent, skipsLine = false } = options;
     const turn = {};
-    const takesTurn = !skipsLine && !this.#hangingCallers.has(caller);
-    if (skipsLine) {
-      await this.#skipping.acquire();
-    } else if (takesTurn && !this.#hasWaiting && this.#hasRoom(0)) {
+    const takesTurn =
+      !this.#hangingCallers.has(caller) && !(skipsLine && this.#slowInARow >= slowRunLength);
+    if (takesTurn && !this.#hasWaiting && this.#hasRoom(0)) {
       this.#active.add(turn);
     } else if (takesTurn) {
       const line = isUrgent ? this.#urgent : this.#ordinary;
       await new Promise((resolve) => {
-        this.#update(() => line.push(() => resolve(this.#active.add(turn))));
+        const resume = (hasTurn: boolean): void => resolve(hasTurn && this.#active.add(turn));
+        this.#update(() => line.push({ skipsLine, resume }));
       });
     }
+    const hasSkipped = skipsLine && !this.#active.has(turn);
+    if (hasSkipped) {
+      await this.#skipping.acquire();
+    }
+    const startedAtMs = performance.now();
     let hangs = false;
     let immediate: NodeJS.Immediate | undefined;
     const timer = setTimeout(() => {
@@ -75,9 +92,26 @@ export class ConnectionReuse {
       clearTimeout(timer);
       clearImmediate(immediate);
       this.#hangingCallers[hangs ? 'add' : 'delete'](caller);
-      this.#update(() => this.#active.delete(turn));
-      if (skipsLine) {
+      this.#update(() => {
+        this.#active.delete(turn);
+        this.#recordDuration(performance.now() - startedAtMs);
+      });
+      if (hasSkipped) {
         this.#skipping.release();
+      }
+    }
+  }
+
+  /** When the database turns out to be slow, the statements that may skip the line leave it. */
+  #recordDuration(durationMs: number): void {
+    this.#slowInARow = durationMs < slowMs ? 0 : this.#slowInARow + 1;
+    if (this.#slowInARow === slowRunLength) {
+      for (const waiter of this.#ordinary.splice(0)) {
+        if (waiter.skipsLine) {
+          waiter.resume(false);
+        } else {
+          this.#ordinary.push(waiter);
+        }
       }
     }
   }
@@ -108,7 +142,7 @@ export class ConnectionReuse {
       if (!this.#hasRoom(resumed) && !this.#tryToGrow()) {
         return;
       }
-      (this.#urgent.shift() ?? this.#ordinary.shift())?.();
+      (this.#urgent.shift() ?? this.#ordinary.shift())?.resume(true);
     }
   }
 

@@ -55,6 +55,32 @@ it.each([2, 20, 300])('grows only to the limit if statements take %i ms', async 
   expect([pool.totalCount, started()]).toEqual([limit, 500]);
 });
 
+it.each([
+  { durationMs: 5, connections: limit },
+  { durationMs: 70, connections: 10 },
+])('uses $connections connections for failures of $durationMs ms', async (given) => {
+  const { pool, run, runMany, started } = openPool();
+  for (let count = 0; count < 120; count += 1) {
+    void run(given.durationMs, { skipsLine: true });
+  }
+  runMany(5, given.durationMs);
+  await vi.advanceTimersByTimeAsync(1_500);
+  expect([pool.totalCount, started()]).toEqual([given.connections, 125]);
+});
+
+it('limits failures again once the database is quick', async () => {
+  const { pool, run, runMany } = openPool();
+  runMany(10, 70);
+  await vi.advanceTimersByTimeAsync(1_000);
+  runMany(1, 2);
+  await vi.advanceTimersByTimeAsync(10);
+  for (let count = 0; count < 20; count += 1) {
+    void run(2, { skipsLine: true });
+  }
+  await vi.advanceTimersByTimeAsync(100);
+  expect(pool.totalCount).toBe(limit);
+});
+
 it('leaves the other idle connections alone, so that they close', async () => {
   const { pool, runMany } = openPool({ idleCount: 10 });
   runMany(50, 20);

@@ -31,6 +31,16 @@ async function openSource(queueName: string) {
   return { trunkline, source, countConnections };
 }
 
+/** Makes every statement seem as slow as it is far from the database. */
+function slowDown(): void {
+  let nowMs = performance.now();
+  const clock = vi.spyOn(performance, 'now').mockImplementation(() => {
+    nowMs += 70;
+    return nowMs;
+  });
+  onTestFinished(() => clock.mockRestore());
+}
+
 it('limits the statements of a consumer, except after one of them has hung', async () => {
   const { source, countConnections } = await openSource('hanging');
   expect(await countConnections()).toBe(limit);
@@ -63,24 +73,28 @@ it.each([
 it.each([
   { queueName: 'failing-skipping', options: { signal, onLocked() {} } },
   { queueName: 'failing-waiting', options: { signal } },
-])('limits deletes, but not failures and releases ($queueName)', async ({ queueName, options }) => {
-  const { trunkline, source, countConnections } = await openSource(queueName);
-  await trunkline.createQueue({ queueName: 'dead' });
-  const deadLetterTargetArn = 'arn:aws:sqs:us-east-1:000000000000:dead';
-  const attributes = { RedrivePolicy: { deadLetterTargetArn, maxReceiveCount: 5 } };
-  await trunkline.setQueueAttributes({ queueName, attributes });
-  async function countFor(settle: (message: Message) => Promise<unknown>): Promise<number> {
-    await trunkline.sendMessageBatch({ queueName, entries: Array(8).fill({ messageBody: 'a' }) });
-    const messages = await trunkline.receiveMessages({ queueName, maxNumberOfMessages: 8 });
-    return await countConnections((index) => settle(messages[index] as Message));
-  }
-  expect({
-    delete: await countFor((message) => source.delete([message], options)),
-    fail: await countFor((message) => source.fail({ message, retryInSeconds: 600 }, options)),
-    release: await countFor((message) => source.release([message], 600, options)),
-    deadLetter: await countFor((message) => source.deadLetter(message, 'Invalid.', options)),
-  }).toEqual({ delete: limit, fail: 8, release: 8, deadLetter: 8 });
-});
+])(
+  'limits deletes, but not slow failures or releases ($queueName)',
+  async ({ queueName, options }) => {
+    const { trunkline, source, countConnections } = await openSource(queueName);
+    await trunkline.createQueue({ queueName: 'dead' });
+    const deadLetterTargetArn = 'arn:aws:sqs:us-east-1:000000000000:dead';
+    const attributes = { RedrivePolicy: { deadLetterTargetArn, maxReceiveCount: 5 } };
+    await trunkline.setQueueAttributes({ queueName, attributes });
+    async function countFor(settle: (message: Message) => Promise<unknown>): Promise<number> {
+      await trunkline.sendMessageBatch({ queueName, entries: Array(8).fill({ messageBody: 'a' }) });
+      const messages = await trunkline.receiveMessages({ queueName, maxNumberOfMessages: 8 });
+      return await countConnections((index) => settle(messages[index] as Message));
+    }
+    slowDown();
+    expect({
+      delete: await countFor((message) => source.delete([message], options)),
+      fail: await countFor((message) => source.fail({ message, retryInSeconds: 600 }, options)),
+      release: await countFor((message) => source.release([message], 600, options)),
+      deadLetter: await countFor((message) => source.deadLetter(message, 'Invalid.', options)),
+    }).toEqual({ delete: limit, fail: 8, release: 8, deadLetter: 8 });
+  },
+);
 
 it('lets a heartbeat pass a burst of failures', async () => {
   const queueName = 'burst';
@@ -89,10 +103,11 @@ it('lets a heartbeat pass a burst of failures', async () => {
   const messages = await trunkline.receiveMessages({ queueName, maxNumberOfMessages: 61 });
   const query = vi.spyOn(Client.prototype, 'query');
   onTestFinished(() => query.mockRestore());
+  slowDown();
   const failures = messages
     .slice(1)
     .map((message) => source.fail({ message, retryInSeconds: 600 }, { signal }));
-  await Promise.race(failures);
+  await Promise.all(failures.slice(0, 8));
   await Promise.all([
     ...failures,
     source.changeVisibility([{ message: messages[0] as Message, visibilityTimeout: 60 }], {
@@ -101,5 +116,5 @@ it('lets a heartbeat pass a burst of failures', async () => {
   ]);
   const texts = query.mock.calls.map(([statement]) => Object(statement).text);
   expect(texts).toHaveLength(61);
-  expect(texts.findIndex((text) => text !== texts[0])).toBeLessThan(30);
+  expect(texts.findIndex((text) => text !== texts[0])).toBeLessThan(45);
 });
