@@ -66,6 +66,12 @@ it('has the queues with most messages, then those used last, and then unused one
   expect(await names(10)).toEqual([few, none]);
 });
 
+it('leaves out an unused forwarding queue, which has the name of a queue elsewhere', async () => {
+  const name = await createQueue(pool);
+  await pool.query(`update trunkline.queues set forwards_to = 'shop' where name = $1`, [name]);
+  expect((await metricsOf(10)).map(({ queue_name }) => queue_name)).not.toContain(name);
+});
+
 it('counts the messages of a new queue although maintenance has never run', async () => {
   const name = await createQueue(pool);
   await sendMany(name, 4);
