@@ -155,6 +155,25 @@ describe('The Fastify plugin', () => {
     await hooked.close();
   });
 
+  it('keeps the body limit and the trailers that the application sets', async () => {
+    const hooked = fastify();
+    hooked.addHook('onRoute', (route) => {
+      route.bodyLimit = 1_000;
+    });
+    hooked.addHook('onRequest', async (_request, reply) => {
+      reply.trailer('server-timing', async () => 'total');
+    });
+    await hooked.register(trunkline, { pool: database.pool });
+    await hooked.trunkline.createQueue({ queueName: 'hooked' });
+    await hooked.trunkline.sendMessage({ queueName: 'hooked', messageBody: 'x'.repeat(200_000) });
+    const url = `${await hooked.listen({ port: 0 })}/sqs/hooked`;
+    const body = new URLSearchParams({ Action: 'SendMessage', MessageBody: 'x'.repeat(2_000) });
+    expect.soft((await fetch(url, { method: 'POST', body })).status).toBe(413);
+    const received = await fetch(`${url}?Action=ReceiveMessage`);
+    expect((await received.text()).length).toBeGreaterThan(200_000);
+    await hooked.close();
+  });
+
   it('gives back over HTTP/2 only what it could not deliver', async () => {
     const http2 = fastify({ http2: true });
     await http2.register(trunkline, { pool: database.pool });

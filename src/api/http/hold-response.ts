@@ -38,5 +38,11 @@ export function toHeldPayload(reply: FastifyReply, holder: string, payload: unkn
   }
   const { slices, release } = holdResponse(reply, holder, body);
   reply.header('content-length', body.length).raw.once('finish', release).once('close', release);
+  // Fastify chooses chunks only after this hook, if the application has added a trailer.
+  reply.raw.once('pipe', () => {
+    if (reply.raw.hasHeader('transfer-encoding') && !reply.raw.headersSent) {
+      reply.raw.removeHeader('content-length');
+    }
+  });
   return slices;
 }
