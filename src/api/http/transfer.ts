@@ -35,7 +35,7 @@ export class Transfer {
     this.#timer = setInterval(() => {
       idleChecks = options.position() === position ? idleChecks + 1 : 0;
       position = options.position();
-      if (idleChecks >= stallLimit.checks && options.budget.isShort) {
+      if (idleChecks >= stallLimit.checks && options.budget.isShortWithoutReservations) {
         request.log.warn(
           { requestId: request.id, address: request.ip, bytes: this.#heldBytes },
           'Disconnected a client that stopped reading or uploading while memory was short.',

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { limits } from '../../sqs/limits.ts';
-import { anyQueue, budgets, smallBodyBytes } from '../byte-budget.ts';
+import { budgets, smallBodyBytes } from '../byte-budget.ts';
 import type { ReceiveRequest } from './message-statements.ts';
 
 const { responses } = budgets;
@@ -35,12 +35,12 @@ export class ReceiveAllowance {
     const allowedBytes = isAlone ? possibleBytes : Math.min(possibleBytes, this.#share());
     const weight = this.#requests.some(({ isXml }) => isXml) ? xmlWeight : 1;
     this.#reservedBytes = Math.min(allowedBytes * weight, maxReservedBytes);
-    responses.add(anyQueue, this.#reservedBytes);
+    responses.reserve(this.#reservedBytes);
     return allowedBytes < possibleBytes ? allowedBytes : null;
   }
 
   release(): void {
-    responses.add(anyQueue, -this.#reservedBytes);
+    responses.reserve(-this.#reservedBytes);
     this.#reservedBytes = 0;
   }
 

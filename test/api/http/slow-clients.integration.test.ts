@@ -53,7 +53,9 @@ async function receiveQuotes() {
 it('disconnects a stalled reader only while room is short, and gives its messages back', async () => {
   stallLimit.intervalMs = 10;
   const { QueueUrl, response } = await receiveQuotes();
+  budgets.responses.reserve(60 * mebibyte);
   await sleep(300);
+  budgets.responses.reserve(-60 * mebibyte);
   expect(budgets.responses.isEmpty).toBe(false);
   const release = occupy(budgets.responses, 50);
   expect(await receive(server.url, QueueUrl, { WaitTimeSeconds: 20 })).toHaveLength(1);
