@@ -90,15 +90,23 @@ async function* list(pool: Pool, peek: Peek): AsyncGenerator<DescribedMessage> {
     from set_config('trunkline.max_bytes', $5, true)`,
     [peek.queueName, peek.count, peek.filter.state, peek.newestFirst, maxListedBytes],
   );
+  let found = 0;
   for (const { message } of rows) {
     if ('body' in message) {
+      found += 1;
       yield message;
       continue;
     }
     const filter = { ...peek.filter, id: message.id };
     for await (const step of searchInSteps(toConnection(pool), { ...peek, filter }, 1)) {
+      found += step.messages.length;
       yield* step.messages;
     }
+  }
+  if (found < rows.length) {
+    remark(
+      `Skipped ${rows.length - found} of the messages, which changed while they were being read.`,
+    );
   }
 }
 

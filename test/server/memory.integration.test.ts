@@ -1,6 +1,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
+import { text } from 'node:stream/consumers';
 import { expect, it } from 'vitest';
 import { startServerProcess, useCompiledServer } from '../support/compiled-server.ts';
 import { useDatabase } from '../support/database.ts';
@@ -100,4 +101,16 @@ it('peeks at a backlog that is larger than the heap, in order', async () => {
   expect(messages).toMatchObject(
     Array.from({ length: 100 }, (_, index) => ({ id: String(firstId + index), body: 'whole' })),
   );
+});
+
+it('says how many large messages left the queue during a peek', async () => {
+  const name = await createLargeBacklog(30);
+  const child = spawn(process.execPath, [compiled.command, 'peek', name, '--count=30', '--json'], {
+    env: withHeap(192),
+  });
+  // The command waits for its reader before it has read all of the messages.
+  await once(child.stdout, 'readable');
+  await database.pool.query('select trunkline.purge_queue($1)', [name]);
+  const [output, remarks] = await Promise.all([text(child.stdout), text(child.stderr)]);
+  expect(remarks).toContain(`Skipped ${30 - JSON.parse(output).length} of the messages`);
 });
