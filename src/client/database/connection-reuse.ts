@@ -12,6 +12,8 @@ const hangMs = 500;
 /** A database counts as slow once `slowRunLength` statements in a row have each taken this long. */
 const slowMs = 30;
 const slowRunLength = 6;
+/** Up to this many failures delay the other statements by only a few round trips. */
+const maxFailuresInLine = 20;
 
 export interface TurnOptions {
   /** After one of its statements has hung, the next ones neither wait nor make others wait, until one is quick. */
@@ -19,14 +21,14 @@ export interface TurnOptions {
   /** Puts the statement ahead of those that are not urgent. */
   isUrgent?: boolean;
   /**
-   * Exempts the statement from the limit while the database is slow, because failures and releases come by the hundred
-   * and would hold up receives. On a quick database, they would only fill the application's pool.
+   * Exempts the statement from the limit, always or while many like it pile up on a slow database, where they would
+   * hold up receives. At other times, failures would only fill the application's pool.
    */
-  skipsLine?: boolean;
+  skipsLine?: 'always' | 'in a pileup';
 }
 
 interface Waiter {
-  skipsLine: boolean;
+  maySkip: boolean;
   resume(hasTurn: boolean): void;
 }
 
@@ -49,6 +51,8 @@ export class ConnectionReuse {
   #waitedMs = 0;
   #countedAtMs = 0;
   #slowInARow = 0;
+  /** How many statements with `skipsLine` are waiting or running. */
+  #skippable = 0;
   #timer: NodeJS.Timeout | undefined;
 
   constructor(pool: Pool) {
@@ -58,20 +62,22 @@ export class ConnectionReuse {
 
   /** @param work checks out a connection, and has released it when it ends */
   async run<Result>(work: () => Promise<Result>, options: TurnOptions = {}): Promise<Result> {
-    const { caller = {}, isUrgent, skipsLine = false } = options;
+    const { caller = {}, isUrgent, skipsLine } = options;
     const turn = {};
-    const takesTurn =
-      !this.#hangingCallers.has(caller) && !(skipsLine && this.#slowInARow >= slowRunLength);
+    const maySkip = skipsLine !== undefined;
+    this.#skippable += Number(maySkip);
+    const skipsNow = skipsLine === 'always' || (maySkip && this.#hasPileup);
+    const takesTurn = !skipsNow && !this.#hangingCallers.has(caller);
     if (takesTurn && !this.#hasWaiting && this.#hasRoom(0)) {
       this.#active.add(turn);
     } else if (takesTurn) {
       const line = isUrgent ? this.#urgent : this.#ordinary;
       await new Promise((resolve) => {
         const resume = (hasTurn: boolean): void => resolve(hasTurn && this.#active.add(turn));
-        this.#update(() => line.push({ skipsLine, resume }));
+        this.#update(() => line.push({ maySkip, resume }));
       });
     }
-    const hasSkipped = skipsLine && !this.#active.has(turn);
+    const hasSkipped = maySkip && !this.#active.has(turn);
     if (hasSkipped) {
       await this.#skipping.acquire();
     }
@@ -92,28 +98,17 @@ export class ConnectionReuse {
       clearTimeout(timer);
       clearImmediate(immediate);
       this.#hangingCallers[hangs ? 'add' : 'delete'](caller);
-      this.#update(() => {
-        this.#active.delete(turn);
-        this.#recordDuration(performance.now() - startedAtMs);
-      });
+      this.#slowInARow = performance.now() - startedAtMs < slowMs ? 0 : this.#slowInARow + 1;
+      this.#skippable -= Number(maySkip);
+      this.#update(() => this.#active.delete(turn));
       if (hasSkipped) {
         this.#skipping.release();
       }
     }
   }
 
-  /** When the database turns out to be slow, the statements that may skip the line leave it. */
-  #recordDuration(durationMs: number): void {
-    this.#slowInARow = durationMs < slowMs ? 0 : this.#slowInARow + 1;
-    if (this.#slowInARow === slowRunLength) {
-      for (const waiter of this.#ordinary.splice(0)) {
-        if (waiter.skipsLine) {
-          waiter.resume(false);
-        } else {
-          this.#ordinary.push(waiter);
-        }
-      }
-    }
+  get #hasPileup(): boolean {
+    return this.#slowInARow >= slowRunLength && this.#skippable > maxFailuresInLine;
   }
 
   get #hasWaiting(): boolean {
@@ -137,12 +132,25 @@ export class ConnectionReuse {
     this.#waitedMs = Math.min(Math.max(this.#waitedMs + addedMs, 0), connectionCostMs);
     this.#countedAtMs = nowMs;
     change?.();
+    if (this.#hasPileup) {
+      this.#resumeSkippable();
+    }
     clearTimeout(this.#timer);
     for (let resumed = 0; this.#hasWaiting; resumed += 1) {
       if (!this.#hasRoom(resumed) && !this.#tryToGrow()) {
         return;
       }
       (this.#urgent.shift() ?? this.#ordinary.shift())?.resume(true);
+    }
+  }
+
+  #resumeSkippable(): void {
+    for (const waiter of this.#ordinary.splice(0)) {
+      if (waiter.maySkip) {
+        waiter.resume(false);
+      } else {
+        this.#ordinary.push(waiter);
+      }
     }
   }
 

@@ -56,16 +56,17 @@ it.each([2, 20, 300])('grows only to the limit if statements take %i ms', async 
 });
 
 it.each([
-  { durationMs: 5, connections: limit },
-  { durationMs: 70, connections: 10 },
-])('uses $connections connections for failures of $durationMs ms', async (given) => {
+  { failures: 120, durationMs: 5, connections: limit },
+  { failures: 20, durationMs: 70, connections: limit },
+  { failures: 120, durationMs: 70, connections: 10 },
+])('uses $connections connections for $failures failures of $durationMs ms', async (given) => {
   const { pool, run, runMany, started } = openPool();
-  for (let count = 0; count < 120; count += 1) {
-    void run(given.durationMs, { skipsLine: true });
+  for (let count = 0; count < given.failures; count += 1) {
+    void run(given.durationMs, { skipsLine: 'in a pileup' });
   }
   runMany(5, given.durationMs);
   await vi.advanceTimersByTimeAsync(1_500);
-  expect([pool.totalCount, started()]).toEqual([given.connections, 125]);
+  expect([pool.totalCount, started()]).toEqual([given.connections, given.failures + 5]);
 });
 
 it('limits failures again once the database is quick', async () => {
@@ -74,8 +75,8 @@ it('limits failures again once the database is quick', async () => {
   await vi.advanceTimersByTimeAsync(1_000);
   runMany(1, 2);
   await vi.advanceTimersByTimeAsync(10);
-  for (let count = 0; count < 20; count += 1) {
-    void run(2, { skipsLine: true });
+  for (let count = 0; count < 60; count += 1) {
+    void run(2, { skipsLine: 'in a pileup' });
   }
   await vi.advanceTimersByTimeAsync(100);
   expect(pool.totalCount).toBe(limit);

@@ -19,13 +19,14 @@ async function openSource(queueName: string) {
     await pool.end();
   });
   const source = new DatabaseSource(trunkline, queueName);
-  /** Returns the most connections that eight simultaneous statements have used at once. */
+  /** Returns the most connections that simultaneous statements have used at once. */
   async function countConnections(
     run: (index: number) => Promise<unknown> = () => source.ping({ signal }),
+    length = 8,
   ): Promise<number> {
     const counts: number[] = [];
     pool.on('acquire', () => counts.push(pool.totalCount - pool.idleCount));
-    await Promise.all(Array.from({ length: 8 }, (_, index) => run(index)));
+    await Promise.all(Array.from({ length }, (_, index) => run(index)));
     return Math.max(...counts);
   }
   return { trunkline, source, countConnections };
@@ -73,28 +74,32 @@ it.each([
 it.each([
   { queueName: 'failing-skipping', options: { signal, onLocked() {} } },
   { queueName: 'failing-waiting', options: { signal } },
-])(
-  'limits deletes, but not slow failures or releases ($queueName)',
-  async ({ queueName, options }) => {
-    const { trunkline, source, countConnections } = await openSource(queueName);
-    await trunkline.createQueue({ queueName: 'dead' });
-    const deadLetterTargetArn = 'arn:aws:sqs:us-east-1:000000000000:dead';
-    const attributes = { RedrivePolicy: { deadLetterTargetArn, maxReceiveCount: 5 } };
-    await trunkline.setQueueAttributes({ queueName, attributes });
-    async function countFor(settle: (message: Message) => Promise<unknown>): Promise<number> {
-      await trunkline.sendMessageBatch({ queueName, entries: Array(8).fill({ messageBody: 'a' }) });
-      const messages = await trunkline.receiveMessages({ queueName, maxNumberOfMessages: 8 });
-      return await countConnections((index) => settle(messages[index] as Message));
-    }
-    slowDown();
-    expect({
-      delete: await countFor((message) => source.delete([message], options)),
-      fail: await countFor((message) => source.fail({ message, retryInSeconds: 600 }, options)),
-      release: await countFor((message) => source.release([message], 600, options)),
-      deadLetter: await countFor((message) => source.deadLetter(message, 'Invalid.', options)),
-    }).toEqual({ delete: limit, fail: 8, release: 8, deadLetter: 8 });
-  },
-);
+])('exempts give-backs and piles of failures ($queueName)', async ({ queueName, options }) => {
+  const { trunkline, source, countConnections } = await openSource(queueName);
+  await trunkline.createQueue({ queueName: 'dead' });
+  const deadLetterTargetArn = 'arn:aws:sqs:us-east-1:000000000000:dead';
+  const attributes = { RedrivePolicy: { deadLetterTargetArn, maxReceiveCount: 5 } };
+  await trunkline.setQueueAttributes({ queueName, attributes });
+  async function countFor(count: number, settle: (message: Message) => Promise<unknown>) {
+    await trunkline.sendMessageBatch({
+      queueName,
+      entries: Array(count).fill({ messageBody: 'a' }),
+    });
+    const messages = await trunkline.receiveMessages({ queueName, maxNumberOfMessages: count });
+    return await countConnections((index) => settle(messages[index] as Message), count);
+  }
+  slowDown();
+  expect(await countFor(30, (message) => source.delete([message], options))).toBe(limit);
+  for (const settle of [
+    (message: Message) => source.fail({ message, retryInSeconds: 600 }, options),
+    (message: Message) => source.release([message], 600, options),
+    (message: Message) => source.deadLetter(message, 'Invalid.', options),
+  ]) {
+    expect(await countFor(8, settle)).toBe(limit);
+    expect(await countFor(30, settle)).toBeGreaterThanOrEqual(8);
+  }
+  expect(await countFor(8, (message) => source.release([message], 0, options))).toBe(8);
+});
 
 it('lets a heartbeat pass a burst of failures', async () => {
   const queueName = 'burst';
