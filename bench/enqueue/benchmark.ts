@@ -74,7 +74,7 @@ async function measureRates(run: Run, contenders: Contender[], peers: Peers): Pr
     peers,
   );
   await shop.install(owner, run.closeAtEnd);
-  // The server runs the maintenance, which is part of what a send costs.
+  // The server runs the maintenance, as it would in production.
   await startTrunkline(url, run.closeAtEnd);
   const figures = new Comparison('', standard.name, []);
   const clientCounts = [1, run.isQuick ? 2 : manyClients];
