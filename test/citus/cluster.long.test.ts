@@ -91,6 +91,24 @@ describe.runIf(citusBin)('On Citus', { timeout: 300_000 }, () => {
       expect((await guide.run('admin.mts', env)).stdout).toMatch(/^Contact 7 .*duplicate key/);
     });
 
+    it('updates and deletes the rows of a reference table by reading a view', async () => {
+      await query(
+        owner(),
+        'create table watched (name text, visible bigint)',
+        `select create_reference_table('watched')`,
+        `select trunkline.create_queue('watched')`,
+        `select trunkline.send('watched', 'a')`,
+        `insert into watched values ('watched'), ('missing')`,
+      );
+      const rows = await query(
+        owner(),
+        'update watched set visible = backlog.visible from trunkline.queue_backlog as backlog where queue_name = name',
+        'delete from watched where not exists (select from trunkline.queue_backlog where queue_name = name)',
+        'select name, visible::integer from watched',
+      );
+      expect(rows).toEqual([{ name: 'watched', visible: 1 }]);
+    });
+
     it('commits every write in two phases, but only if a worker was written to', async () => {
       expect(await countPrepares(application(), insertOrder('a'))).toBe(0);
       expect(await countPrepares(application(), String(writes[0]))).toBe(0);

@@ -14,3 +14,12 @@ begin
   return clock_timestamp();
 end
 $$;
+
+-- Citus cannot plan an update or delete of a reference table that reads these views, unless they are volatile.
+do $$
+begin
+  if to_regclass('pg_catalog.pg_dist_node') is not null then
+    alter function trunkline._clock() volatile;
+  end if;
+end
+$$;

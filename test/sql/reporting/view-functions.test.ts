@@ -5,8 +5,9 @@ import { openSessionAs } from '../../support/sessions.ts';
 
 const database = useDatabase();
 const { pool } = database;
+const hasCitus = process.env.TEST_EXTENSION === 'citus';
 
-it('has no view that calls a volatile function', async () => {
+it.skipIf(hasCitus)('has no view that calls a volatile function', async () => {
   // pg_depend omits built-in functions, so this reads the stored queries.
   const { rows } = await pool.query(
     `select distinct view.relname, routine.proname, routine.provolatile
@@ -20,7 +21,7 @@ it('has no view that calls a volatile function', async () => {
   expect(rows.filter(({ provolatile }) => provolatile === 'v')).toEqual([]);
 });
 
-it('lets a condition pass through a CTE', async () => {
+it.skipIf(hasCitus)('lets a condition pass through a CTE', async () => {
   const query = `with source as (select * from trunkline.queue_messages) select body from source where queue_name = 'a'`;
   expect(await explain(pool, query)).not.toContain('CTE Scan');
 });
