@@ -160,8 +160,9 @@ describe('The Fastify plugin', () => {
     hooked.addHook('onRoute', (route) => {
       route.bodyLimit = 1_000;
     });
+    const payloads: unknown[] = [];
     hooked.addHook('onRequest', async (_request, reply) => {
-      reply.trailer('server-timing', async () => 'total');
+      reply.trailer('x-count', async (_reply, payload) => String(payloads.push(payload)));
     });
     await hooked.register(trunkline, { pool: database.pool });
     await hooked.trunkline.createQueue({ queueName: 'hooked' });
@@ -169,8 +170,9 @@ describe('The Fastify plugin', () => {
     const url = `${await hooked.listen({ port: 0 })}/sqs/hooked`;
     const body = new URLSearchParams({ Action: 'SendMessage', MessageBody: 'x'.repeat(2_000) });
     expect.soft((await fetch(url, { method: 'POST', body })).status).toBe(413);
-    const received = await fetch(`${url}?Action=ReceiveMessage`);
-    expect((await received.text()).length).toBeGreaterThan(200_000);
+    const received = await (await fetch(`${url}?Action=ReceiveMessage`)).text();
+    expect(received.length).toBeGreaterThan(200_000);
+    expect(payloads.at(-1) === received).toBe(true);
     await hooked.close();
   });
 

@@ -37,12 +37,18 @@ export function toHeldPayload(reply: FastifyReply, holder: string, payload: unkn
     return body;
   }
   const { slices, release } = holdResponse(reply, holder, body);
-  reply.header('content-length', body.length).raw.once('finish', release).once('close', release);
-  // Fastify chooses chunks only after this hook, if the application has added a trailer.
-  reply.raw.once('pipe', () => {
-    if (reply.raw.hasHeader('transfer-encoding') && !reply.raw.headersSent) {
-      reply.raw.removeHeader('content-length');
-    }
-  });
+  reply.raw.once('finish', release).once('close', release);
+  // For a stream, Fastify would pass no payload to the callback of a trailer.
+  if (hasTrailers(reply)) {
+    return payload;
+  }
+  reply.header('content-length', body.length);
   return slices;
+}
+
+/** Fastify's `hasTrailer` needs a name, which only the application knows. */
+function hasTrailers(reply: FastifyReply): boolean {
+  return Object.getOwnPropertySymbols(reply).some(
+    (key) => key.description === 'fastify.reply.trailers' && Reflect.get(reply, key) !== null,
+  );
 }
