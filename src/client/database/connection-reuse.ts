@@ -9,11 +9,14 @@ const connectionCostMs = 100;
 const forgivenPerMs = 0.1;
 /** Longer than a hiccup, which more connections would only prolong, and shorter than the lock timeout. */
 const hangMs = 500;
-/** A database counts as slow once `slowRunLength` statements in a row have each taken this long. */
-const slowMs = 30;
-const slowRunLength = 6;
-/** Up to this many failures delay the other statements by only a few round trips. */
-const maxFailuresInLine = 20;
+/** The quickest of this many statements estimates a round trip, so that a hiccup does not count. */
+const timedStatements = 6;
+/** With shorter round trips, more connections gain little. */
+const distantMs = 15;
+/** A burst of this size delays the others by only a few round trips. It exceeds a consumer's default concurrency. */
+const maxSmallBurst = 20;
+/** In a pool of this size, a burst would get fewer connections beside the line than in it. */
+const maxSmallPool = 4;
 
 export interface TurnOptions {
   /** After one of its statements has hung, the next ones neither wait nor make others wait, until one is quick. */
@@ -21,14 +24,14 @@ export interface TurnOptions {
   /** Puts the statement ahead of those that are not urgent. */
   isUrgent?: boolean;
   /**
-   * Exempts the statement from the limit, always or while many like it pile up on a slow database, where they would
-   * hold up receives. At other times, failures would only fill the application's pool.
+   * Identifies statements that can come by the hundred, such as the failures of one consumer. They skip the line only
+   * while they would block it, because they can then fill the application's pool.
    */
-  skipsLine?: 'always' | 'in a pileup';
+  burst?: object;
 }
 
 interface Waiter {
-  maySkip: boolean;
+  burst: object | undefined;
   resume(hasTurn: boolean): void;
 }
 
@@ -47,12 +50,12 @@ export class ConnectionReuse {
   /** Keeps the statements that skip the line from filling the pool's own queue, where heartbeats cannot pass them. */
   readonly #skipping: Semaphore;
   readonly #hangingCallers = new WeakSet<object>();
+  /** How many statements of each burst are waiting or running. */
+  readonly #burstSizes = new Map<object, number>();
+  readonly #latestDurationsMs: number[] = Array(timedStatements).fill(0);
   /** For how long any statement has been waiting since the pool last grew. A short burst of many adds little. */
   #waitedMs = 0;
   #countedAtMs = 0;
-  #slowInARow = 0;
-  /** How many statements with `skipsLine` are waiting or running. */
-  #skippable = 0;
   #timer: NodeJS.Timeout | undefined;
 
   constructor(pool: Pool) {
@@ -62,22 +65,20 @@ export class ConnectionReuse {
 
   /** @param work checks out a connection, and has released it when it ends */
   async run<Result>(work: () => Promise<Result>, options: TurnOptions = {}): Promise<Result> {
-    const { caller = {}, isUrgent, skipsLine } = options;
+    const { caller = {}, isUrgent, burst } = options;
     const turn = {};
-    const maySkip = skipsLine !== undefined;
-    this.#skippable += Number(maySkip);
-    const skipsNow = skipsLine === 'always' || (maySkip && this.#hasPileup);
-    const takesTurn = !skipsNow && !this.#hangingCallers.has(caller);
+    const burstSize = this.#count(burst, 1);
+    const takesTurn = !this.#shouldSkip(burstSize) && !this.#hangingCallers.has(caller);
     if (takesTurn && !this.#hasWaiting && this.#hasRoom(0)) {
       this.#active.add(turn);
     } else if (takesTurn) {
       const line = isUrgent ? this.#urgent : this.#ordinary;
       await new Promise((resolve) => {
         const resume = (hasTurn: boolean): void => resolve(hasTurn && this.#active.add(turn));
-        this.#update(() => line.push({ maySkip, resume }));
+        this.#update(() => line.push({ burst, resume }));
       });
     }
-    const hasSkipped = maySkip && !this.#active.has(turn);
+    const hasSkipped = burst !== undefined && !this.#active.has(turn);
     if (hasSkipped) {
       await this.#skipping.acquire();
     }
@@ -98,8 +99,9 @@ export class ConnectionReuse {
       clearTimeout(timer);
       clearImmediate(immediate);
       this.#hangingCallers[hangs ? 'add' : 'delete'](caller);
-      this.#slowInARow = performance.now() - startedAtMs < slowMs ? 0 : this.#slowInARow + 1;
-      this.#skippable -= Number(maySkip);
+      this.#latestDurationsMs.shift();
+      this.#latestDurationsMs.push(performance.now() - startedAtMs);
+      this.#count(burst, -1);
       this.#update(() => this.#active.delete(turn));
       if (hasSkipped) {
         this.#skipping.release();
@@ -107,8 +109,26 @@ export class ConnectionReuse {
     }
   }
 
-  get #hasPileup(): boolean {
-    return this.#slowInARow >= slowRunLength && this.#skippable > maxFailuresInLine;
+  /** Changes the size of a burst, and returns it. */
+  #count(burst: object | undefined, change: number): number {
+    if (burst === undefined) {
+      return 0;
+    }
+    const size = (this.#burstSizes.get(burst) ?? 0) + change;
+    if (size > 0) {
+      this.#burstSizes.set(burst, size);
+    } else {
+      this.#burstSizes.delete(burst);
+    }
+    return size;
+  }
+
+  #shouldSkip(burstSize: number): boolean {
+    if (burstSize <= maxSmallBurst || this.#pool.options.max <= maxSmallPool) {
+      return false;
+    }
+    const roundTripMs = Math.min(...this.#latestDurationsMs);
+    return roundTripMs >= distantMs && (burstSize / maxActiveStatements) * roundTripMs > hangMs;
   }
 
   get #hasWaiting(): boolean {
@@ -132,8 +152,10 @@ export class ConnectionReuse {
     this.#waitedMs = Math.min(Math.max(this.#waitedMs + addedMs, 0), connectionCostMs);
     this.#countedAtMs = nowMs;
     change?.();
-    if (this.#hasPileup) {
-      this.#resumeSkippable();
+    for (const [burst, size] of this.#burstSizes) {
+      if (this.#shouldSkip(size)) {
+        this.#letSkip(burst);
+      }
     }
     clearTimeout(this.#timer);
     for (let resumed = 0; this.#hasWaiting; resumed += 1) {
@@ -144,9 +166,9 @@ export class ConnectionReuse {
     }
   }
 
-  #resumeSkippable(): void {
+  #letSkip(burst: object): void {
     for (const waiter of this.#ordinary.splice(0)) {
-      if (waiter.maySkip) {
+      if (waiter.burst === burst) {
         waiter.resume(false);
       } else {
         this.#ordinary.push(waiter);

@@ -56,17 +56,22 @@ it.each([2, 20, 300])('grows only to the limit if statements take %i ms', async 
 });
 
 it.each([
-  { failures: 120, durationMs: 5, connections: limit },
-  { failures: 20, durationMs: 70, connections: limit },
-  { failures: 120, durationMs: 70, connections: 10 },
-])('uses $connections connections for $failures failures of $durationMs ms', async (given) => {
-  const { pool, run, runMany, started } = openPool();
-  for (let count = 0; count < given.failures; count += 1) {
-    void run(given.durationMs, { skipsLine: 'in a pileup' });
+  { bursts: 1, size: 120, durationMs: 70, connections: 10 },
+  { bursts: 1, size: 300, durationMs: 10, connections: limit },
+  { bursts: 1, size: 60, durationMs: 20, connections: limit },
+  { bursts: 1, size: 20, durationMs: 200, connections: limit },
+  { bursts: 5, size: 10, durationMs: 70, connections: limit },
+  { bursts: 1, size: 120, durationMs: 70, max: 4, connections: limit },
+])('uses $connections connections for $bursts bursts of $size at $durationMs ms', async (given) => {
+  const { pool, run, runMany, started } = openPool({ max: given.max });
+  for (const burst of Array.from({ length: given.bursts }, () => ({}))) {
+    for (let count = 0; count < given.size; count += 1) {
+      void run(given.durationMs, { burst });
+    }
   }
   runMany(5, given.durationMs);
-  await vi.advanceTimersByTimeAsync(1_500);
-  expect([pool.totalCount, started()]).toEqual([given.connections, given.failures + 5]);
+  await vi.advanceTimersByTimeAsync(5_000);
+  expect([pool.totalCount, started()]).toEqual([given.connections, given.bursts * given.size + 5]);
 });
 
 it('limits failures again once the database is quick', async () => {
@@ -76,7 +81,7 @@ it('limits failures again once the database is quick', async () => {
   runMany(1, 2);
   await vi.advanceTimersByTimeAsync(10);
   for (let count = 0; count < 60; count += 1) {
-    void run(2, { skipsLine: 'in a pileup' });
+    void run(2, { burst: pool });
   }
   await vi.advanceTimersByTimeAsync(100);
   expect(pool.totalCount).toBe(limit);

@@ -36,7 +36,7 @@ async function openSource(queueName: string) {
 function slowDown(): void {
   let nowMs = performance.now();
   const clock = vi.spyOn(performance, 'now').mockImplementation(() => {
-    nowMs += 70;
+    nowMs += 100;
     return nowMs;
   });
   onTestFinished(() => clock.mockRestore());
@@ -74,7 +74,7 @@ it.each([
 it.each([
   { queueName: 'failing-skipping', options: { signal, onLocked() {} } },
   { queueName: 'failing-waiting', options: { signal } },
-])('exempts give-backs and piles of failures ($queueName)', async ({ queueName, options }) => {
+])('exempts only large bursts of failures ($queueName)', async ({ queueName, options }) => {
   const { trunkline, source, countConnections } = await openSource(queueName);
   await trunkline.createQueue({ queueName: 'dead' });
   const deadLetterTargetArn = 'arn:aws:sqs:us-east-1:000000000000:dead';
@@ -98,7 +98,25 @@ it.each([
     expect(await countFor(8, settle)).toBe(limit);
     expect(await countFor(30, settle)).toBeGreaterThanOrEqual(8);
   }
-  expect(await countFor(8, (message) => source.release([message], 0, options))).toBe(8);
+  expect(await countFor(8, (message) => source.release([message], 0, options))).toBe(limit);
+});
+
+it('counts the releases of several consumers together only during a stop', async () => {
+  const queueName = 'stopping';
+  const { trunkline, countConnections } = await openSource(queueName);
+  await trunkline.sendMessageBatch({ queueName, entries: Array(80).fill({ messageBody: 'a' }) });
+  const stop = new AbortController();
+  const request = { maxNumberOfMessages: 1, visibilityTimeout: 600, waitTimeSeconds: 0, signal };
+  const releases: (() => Promise<unknown>)[] = [];
+  while (releases.length < 80) {
+    const source = new DatabaseSource(trunkline, queueName);
+    const messages = await source.receive({ ...request, stopping: stop.signal });
+    releases.push(() => source.release(messages, 0, { signal }));
+  }
+  slowDown();
+  expect(await countConnections(async () => await releases.pop()?.(), 40)).toBe(limit);
+  stop.abort();
+  expect(await countConnections(async () => await releases.pop()?.(), 40)).toBeGreaterThan(7);
 });
 
 it('lets a heartbeat pass a burst of failures', async () => {
