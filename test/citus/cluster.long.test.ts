@@ -98,12 +98,13 @@ describe.runIf(citusBin)('On Citus', { timeout: 300_000 }, () => {
         `select create_reference_table('watched')`,
         `select trunkline.create_queue('watched')`,
         `select trunkline.send('watched', 'a')`,
+        `select trunkline.pause_group('watched', 'tenant')`,
         `insert into watched values ('watched'), ('missing')`,
       );
       const rows = await query(
         owner(),
         'update watched set visible = backlog.visible from trunkline.queue_backlog as backlog where queue_name = name',
-        'delete from watched where not exists (select from trunkline.queue_backlog where queue_name = name)',
+        'delete from watched where not exists (select from trunkline.paused_groups where queue_name = name)',
         'select name, visible::integer from watched',
       );
       expect(rows).toEqual([{ name: 'watched', visible: 1 }]);

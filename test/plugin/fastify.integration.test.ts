@@ -162,7 +162,9 @@ describe('The Fastify plugin', () => {
     });
     const payloads: unknown[] = [];
     hooked.addHook('onRequest', async (_request, reply) => {
-      reply.trailer('x-count', async (_reply, payload) => String(payloads.push(payload)));
+      reply.trailer('x-count', async (_reply: unknown, payload: unknown) =>
+        String(payloads.push(payload)),
+      );
     });
     await hooked.register(trunkline, { pool: database.pool });
     await hooked.trunkline.createQueue({ queueName: 'hooked' });
