@@ -41,6 +41,12 @@ const tablesWithoutTrigger = `array(
       order by relname <> 'queues'
     )`;
 
+const ownsStableClock = `exists (
+        select from pg_proc
+        where pronamespace = 'trunkline'::regnamespace and proname = '_clock' and provolatile = 's'
+          and pg_has_role(proowner, 'usage')
+      )`;
+
 const risk =
   "A crash during a commit can keep a transaction's rows on another Citus node and lose its sends and deletes.";
 
@@ -76,7 +82,8 @@ export async function readCitusState(
 
 /**
  * Returns a PL/pgSQL block that adds the empty table and the triggers, as far as the role may. It needs `citusSettings`.
- * It does nothing on an unregistered coordinator, which Citus would register as localhost and close to remote workers.
+ * It adds neither on an unregistered coordinator, which Citus would register as localhost and close to remote workers.
+ * The block also makes the views volatile, as clock.sql explains.
  *
  * @param onChange a statement to run if something was added
  */
@@ -88,6 +95,11 @@ export function protectWritesBlock(onChange = 'null'): string {
   begin
     if ${hasCitus} then
       v_owner := (select relowner from pg_class where oid = 'trunkline.queues'::regclass);
+      -- The database may have gained Citus since clock.sql was installed.
+      if ${ownsStableClock} then
+        alter function trunkline._clock volatile;
+        ${onChange};
+      end if;
       if pg_has_role(v_owner, 'usage') and ${isRegistered} and not ${isWorker} and not ${hasEmptyTable} then
         if to_regnamespace('trunkline_citus') is null and has_database_privilege(current_database(), 'create') then
           execute concat('create schema trunkline_citus authorization ', v_owner);

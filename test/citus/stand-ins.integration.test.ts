@@ -67,6 +67,13 @@ describe.skipIf(process.env.TEST_EXTENSION === 'citus').each([
     expect(report).toMatch(/problem +Citus.*citus_set_coordinator_host/s);
   });
 
+  it('makes the views volatile once the database has gained Citus', async () => {
+    const { rows } = await database.pool.query(
+      `select provolatile from pg_proc where oid = 'trunkline._clock'::regproc`,
+    );
+    expect(rows).toEqual([{ provolatile: 'v' }]);
+  });
+
   it('covers every table, also a new one and one whose trigger was disabled', async () => {
     for (const change of [
       register,
