@@ -15,8 +15,8 @@ const timedStatements = 6;
 const distantMs = 15;
 /** A burst of this size delays the others by only a few round trips. It exceeds a consumer's default concurrency. */
 const maxSmallBurst = 20;
-/** In a pool of this size, a burst would get fewer connections beside the line than in it. */
-const maxSmallPool = 4;
+/** In a pool of this size, failures that skip the line gain no connections, and time out sooner. */
+const maxSmallPool = 2 * maxActiveStatements;
 
 export interface TurnOptions {
   /** After one of its statements has hung, the next ones neither wait nor make others wait, until one is quick. */
@@ -24,10 +24,10 @@ export interface TurnOptions {
   /** Puts the statement ahead of those that are not urgent. */
   isUrgent?: boolean;
   /**
-   * Identifies statements that can come by the hundred, such as the failures of one consumer. They skip the line only
-   * while they would block it, because they can then fill the application's pool.
+   * Marks statements that can come by the hundred. They skip the line only while they would block it, because they
+   * can then fill the application's pool.
    */
-  burst?: object;
+  burstOf?: 'failures' | 'stops';
 }
 
 interface Waiter {
@@ -65,7 +65,13 @@ export class ConnectionReuse {
 
   /** @param work checks out a connection, and has released it when it ends */
   async run<Result>(work: () => Promise<Result>, options: TurnOptions = {}): Promise<Result> {
-    const { caller = {}, isUrgent, burst } = options;
+    const { caller = {}, isUrgent, burstOf } = options;
+    const burst = this.#findBurst(burstOf, caller);
+    // A consumer's receives stay behind its own failures, which would otherwise pile up until they time out.
+    if (burst === undefined && !isUrgent && this.#shouldSkip(this.#burstSizes.get(caller) ?? 0)) {
+      await this.#skipping.acquire();
+      this.#skipping.release();
+    }
     const turn = {};
     const burstSize = this.#count(burst, 1);
     const takesTurn = !this.#shouldSkip(burstSize) && !this.#hangingCallers.has(caller);
@@ -109,6 +115,14 @@ export class ConnectionReuse {
     }
   }
 
+  /** Failures count for each consumer. Stops count together, because a worker stops all of its consumers at once. */
+  #findBurst(burstOf: TurnOptions['burstOf'], caller: object): object | undefined {
+    if (burstOf === 'stops') {
+      return this;
+    }
+    return burstOf === 'failures' && this.#pool.options.max > maxSmallPool ? caller : undefined;
+  }
+
   /** Changes the size of a burst, and returns it. */
   #count(burst: object | undefined, change: number): number {
     if (burst === undefined) {
@@ -124,7 +138,7 @@ export class ConnectionReuse {
   }
 
   #shouldSkip(burstSize: number): boolean {
-    if (burstSize <= maxSmallBurst || this.#pool.options.max <= maxSmallPool) {
+    if (burstSize <= maxSmallBurst) {
       return false;
     }
     const roundTripMs = Math.min(...this.#latestDurationsMs);
