@@ -20,6 +20,8 @@ const gainCitus = `
 
 const register = 'insert into pg_dist_node values (0)';
 
+const readVolatility = `select provolatile from pg_proc where oid = 'trunkline._clock'::regproc`;
+
 const script = await buildScript();
 
 async function listTables({ pool }: TestDatabase, condition: string): Promise<string[]> {
@@ -68,10 +70,7 @@ describe.skipIf(process.env.TEST_EXTENSION === 'citus').each([
   });
 
   it('makes the views volatile once the database has gained Citus', async () => {
-    const { rows } = await database.pool.query(
-      `select provolatile from pg_proc where oid = 'trunkline._clock'::regproc`,
-    );
-    expect(rows).toEqual([{ provolatile: 'v' }]);
+    expect((await pool.query(readVolatility)).rows).toEqual([{ provolatile: 'v' }]);
   });
 
   it('covers every table, also a new one and one whose trigger was disabled', async () => {
@@ -86,6 +85,15 @@ describe.skipIf(process.env.TEST_EXTENSION === 'citus').each([
       expect(await listTables(database, 'not exists')).toEqual([]);
       expect(await checkCitus(database)).toMatchObject([{ level: 'ok' }]);
     }
+  });
+
+  it('keeps the views volatile when an upgrade replaces their clock', async () => {
+    const { rowCount } = await pool.query(
+      `update trunkline.installed_files set checksum = 'older' where name = 'functions/base/clock'`,
+    );
+    expect(rowCount).toBe(1);
+    await install(database);
+    expect((await pool.query(readVolatility)).rows).toEqual([{ provolatile: 'v' }]);
   });
 
   it('has an ordinary role show its writes once per transaction', async () => {
