@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { SQS } from '@aws-sdk/client-sqs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import type { QueueList } from '../../../src/admin/console/shapes.ts';
 import { AdminServer } from '../../../src/server/admin-server.ts';
 import { jsonClient } from '../../support/clients.ts';
 import {
@@ -218,7 +219,11 @@ describe('The metrics', () => {
     expect(await health(adminUrl, 'ready')).toEqual({ status: 200, body: { status: 'ok' } });
     // The process of the admin port has no server of its own.
     const list = await fetch(`${adminUrl}/console/api/queues?search=shared`);
-    expect(await list.json()).toMatchObject({ queues: [{ url: QueueUrl, visible: 10 }] });
+    const { queues } = (await list.json()) as QueueList;
+    // A message that is sent during a sample counts as delayed until the next one.
+    expect(queues.map(({ url, visible, delayed }) => [url, visible + delayed])).toEqual([
+      [QueueUrl, 10],
+    ]);
 
     const processes = await listProcesses();
     const killed = processes.find(
