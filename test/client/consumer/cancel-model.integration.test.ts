@@ -22,7 +22,7 @@ vi.setConfig({ maxConcurrency: 8, testTimeout: 600_000 });
 
 beforeAll(async () => {
   await database.pool.query(
-    'create table orders (name text primary key, effects int default 0, is_canceled boolean)',
+    'create table orders (name text primary key, effects int default 0, committed_call int, is_canceled boolean)',
   );
 });
 

@@ -19,7 +19,10 @@ export async function expectInvariants(
   const isDone = (job: Job): boolean => !job.isCanceled && !isDead(job);
   // A batch that has read its signal is called again after a cancel, even if it has resolved.
   const mayRepeat = isTransactional || (kind === 'batchHandler' && episode.heedsSignal);
-  const lastSuccess = (job: Job): number => job.successes.at(-1) ?? 0;
+  // If the response to a commit is lost, a part of the batch may be called again, and is then rolled back.
+  const handledAt = ({ name, successes }: Job): number =>
+    successes.findLast(({ call }) => !isTransactional || call === traces.get(name)?.committedCall)
+      ?.at ?? Number.NaN;
 
   const always: Invariants = {
     'no message is lost': (job) => !isDone(job) || job.successes.length > 0,
@@ -36,7 +39,7 @@ export async function expectInvariants(
       jobs
         .slice(0, index)
         .every(
-          (each) => each.lock !== job.lock || !isDone(each) || lastSuccess(each) < lastSuccess(job),
+          (each) => each.lock !== job.lock || !isDone(each) || handledAt(each) < handledAt(job),
         ),
     // An outage ends a handler's transaction, which is a failure.
     'a message fails only with an error of its handler': (job) =>

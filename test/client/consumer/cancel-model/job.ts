@@ -16,8 +16,8 @@ export class Job {
   lostReceives = 0;
   wasPostponed = false;
   readonly receiptHandles: string[] = [];
-  /** When its handler calls succeeded, by a counter that all jobs share. */
-  readonly successes: number[] = [];
+  /** Which of its handler calls succeeded, and when, by a counter that all jobs share. */
+  readonly successes: { call: number; at: number }[] = [];
   readonly thrown = new Set<unknown>();
   /** The errors of its `failed` events. */
   readonly failures: unknown[] = [];

@@ -2,6 +2,15 @@ import type { Pool } from 'pg';
 import { ReceiptHandleExpiredError, Trunkline } from '../../../../src/client/index.ts';
 import type { Job } from './job.ts';
 
+/** What a job has left in the database. */
+interface Traces {
+  /** How often its transaction has committed. */
+  effects: number;
+  /** The handler call whose transaction has committed. */
+  committedCall: number | null;
+  deadLetters: number;
+}
+
 /** What the model sends to a queue and reads from the database, on connections that no outage affects. */
 export class ModeledQueue {
   readonly name: string;
@@ -74,10 +83,10 @@ export class ModeledQueue {
     }
   }
 
-  /** Returns how often each job's transaction has committed, and how many dead letters it has left. */
-  async traces(jobs: Job[]): Promise<Map<string, { effects: number; deadLetters: number }>> {
+  async traces(jobs: Job[]): Promise<Map<string, Traces>> {
     const { rows } = await this.#pool.query(
-      `select name, effects, (select count(*)::int from trunkline.messages where body = name) as "deadLetters"
+      `select name, effects, committed_call as "committedCall",
+        (select count(*)::int from trunkline.messages where body = name) as "deadLetters"
       from orders where name = any ($1)`,
       [namesOf(jobs)],
     );

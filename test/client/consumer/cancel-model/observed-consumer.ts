@@ -31,6 +31,7 @@ export class ObservedConsumer {
   readonly #jobs: ReadonlyMap<string, Job>;
   readonly #setup: Setup;
   readonly #episode: Episode;
+  #calls = 0;
   #clock = 0;
 
   constructor(
@@ -101,6 +102,8 @@ export class ObservedConsumer {
   }
 
   async #handle(messages: Message[], context: Context, transaction?: PoolClient): Promise<void> {
+    this.#calls += 1;
+    const call = this.#calls;
     const jobs = messages.map((message) => this.#jobOf(message));
     for (const message of messages) {
       const job = this.#jobOf(message);
@@ -108,7 +111,7 @@ export class ObservedConsumer {
       job.events.push('called');
     }
     if (transaction) {
-      await this.#write(jobs, transaction);
+      await this.#write(jobs, call, transaction);
     }
     await this.#pause(jobs, this.#episode.heedsSignal ? context.signal : undefined);
     for (const message of messages) {
@@ -119,7 +122,7 @@ export class ObservedConsumer {
       const error = errorFor(job, message);
       if (error === undefined) {
         this.#clock += 1;
-        job.successes.push(this.#clock);
+        job.successes.push({ call, at: this.#clock });
         continue;
       }
       job.thrown.add(error);
@@ -130,14 +133,15 @@ export class ObservedConsumer {
     }
   }
 
-  async #write(jobs: Job[], transaction: PoolClient): Promise<void> {
+  async #write(jobs: Job[], call: number, transaction: PoolClient): Promise<void> {
     if (this.#setup.strictLevel === 'the handler') {
       await transaction.query('set transaction isolation level repeatable read');
     }
     try {
-      await transaction.query('update orders set effects = effects + 1 where name = any ($1)', [
-        jobs.map(({ name }) => name),
-      ]);
+      await transaction.query(
+        'update orders set effects = effects + 1, committed_call = $2 where name = any ($1)',
+        [jobs.map(({ name }) => name), call],
+      );
     } catch (error) {
       for (const job of jobs) {
         job.thrown.add(error);
