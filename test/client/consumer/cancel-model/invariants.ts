@@ -20,9 +20,10 @@ export async function expectInvariants(
   // A batch that has read its signal is called again after a cancel, even if it has resolved.
   const mayRepeat = isTransactional || (kind === 'batchHandler' && episode.heedsSignal);
   // If the response to a commit is lost, a part of the batch may be called again, and is then rolled back.
-  const handledAt = ({ name, successes }: Job): number =>
-    successes.findLast(({ call }) => !isTransactional || call === traces.get(name)?.committedCall)
-      ?.at ?? Number.NaN;
+  const handledAt = ({ name, successes, metOutage }: Job): number =>
+    successes.findLast(
+      ({ call }) => !(isTransactional && metOutage) || call === traces.get(name)?.committedCall,
+    )?.at ?? Number.NaN;
 
   const always: Invariants = {
     'no message is lost': (job) => !isDone(job) || job.successes.length > 0,
