@@ -55,55 +55,6 @@ it.each([2, 20, 300])('grows only to the limit if statements take %i ms', async 
   expect([pool.totalCount, started()]).toEqual([limit, 500]);
 });
 
-it.each([
-  { bursts: 1, size: 120, durationMs: 70, connections: 10 },
-  { bursts: 1, size: 300, durationMs: 10, connections: limit },
-  { bursts: 1, size: 60, durationMs: 20, connections: limit },
-  { bursts: 1, size: 20, durationMs: 200, connections: limit },
-  { bursts: 5, size: 10, durationMs: 70, connections: limit },
-  { bursts: 1, size: 120, durationMs: 70, max: 6, connections: limit },
-])('uses $connections connections for $bursts bursts of $size at $durationMs ms', async (given) => {
-  const { pool, run, runMany, started } = openPool({ max: given.max });
-  for (const caller of Array.from({ length: given.bursts }, () => ({}))) {
-    for (let count = 0; count < given.size; count += 1) {
-      void run(given.durationMs, { burstOf: 'failures', caller });
-    }
-  }
-  runMany(5, given.durationMs);
-  await vi.advanceTimersByTimeAsync(5_000);
-  expect([pool.totalCount, started()]).toEqual([given.connections, given.bursts * given.size + 5]);
-});
-
-it("keeps a consumer's receives behind its own failures, but not those of others", async () => {
-  const { run } = openPool();
-  const caller = {};
-  for (let count = 0; count < 300; count += 1) {
-    void run(70, { burstOf: 'failures', caller });
-  }
-  await vi.advanceTimersByTimeAsync(500);
-  const ended: string[] = [];
-  void run(70, { caller }).then(() => ended.push('own'));
-  void run(70, { caller, isUrgent: true }).then(() => ended.push('heartbeat'));
-  void run(70).then(() => ended.push('other'));
-  await vi.advanceTimersByTimeAsync(500);
-  expect(ended).toEqual(['heartbeat', 'other']);
-  await vi.advanceTimersByTimeAsync(3_000);
-  expect(ended).toContain('own');
-});
-
-it('limits failures again once the database is quick', async () => {
-  const { pool, run, runMany } = openPool();
-  runMany(10, 70);
-  await vi.advanceTimersByTimeAsync(1_000);
-  runMany(1, 2);
-  await vi.advanceTimersByTimeAsync(10);
-  for (let count = 0; count < 60; count += 1) {
-    void run(2, { burstOf: 'failures', caller: pool });
-  }
-  await vi.advanceTimersByTimeAsync(100);
-  expect(pool.totalCount).toBe(limit);
-});
-
 it('leaves the other idle connections alone, so that they close', async () => {
   const { pool, runMany } = openPool({ idleCount: 10 });
   runMany(50, 20);

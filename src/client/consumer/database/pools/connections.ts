@@ -25,6 +25,8 @@ export interface CheckoutOptions extends TurnOptions {
   queuesUntil?: AbortSignal | undefined;
   /** Called as late as possible before each statement is sent. */
   onStart?: () => void;
+  /** Whether the statements run within `takeTurn`. */
+  hasTurn?: boolean;
 }
 
 /** How consumers use the application's connection pool. All consumers of a pool share one instance. */
@@ -34,6 +36,8 @@ export interface Connections extends TransactionPermits {
   declareSize?(size: number): void;
   /** Returns an executor whose connection closes when the signal aborts, if the driver allows that. */
   executor?(signal: AbortSignal, options: CheckoutOptions): Executor;
+  /** Runs work when a statement could start, if the pool's statements take turns. */
+  takeTurn?(work: () => Promise<void>, options: TurnOptions): Promise<void>;
   /**
    * When the signal aborts, rolls back without waiting for `work`, whose later statements fail. A commit
    * that has begun is never canceled: if it waited for replication, PostgreSQL would complete it without the standby.
