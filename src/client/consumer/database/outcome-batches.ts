@@ -4,8 +4,10 @@ import type { Executor } from '../../shared/executor.ts';
 
 /** A statement that gets its turn sooner runs alone, because the line is keeping up. */
 const minWaitMs = 100;
-/** Bounds how many locks a batch takes, and for how long it holds them. */
+/** Bounds how many locks a batch takes. */
 const maxBatchSize = 20;
+/** A much longer batch would delay heartbeats, and count as hanging, which lifts the limit on connections. */
+const targetDurationMs = 200;
 
 /** For each statement that ends a delivery, one that runs it for every list of parameters in a JSON array. */
 const batchStatements = new Map(
@@ -46,6 +48,7 @@ interface Turns {
 export class OutcomeBatches {
   readonly #turns: Turns;
   readonly #waiting = new Set<Entry>();
+  #batchSize = maxBatchSize / 2;
 
   constructor(turns: Turns) {
     this.#turns = turns;
@@ -74,42 +77,44 @@ export class OutcomeBatches {
       if (!this.#waiting.delete(entry)) {
         return;
       }
-      const { text, values, signal, resolve, reject } = entry;
-      const isLate = !signal.aborted && performance.now() - sinceMs >= minWaitMs;
-      const others = isLate ? this.#takeWaiting(text) : [];
-      // The newest has the latest deadline.
-      const executor = this.#turns.executor(others.at(-1)?.signal ?? signal);
-      await (others.length === 0
-        ? executor.query(text, values).then(resolve, reject)
-        : runBatch(executor, batchText, [entry, ...others]));
+      const isLate = !entry.signal.aborted && performance.now() - sinceMs >= minWaitMs;
+      await this.#run(entry, isLate ? this.#takeWaiting(entry.text) : [], batchText);
     });
   }
 
   #takeWaiting(text: string): Entry[] {
     const taken = [...this.#waiting]
       .filter((entry) => entry.text === text && !entry.signal.aborted)
-      .slice(0, maxBatchSize - 1);
+      .slice(0, this.#batchSize - 1);
     for (const entry of taken) {
       this.#waiting.delete(entry);
     }
     return taken;
   }
-}
 
-async function runBatch(executor: Executor, text: string, entries: Entry[]): Promise<void> {
-  try {
-    const { rows } = await executor.query(text, [
-      JSON.stringify(entries.map(({ values }) => values)),
-    ]);
-    for (const [index, { resolve }] of entries.entries()) {
-      resolve({ rows: rows.slice(index, index + 1) });
-    }
-  } catch (error) {
-    for (const { resolve, reject } of entries) {
-      if (mayHaveCommitted(error)) {
-        reject(error);
-      } else {
-        resolve(undefined);
+  /** Never rejects. */
+  async #run(first: Entry, others: Entry[], batchText: string): Promise<void> {
+    const entries = [first, ...others];
+    const isBatch = others.length > 0;
+    const startedAtMs = performance.now();
+    try {
+      // The newest has the latest deadline.
+      const executor = this.#turns.executor((others.at(-1) ?? first).signal);
+      const { rows } = await (isBatch
+        ? executor.query(batchText, [JSON.stringify(entries.map(({ values }) => values))])
+        : executor.query(first.text, first.values));
+      const msPerEntry = (performance.now() - startedAtMs) / entries.length;
+      this.#batchSize = Math.min(Math.ceil(targetDurationMs / msPerEntry), maxBatchSize);
+      for (const [index, { resolve }] of entries.entries()) {
+        resolve({ rows: rows.slice(index, index + 1) });
+      }
+    } catch (error) {
+      for (const { resolve, reject } of entries) {
+        if (isBatch && !mayHaveCommitted(error)) {
+          resolve(undefined);
+        } else {
+          reject(error);
+        }
       }
     }
   }

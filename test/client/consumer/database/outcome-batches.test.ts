@@ -6,7 +6,7 @@ import { useDatabase } from '../../../support/database.ts';
 
 const database = useDatabase();
 const options = { signal: new AbortController().signal, onLocked() {} };
-const count = limit + 40;
+const count = 20;
 
 /** Receives messages on a pool with idle connections. Time stands still, so no statement hangs by chance. */
 async function receive(queueName: string, settings = '') {
@@ -34,10 +34,13 @@ async function receive(queueName: string, settings = '') {
   });
   const busy: number[] = [];
   pool.on('acquire', () => busy.push(pool.totalCount - pool.idleCount));
-  function settleAll<Result>(settle: (message: Message) => Promise<Result>, waitMs = 100) {
+  /** Pings take the first turns, so that every call has to wait. */
+  async function settleAll<Result>(settle: (message: Message) => Promise<Result>, waitMs = 100) {
+    const pings = Promise.allSettled(Array.from({ length: limit }, () => source.ping(options)));
     const results = Promise.all(messages.map(settle));
     vi.advanceTimersByTime(waitMs);
-    return results;
+    await pings;
+    return await results;
   }
   const source = new DatabaseSource(trunkline, queueName);
   return { trunkline, source, messages, tenth: messages[9] as Message, query, busy, settleAll };
@@ -92,7 +95,7 @@ it.each(['moving', 'moving.fifo'])('moves dead letters together (%s)', async (qu
 });
 
 it.each([
-  { waitMs: 99, statements: count },
+  { waitMs: 99, statements: limit + count },
   { waitMs: 100, statements: limit + 2 },
 ])(
   'takes $statements statements for a mix that has waited $waitMs ms',
