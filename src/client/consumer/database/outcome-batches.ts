@@ -1,15 +1,16 @@
 import { statements } from '../../requests/statements.ts';
 import { sqlStateOf } from '../../shared/errors/database-error.ts';
 import type { Executor } from '../../shared/executor.ts';
+import { briefLockTimeoutMs } from './lock-waits.ts';
 
 /** A statement that gets its turn sooner runs alone, because the line is keeping up. */
 const minWaitMs = 100;
 /** Bounds how many locks a batch takes. */
 const maxBatchSize = 20;
-/** A much longer batch would delay heartbeats, and count as hanging, which lifts the limit on connections. */
-const targetDurationMs = 200;
+/** How long a batch goes on starting calls, and waits for a lock. Others wait only 100 ms for the rows that it holds. */
+const budgetMs = 40;
 
-/** For each statement that ends a delivery, one that runs it for every list of parameters in a JSON array. */
+/** Each runs a statement for every list of parameters in a JSON array, and returns null for those it had no time for. */
 const batchStatements = new Map(
   [
     statements.failMessage,
@@ -18,7 +19,8 @@ const batchStatements = new Map(
     statements.releaseForConsumer,
   ].map((text) => [
     text.trim(),
-    `select (${text.replace(/\$(\d+)/g, (_, number) => `(entry.parameters ->> ${number - 1})`)}) as result
+    `select case when entry.position = 1 or clock_timestamp() < statement_timestamp() + interval '${budgetMs} ms'
+then (${text.replace(/\$(\d+)/g, (_, number) => `(entry.parameters ->> ${number - 1})`)}) end as result
 from json_array_elements($1::text::json) with ordinality as entry (parameters, position)
 order by entry.position`,
   ]),
@@ -28,6 +30,7 @@ type Response = Awaited<ReturnType<Executor['query']>>;
 
 interface Entry {
   text: string;
+  batchText: string;
   values: unknown[];
   signal: AbortSignal;
   /** Gets undefined if the statement's batch was rolled back. */
@@ -37,8 +40,8 @@ interface Entry {
 
 interface Turns {
   take(work: () => Promise<void>): Promise<void>;
-  /** Returns an executor for use during a turn. Its lock timeout must be brief, because a batch locks in no fixed order. */
-  executor(signal: AbortSignal): Executor;
+  /** Returns an executor for use during a turn. */
+  executor(signal: AbortSignal, lockTimeoutMs: number): Executor;
 }
 
 /**
@@ -47,8 +50,9 @@ interface Turns {
  */
 export class OutcomeBatches {
   readonly #turns: Turns;
-  readonly #waiting = new Set<Entry>();
-  #batchSize = maxBatchSize / 2;
+  #waiting: Entry[] = [];
+  #requestedTurns = 0;
+  #batchSize = maxBatchSize;
 
   constructor(turns: Turns) {
     this.#turns = turns;
@@ -63,57 +67,74 @@ export class OutcomeBatches {
           return single.query(text, values);
         }
         return new Promise<Response | undefined>((resolve, reject) => {
-          this.#enqueue({ text, values, signal, resolve, reject }, batchText);
+          this.#waiting.push({ text, batchText, values, signal, resolve, reject });
+          this.#requestTurns();
         }).then((response) => response ?? single.query(text, values));
       },
     };
   }
 
-  /** Every statement keeps its own place in the line, so that none waits for a batch to form. */
-  #enqueue(entry: Entry, batchText: string): void {
+  /** There is a place in the line for every statement, so that none waits for a batch to form. */
+  #requestTurns(): void {
     const sinceMs = performance.now();
-    this.#waiting.add(entry);
-    void this.#turns.take(async () => {
-      if (!this.#waiting.delete(entry)) {
-        return;
-      }
-      const isLate = !entry.signal.aborted && performance.now() - sinceMs >= minWaitMs;
-      await this.#run(entry, isLate ? this.#takeWaiting(entry.text) : [], batchText);
-    });
-  }
-
-  #takeWaiting(text: string): Entry[] {
-    const taken = [...this.#waiting]
-      .filter((entry) => entry.text === text && !entry.signal.aborted)
-      .slice(0, this.#batchSize - 1);
-    for (const entry of taken) {
-      this.#waiting.delete(entry);
+    while (this.#requestedTurns < this.#waiting.length) {
+      this.#requestedTurns += 1;
+      void this.#turns.take(() => {
+        this.#requestedTurns -= 1;
+        return this.#runOldest(performance.now() - sinceMs >= minWaitMs);
+      });
     }
-    return taken;
   }
 
   /** Never rejects. */
-  async #run(first: Entry, others: Entry[], batchText: string): Promise<void> {
+  async #runOldest(isLate: boolean): Promise<void> {
+    const first = this.#waiting.shift();
+    if (first === undefined) {
+      return;
+    }
+    const { text, values, signal, resolve, reject } = first;
+    const others = isLate && !signal.aborted ? this.#takeWaiting(text) : [];
+    await (others.length > 0
+      ? this.#runBatch(first, others)
+      : this.#turns.executor(signal, briefLockTimeoutMs).query(text, values).then(resolve, reject));
+  }
+
+  #takeWaiting(text: string): Entry[] {
+    const taken = this.#waiting
+      .filter((entry) => entry.text === text && !entry.signal.aborted)
+      .slice(0, this.#batchSize - 1);
+    this.#waiting = this.#waiting.filter((entry) => !taken.includes(entry));
+    return taken;
+  }
+
+  async #runBatch(first: Entry, others: Entry[]): Promise<void> {
     const entries = [first, ...others];
-    const isBatch = others.length > 0;
-    const startedAtMs = performance.now();
     try {
       // The newest has the latest deadline.
-      const executor = this.#turns.executor((others.at(-1) ?? first).signal);
-      const { rows } = await (isBatch
-        ? executor.query(batchText, [JSON.stringify(entries.map(({ values }) => values))])
-        : executor.query(first.text, first.values));
-      const msPerEntry = (performance.now() - startedAtMs) / entries.length;
-      this.#batchSize = Math.min(Math.ceil(targetDurationMs / msPerEntry), maxBatchSize);
-      for (const [index, { resolve }] of entries.entries()) {
-        resolve({ rows: rows.slice(index, index + 1) });
+      const { rows } = await this.#turns
+        .executor((others.at(-1) ?? first).signal, budgetMs)
+        .query(first.batchText, [JSON.stringify(entries.map(({ values }) => values))]);
+      const skipped: Entry[] = [];
+      for (const [index, entry] of entries.entries()) {
+        if (rows[index]?.result === null) {
+          skipped.push(entry);
+        } else {
+          entry.resolve({ rows: rows.slice(index, index + 1) });
+        }
       }
+      // Calls that a batch only carries along could have run on another connection.
+      this.#batchSize = Math.min(
+        2 * (skipped.length > 0 ? entries.length - skipped.length : this.#batchSize),
+        maxBatchSize,
+      );
+      this.#waiting.unshift(...skipped);
+      this.#requestTurns();
     } catch (error) {
       for (const { resolve, reject } of entries) {
-        if (isBatch && !mayHaveCommitted(error)) {
-          resolve(undefined);
-        } else {
+        if (mayHaveCommitted(error)) {
           reject(error);
+        } else {
+          resolve(undefined);
         }
       }
     }

@@ -26,7 +26,16 @@ async function receive(queueName: string, settings = '') {
   const messages = await trunkline.receiveMessages({ queueName, maxNumberOfMessages: count });
   await Promise.all(Array.from({ length: 8 }, () => pool.query('select')));
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] });
-  const query = vi.spyOn(Client.prototype, 'query');
+  const original = Client.prototype.query;
+  // A busy machine must not cut a batch short.
+  const query = vi.spyOn(Client.prototype, 'query').mockImplementation(function (
+    this: Client,
+    given,
+    ...rest
+  ) {
+    const text = Object(given).text?.replace("'40 ms'", "'1 h'");
+    return Reflect.apply(original, this, [text ? { ...Object(given), text } : given, ...rest]);
+  });
   onTestFinished(async () => {
     query.mockRestore();
     vi.useRealTimers();
@@ -79,7 +88,7 @@ it.each([
       source.fail({ message, retryInSeconds: 600, failure: { error: errorFor(message) } }, options),
     );
     expect(results).toEqual(messages.map((message) => (message === tenth ? 'stale' : 'retrying')));
-    expect(query).toHaveBeenCalledTimes(limit + 2);
+    expect(query).toHaveBeenCalledTimes(limit + 1);
     expect(Math.max(...busy)).toBe(limit);
     await expectOwnErrors(queueName, count - 1);
   },
@@ -90,7 +99,7 @@ it.each(['moving', 'moving.fifo'])('moves dead letters together (%s)', async (qu
   await settleAll((message) =>
     source.deadLetter(message, message.body, { ...options, error: errorFor(message) }),
   );
-  expect(query).toHaveBeenCalledTimes(limit + 2);
+  expect(query).toHaveBeenCalledTimes(limit + 1);
   await expectOwnErrors(`dead-${queueName}`);
 });
 
@@ -157,6 +166,25 @@ it.each(['EPIPE', '57P01', undefined])(
       source.release([message], 0, options).catch((error) => error),
     );
     expect(results).toEqual(Array(count).fill(lost));
-    expect(query).toHaveBeenCalledTimes(limit + 2);
+    expect(query).toHaveBeenCalledTimes(limit + 1);
   },
 );
+
+it('commits slow calls separately, so that they do not keep each other locked', async () => {
+  const { source, query, settleAll } = await receive('slow');
+  query.mockRestore();
+  await database.pool.query(`
+    create function slow() returns trigger language plpgsql as 'begin perform pg_sleep(0.05); return new; end';
+    create trigger slow before update on trunkline.messages for each row execute function slow()`);
+  onTestFinished(async () => {
+    await database.pool.query('drop function slow cascade');
+  });
+  const results = await settleAll((message) =>
+    source.fail({ message, retryInSeconds: 600, failure: { error: 'Slow.' } }, options),
+  );
+  expect(results).toEqual(Array(count).fill('retrying'));
+  const { rowCount } = await database.pool.query(
+    "select distinct xmin::text from trunkline.messages where last_error = 'Slow.'",
+  );
+  expect(rowCount).toBe(count);
+});

@@ -3,30 +3,36 @@ import { OutcomeBatches } from '../../../../src/client/consumer/database/outcome
 import { statements } from '../../../../src/client/requests/statements.ts';
 
 it.each([
-  { roundTripMs: 70, workMs: 1, largest: 20 },
-  { roundTripMs: 1, workMs: 30, largest: 7 },
-  { roundTripMs: 1, workMs: 250, largest: 1 },
-])('batches up to $largest calls of $workMs ms each', async ({ roundTripMs, workMs, largest }) => {
-  vi.useFakeTimers();
-  onTestFinished(() => void vi.useRealTimers());
-  const single = statements.failMessage.trim();
-  const sizes: number[] = [];
-  const executor = {
-    async query(text: string, [list]: unknown[]) {
-      const size = text === single ? 1 : JSON.parse(String(list)).length;
-      sizes.push(size);
-      await new Promise((resolve) => setTimeout(resolve, roundTripMs + size * workMs));
-      return { rows: Array(size).fill({}) };
-    },
-  };
-  let line = Promise.resolve();
-  function take(work: () => Promise<void>) {
-    line = line.then(work);
-    return line;
-  }
-  const batches = new OutcomeBatches({ take, executor: () => executor });
-  const { query } = batches.wrap(executor, new AbortController().signal);
-  const calls = Array.from({ length: 100 }, () => query(single, []));
-  await Promise.all([...calls, vi.runAllTimersAsync()]);
-  expect(Math.max(...sizes)).toBe(largest);
-});
+  { fitting: 20, expected: [1, 20, 9] },
+  { fitting: 6, expected: [1, 20, 12, 12, 11, 5] },
+])(
+  'runs calls once and in order if a batch has time for $fitting',
+  async ({ fitting, expected }) => {
+    vi.useFakeTimers();
+    onTestFinished(() => void vi.useRealTimers());
+    const single = statements.failMessage.trim();
+    const sizes: number[] = [];
+    const ran: string[] = [];
+    const executor = {
+      async query(text: string, [list]: unknown[]) {
+        const calls: string[] = text === single ? [list] : JSON.parse(String(list)).flat();
+        sizes.push(calls.length);
+        ran.push(...calls.slice(0, fitting));
+        await new Promise((resolve) => setTimeout(resolve, 300));
+        return { rows: calls.map((call, index) => ({ result: index < fitting ? call : null })) };
+      },
+    };
+    let line = Promise.resolve();
+    function take(work: () => Promise<void>) {
+      line = line.then(work);
+      return line;
+    }
+    const batches = new OutcomeBatches({ take, executor: () => executor });
+    const { query } = batches.wrap(executor, new AbortController().signal);
+    const names = Array.from({ length: 30 }, (_, index) => String(index));
+    const responses = Promise.all(names.map((name) => query(single, [name])));
+    await vi.runAllTimersAsync();
+    expect(await responses).toEqual(names.map((result) => ({ rows: [{ result }] })));
+    expect([ran, sizes]).toEqual([names, expected]);
+  },
+);
