@@ -33,8 +33,8 @@ async function receive(queueName: string, settings = '') {
     given,
     ...rest
   ) {
-    const text = Object(given).text?.replace("'40 ms'", "'1 h'");
-    return Reflect.apply(original, this, [text ? { ...Object(given), text } : given, ...rest]);
+    const patient = JSON.parse(JSON.stringify(given).replace("'40 ms'", "'1 h'"));
+    return Reflect.apply(original, this, [patient, ...rest]);
   });
   onTestFinished(async () => {
     query.mockRestore();
