@@ -17,6 +17,8 @@ export interface DatabaseProxy {
   refuse(isRefusing: boolean): void;
   /** Called with what a client has sent, before it goes on. */
   onSent: (text: string) => void;
+  /** If it returns true, the request still arrives, but its connection gets no more responses. */
+  losesResponseTo: (text: string) => boolean;
 }
 
 /** @param database may get another URL, where new connections then lead */
@@ -32,7 +34,11 @@ export function useDatabaseProxy(database: Pick<TestDatabase, 'url'>): DatabaseP
       sockets.add(from);
       from.on('data', (bytes) => {
         if (from === client) {
-          proxy.onSent(bytes.toString('latin1'));
+          const text = bytes.toString('latin1');
+          proxy.onSent(text);
+          if (proxy.losesResponseTo(text)) {
+            swallowed.add(upstream);
+          }
         }
         if (!swallowed.has(from)) {
           to.write(bytes);
@@ -73,6 +79,7 @@ export function useDatabaseProxy(database: Pick<TestDatabase, 'url'>): DatabaseP
       }
     },
     onSent() {},
+    losesResponseTo: () => false,
   };
 
   beforeAll(async () => {

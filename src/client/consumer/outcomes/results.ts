@@ -1,4 +1,5 @@
 import type { Message } from '../../requests/message.ts';
+import type { MessageCallOptions } from '../source.ts';
 
 /**
  * What came of a call about a message.
@@ -14,6 +15,11 @@ export type Result = 'done' | 'dead_lettered' | 'stale' | 'locked' | 'unsupporte
 
 /** One result for all messages of a call, or whether each was still the consumer's. */
 export type Answer = Result | readonly boolean[];
+
+/** What a consumer adds to a call that it retries, because an earlier one may have taken effect. */
+export interface RetriedCallOptions extends MessageCallOptions {
+  retry?: { sentAtMs: number; hiddenUntilMs: number } | undefined;
+}
 
 /** Calls a source, and returns a function that gives the result for each message of the call. */
 export async function withResults(

@@ -3,15 +3,15 @@ import { TimeoutError } from '../../shared/timers.ts';
 import type { Delivery } from '../delivery.ts';
 import type { FailedCall } from '../events.ts';
 import type { Scope } from '../scope.ts';
-import type { CallOptions, MessageCallOptions } from '../source.ts';
+import type { CallOptions } from '../source.ts';
 import { Deletions } from './deletions.ts';
-import { type Answer, type Result, withResults } from './results.ts';
+import { type Answer, type Result, type RetriedCallOptions, withResults } from './results.ts';
 
 const pollIntervalMs = 250;
 
 interface Request {
   kind: 'delete' | 'fail' | 'release' | 'dead-letter';
-  call(options: MessageCallOptions, messages: readonly Message[]): Promise<Answer>;
+  call(options: RetriedCallOptions, messages: readonly Message[]): Promise<Answer>;
 }
 
 interface Outcome extends Request {
@@ -88,7 +88,7 @@ export class Settlements {
     const sentAtMs = performance.now();
     const hiddenUntilMs = deliveries[0]?.hiddenUntilMs ?? sentAtMs;
     const messages = deliveries.map(({ message }) => message);
-    const results = await this.#send(messages, outcome);
+    const results = await this.#send(messages, outcome, { sentAtMs, hiddenUntilMs });
     const locked = deliveries.filter((_, index) => results[index] === 'locked');
     if (locked.length > 0) {
       this.#postpone(locked, outcome);
@@ -103,7 +103,11 @@ export class Settlements {
     return result;
   }
 
-  async #send(messages: readonly Message[], { kind, call }: Request): Promise<Result[]> {
+  async #send(
+    messages: readonly Message[],
+    { kind, call }: Request,
+    retry?: RetriedCallOptions['retry'],
+  ): Promise<Result[]> {
     const { source, settings, calls, reporter } = this.#scope;
     // A retry could hit the next receive of a message. That is harmless if the handle is checked, or for a delete.
     const mayRetry = settings.canExchange || kind === 'release' || kind === 'delete';
@@ -113,7 +117,10 @@ export class Settlements {
       attempts += 1;
       this.noteUnanswered(attempts > 1 ? messages : []);
       return withResults((onLocked) =>
-        call(maySkip ? { ...options, onLocked } : options, messages),
+        call(
+          maySkip ? { ...options, onLocked, ...(attempts > 1 && { retry }) } : options,
+          messages,
+        ),
       );
     };
     const onError = (error: unknown): void => reporter.error(error, during(kind));
