@@ -153,12 +153,15 @@ export class Outcomes {
       retryInSeconds,
       ...(settings.recordErrors && { failure: { error } }),
     };
+    // If a batch's response is lost, its dead letters are looked up. Jobs keep theirs, but others may be consumed first.
+    const needsOwnStatement = risk?.isLast === true && settings.observer === undefined;
     // After the call, the next attempt could begin before this event.
     const isReported = reporter.tell('failed', message, error, { retryInSeconds });
     await settlements.settle([delivery], {
       kind: 'fail',
       async call(call) {
-        const outcome = timesOut ? 'retrying' : await source.fail?.(request, call);
+        const options = { ...call, ...(needsOwnStatement && { needsOwnStatement }) };
+        const outcome = timesOut ? 'retrying' : await source.fail?.(request, options);
         return outcome === 'retrying' ? 'done' : (outcome ?? 'unsupported');
       },
       conclude: async (result) => {

@@ -16,8 +16,10 @@ export type Result = 'done' | 'dead_lettered' | 'stale' | 'locked' | 'unsupporte
 /** One result for all messages of a call, or whether each was still the consumer's. */
 export type Answer = Result | readonly boolean[];
 
-/** What a consumer adds to a call that it retries, because an earlier one may have taken effect. */
-export interface RetriedCallOptions extends MessageCallOptions {
+/** What a consumer tells a DatabaseSource beyond the public options. */
+export interface OutcomeCallOptions extends MessageCallOptions {
+  needsOwnStatement?: boolean;
+  /** Present on a retry, because an earlier call may have taken effect. */
   retry?: { sentAtMs: number; hiddenUntilMs: number } | undefined;
 }
 

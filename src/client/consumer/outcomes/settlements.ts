@@ -5,13 +5,13 @@ import type { FailedCall } from '../events.ts';
 import type { Scope } from '../scope.ts';
 import type { CallOptions } from '../source.ts';
 import { Deletions } from './deletions.ts';
-import { type Answer, type Result, type RetriedCallOptions, withResults } from './results.ts';
+import { type Answer, type OutcomeCallOptions, type Result, withResults } from './results.ts';
 
 const pollIntervalMs = 250;
 
 interface Request {
   kind: 'delete' | 'fail' | 'release' | 'dead-letter';
-  call(options: RetriedCallOptions, messages: readonly Message[]): Promise<Answer>;
+  call(options: OutcomeCallOptions, messages: readonly Message[]): Promise<Answer>;
 }
 
 interface Outcome extends Request {
@@ -106,7 +106,7 @@ export class Settlements {
   async #send(
     messages: readonly Message[],
     { kind, call }: Request,
-    retry?: RetriedCallOptions['retry'],
+    retry?: OutcomeCallOptions['retry'],
   ): Promise<Result[]> {
     const { source, settings, calls, reporter } = this.#scope;
     // A retry could hit the next receive of a message. That is harmless if the handle is checked, or for a delete.

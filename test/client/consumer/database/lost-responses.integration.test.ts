@@ -1,6 +1,15 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { Pool } from 'pg';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { DatabaseSource, RetryLaterError, Trunkline } from '../../../../src/client/index.ts';
+import { maxActiveStatements } from '../../../../src/client/database/connection-reuse.ts';
+import {
+  DatabaseSource,
+  DeadLetterError,
+  RetryLaterError,
+  Trunkline,
+  Worker,
+} from '../../../../src/client/index.ts';
+import { migrate } from '../../../../src/setup/migrate.ts';
 import { gate, startConsumer } from '../../../support/consuming.ts';
 import { useDatabaseProxy } from '../../../support/database-proxy.ts';
 import { numbered, useConsumedQueues } from '../consumed-queues.ts';
@@ -8,47 +17,77 @@ import { numbered, useConsumedQueues } from '../consumed-queues.ts';
 const { database, trunkline, openWithAttempts, send, counts, untilEmpty } = useConsumedQueues();
 const proxy = useDatabaseProxy(database);
 
-it.each([
-  { name: 'last attempts', attempts: 1, error: new Error('No') },
-  { name: 'retries that would expire', attempts: 5, error: new Error('No') },
-  { name: 'delays that would expire', attempts: 5, error: new RetryLaterError(3_600) },
-])('reports every dead letter after a broken connection: $name', async ({ attempts, error }) => {
-  const queueName = await openWithAttempts(attempts);
-  await trunkline.setQueueAttributes({ queueName, attributes: { MessageRetentionPeriod: 600 } });
-  const bodies = numbered(20);
-  await send(queueName, bodies);
+const bodies = numbered(20);
+
+/** Returns a handler whose runs fail together, and a way to lose the responses to their outcomes. */
+function prepareOutage(error: Error) {
   const pool = new Pool({ connectionString: proxy.url }).on('error', () => {});
   onTestFinished(() => pool.end());
   const finish = gate();
   const handler = vi.fn(() => finish.opened.then(() => Promise.reject(error)));
-  const { consumer, history } = startConsumer({
-    source: new DatabaseSource(new Trunkline(pool), queueName),
-    concurrency: bodies.length,
-    visibilityTimeout: 300,
-    backoff: () => (attempts === 1 ? 0 : 3_600),
-    handler,
-  });
-  consumer.on('error', () => {});
-  await expect.poll(() => handler).toHaveBeenCalledTimes(bodies.length);
+  let batches = 0;
+  async function interrupt(queueName: string, outageMs = 0) {
+    await expect.poll(() => handler).toHaveBeenCalledTimes(bodies.length);
+    // The first statements hang, so the others wait long enough to form a batch.
+    proxy.losesResponseTo = (text) => {
+      batches += Number(text.includes('entry.parameters'));
+      return /fail_message|dead_letter_message|_release_messages/.test(text);
+    };
+    finish.open();
+    await expect
+      .poll(async () => bodies.length - (await counts(queueName)).inFlight)
+      .toBeGreaterThan(maxActiveStatements);
+    proxy.losesResponseTo = () => false;
+    proxy.refuse(true);
+    await sleep(outageMs);
+    proxy.refuse(false);
+    await untilEmpty(queueName);
+    return batches > 0;
+  }
+  return { remote: new Trunkline(pool), handler, interrupt };
+}
 
-  // The first statements hang, so the others wait long enough to form a batch.
-  let hasBatched = false;
-  proxy.losesResponseTo = (text) => {
-    hasBatched ||= text.includes('json_array_elements');
-    return text.includes(queueName);
-  };
-  finish.open();
-  await expect.poll(() => hasBatched).toBe(true);
-  await expect.poll(async () => (await counts(queueName)).inFlight).toBeLessThan(bodies.length);
-  proxy.losesResponseTo = () => false;
-  proxy.refuse(true);
-  proxy.refuse(false);
+it.each([
+  { name: 'last attempts', attempts: 1, error: new Error('No'), outageMs: 0 },
+  { name: 'retries that would expire', attempts: 5, error: new Error('No'), outageMs: 0 },
+  { name: 'delays that would expire', attempts: 5, error: new RetryLaterError(3_600), outageMs: 0 },
+  { name: 'a long outage', attempts: 5, error: new DeadLetterError('No'), outageMs: 5_000 },
+])(
+  'reports every dead letter after a broken connection: $name',
+  async ({ attempts, error, outageMs }) => {
+    const queueName = await openWithAttempts(attempts);
+    await trunkline.setQueueAttributes({ queueName, attributes: { MessageRetentionPeriod: 600 } });
+    await send(queueName, bodies);
+    const { remote, handler, interrupt } = prepareOutage(error);
+    const { consumer, history } = startConsumer({
+      source: new DatabaseSource(remote, queueName),
+      concurrency: bodies.length,
+      visibilityTimeout: outageMs / 1000 || 300,
+      backoff: () => 3_600,
+      handler,
+    });
+    consumer.on('error', () => {});
+    const hasBatched = await interrupt(queueName, outageMs);
+    await consumer.stop({ timeoutMs: 60_000 });
+    expect(hasBatched).toBe(attempts > 1);
+    expect(history.filter((event) => !event.startsWith('failed')).toSorted()).toEqual(
+      bodies.map((body) => `deadLettered ${body}`).toSorted(),
+    );
+  },
+);
 
-  await untilEmpty(queueName);
-  await consumer.stop({ timeoutMs: 60_000 });
-  expect(history.filter((event) => !event.startsWith('failed')).toSorted()).toEqual(
-    bodies.map((body) => `deadLettered ${body}`).toSorted(),
-  );
+it("reports a worker's final failures after their batch has lost its response", async () => {
+  const { remote, handler, interrupt } = prepareOutage(new Error('No'));
+  const job = remote.defineJob('final', { attempts: 1, concurrency: bodies.length, handler });
+  await migrate(database.url, { jobs: [job], log() {} });
+  await job.sendEach(bodies.map((value) => ({ value })));
+  const finals: boolean[] = [];
+  const worker = new Worker([job]).on('error', () => {});
+  worker.on('failed', (_job, _error, { isFinal }) => finals.push(isFinal));
+  onTestFinished(() => worker.stop());
+  worker.start();
+  expect(await interrupt('final')).toBe(true);
+  await expect.poll(() => finals).toEqual(bodies.map(() => true));
 });
 
 it.each([
