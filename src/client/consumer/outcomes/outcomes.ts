@@ -153,7 +153,7 @@ export class Outcomes {
       retryInSeconds,
       ...(settings.recordErrors && { failure: { error } }),
     };
-    // If a batch's response is lost, its dead letters are looked up. Jobs keep theirs, but others may be consumed first.
+    // After a lost response, dead letters are looked up. Those of jobs normally stay, but others are often consumed.
     const needsOwnStatement = risk?.isLast === true && settings.observer === undefined;
     // After the call, the next attempt could begin before this event.
     const isReported = reporter.tell('failed', message, error, { retryInSeconds });
