@@ -153,8 +153,8 @@ export class Outcomes {
       retryInSeconds,
       ...(settings.recordErrors && { failure: { error } }),
     };
-    // After a lost response, dead letters are looked up. Those of jobs normally stay, but others are often consumed.
-    const needsOwnStatement = risk?.isLast === true && settings.observer === undefined;
+    // If a batch's response were lost, its dead letters could be consumed before the retry looks them up.
+    const needsOwnStatement = risk?.isLast === true;
     // After the call, the next attempt could begin before this event.
     const isReported = reporter.tell('failed', message, error, { retryInSeconds });
     await settlements.settle([delivery], {

@@ -76,7 +76,7 @@ it.each([
   },
 );
 
-it("reports a worker's final failures after their batch has lost its response", async () => {
+it("reports a worker's final failures after a broken connection, without batching them", async () => {
   const { remote, handler, interrupt } = prepareOutage(new Error('No'));
   const job = remote.defineJob('final', { attempts: 1, concurrency: bodies.length, handler });
   await migrate(database.url, { jobs: [job], log() {} });
@@ -86,7 +86,7 @@ it("reports a worker's final failures after their batch has lost its response", 
   worker.on('failed', (_job, _error, { isFinal }) => finals.push(isFinal));
   onTestFinished(() => worker.stop());
   worker.start();
-  expect(await interrupt('final')).toBe(true);
+  expect(await interrupt('final')).toBe(false);
   await expect.poll(() => finals).toEqual(bodies.map(() => true));
 });
 
