@@ -12,18 +12,15 @@ const budgetMs = 40;
 
 /** Each runs a statement for every list of parameters in a JSON array, and returns null for those it had no time for. */
 const batchStatements = new Map(
-  [
-    statements.failMessage,
-    statements.failWithoutError,
-    statements.deadLetterMessage,
-    statements.releaseForConsumer,
-  ].map((text) => [
-    text.trim(),
-    `select case when entry.position = 1 or clock_timestamp() < statement_timestamp() + interval '${budgetMs} ms'
+  [statements.failMessage, statements.failWithoutError, statements.releaseForConsumer].map(
+    (text) => [
+      text.trim(),
+      `select case when entry.position = 1 or clock_timestamp() < statement_timestamp() + interval '${budgetMs} ms'
 then (${text.replace(/\$(\d+)/g, (_, number) => `(entry.parameters ->> ${number - 1})`)}) end as result
 from json_array_elements($1::text::json) with ordinality as entry (parameters, position)
 order by entry.position`,
-  ]),
+    ],
+  ),
 );
 
 type Response = Awaited<ReturnType<Executor['query']>>;

@@ -69,7 +69,7 @@ it.each([
     consumer.on('error', () => {});
     const hasBatched = await interrupt(queueName, outageMs);
     await consumer.stop({ timeoutMs: 60_000 });
-    expect(hasBatched).toBe(attempts > 1);
+    expect(hasBatched).toBe(attempts > 1 && !(error instanceof DeadLetterError));
     expect(history.filter((event) => !event.startsWith('failed')).toSorted()).toEqual(
       bodies.map((body) => `deadLettered ${body}`).toSorted(),
     );

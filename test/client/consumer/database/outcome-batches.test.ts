@@ -94,12 +94,12 @@ it.each([
   },
 );
 
-it.each(['moving', 'moving.fifo'])('moves dead letters together (%s)', async (queueName) => {
+it.each(['moving', 'moving.fifo'])('moves dead letters separately (%s)', async (queueName) => {
   const { source, query, settleAll } = await receive(queueName);
   await settleAll((message) =>
     source.deadLetter(message, message.body, { ...options, error: errorFor(message) }),
   );
-  expect(query).toHaveBeenCalledTimes(limit + 1);
+  expect(query).toHaveBeenCalledTimes(limit + count);
   await expectOwnErrors(`dead-${queueName}`);
 });
 
@@ -122,11 +122,16 @@ it.each([
   },
 );
 
-it('moves the other messages of a batch if one is refused', async () => {
+it('records the other failures of a batch if one is refused', async () => {
   const { source, messages, tenth, settleAll } = await receive('refused');
-  await source.delete([tenth], options);
-  const results = await settleAll((message) => source.deadLetter(message, 'Invalid.', options));
-  expect(results).toEqual(messages.map((message) => message !== tenth));
+  const results = await settleAll((message) =>
+    source
+      .fail({ message, retryInSeconds: message === tenth ? -1 : 600 }, options)
+      .catch(({ code }) => code),
+  );
+  expect(results).toEqual(
+    messages.map((message) => (message === tenth ? 'InvalidParameterValue' : 'retrying')),
+  );
 });
 
 it('releases the other messages of a batch if one is locked', async () => {
