@@ -52,6 +52,7 @@ it.each([
   { name: 'retries that would expire', attempts: 5, error: new Error('No'), outageMs: 0 },
   { name: 'delays that would expire', attempts: 5, error: new RetryLaterError(3_600), outageMs: 0 },
   { name: 'a long outage', attempts: 5, error: new DeadLetterError('No'), outageMs: 5_000 },
+  { name: 'a batch and a long outage', attempts: 5, error: new Error('No'), outageMs: 5_000 },
 ])(
   'reports every dead letter after a broken connection: $name',
   async ({ attempts, error, outageMs }) => {

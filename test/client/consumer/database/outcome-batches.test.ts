@@ -123,7 +123,7 @@ it.each([
 );
 
 it('records the other failures of a batch if one is refused', async () => {
-  const { source, messages, tenth, settleAll } = await receive('refused');
+  const { source, messages, tenth, query, settleAll } = await receive('refused');
   const results = await settleAll((message) =>
     source
       .fail({ message, retryInSeconds: message === tenth ? -1 : 600 }, options)
@@ -132,6 +132,7 @@ it('records the other failures of a batch if one is refused', async () => {
   expect(results).toEqual(
     messages.map((message) => (message === tenth ? 'InvalidParameterValue' : 'retrying')),
   );
+  expect(query).toHaveBeenCalledTimes(limit + 1 + count);
 });
 
 it('releases the other messages of a batch if one is locked', async () => {
