@@ -5,6 +5,9 @@ import { TransientMigrationError } from '../postgres/migration-error.ts';
 import { isConnectionFailure } from '../postgres/statements/sqlstate.ts';
 import { citusSettings } from './citus-settings.ts';
 
+/** The `application_name` of every release's migrator. */
+export const migratorName = 'trunkline migration';
+
 /** After this long without a response, a probe checks that the statement is still running. */
 const responseTimeoutMs = 10_000;
 const probeTimeoutMs = 5_000;
@@ -30,7 +33,7 @@ const begin = `
 function createClient(connectionString: string, timeoutMs: number, isProbe: boolean): Client {
   const client = new PostgresClient({
     connectionString,
-    application_name: isProbe ? 'trunkline migration probe' : 'trunkline migration',
+    application_name: isProbe ? `${migratorName} probe` : migratorName,
     connectionTimeoutMillis: timeoutMs,
     query_timeout: isProbe ? timeoutMs : undefined,
     pipeline: !isProbe,

@@ -3,7 +3,7 @@ import { type Client, DatabaseError } from 'pg';
 import { MigrationError } from '../postgres/migration-error.ts';
 import { isConnectionFailure } from '../postgres/statements/sqlstate.ts';
 import { describeProcess } from './describe-process.ts';
-import type { MigrationConnection } from './migration-connection.ts';
+import { type MigrationConnection, migratorName } from './migration-connection.ts';
 import type { MigrationPlan } from './migration-plan.ts';
 import { findRelations } from './relation-locks.ts';
 
@@ -23,6 +23,7 @@ const longWaitEvery = 4;
 const pauseMs = 1_500;
 const turnPauseMs = 100;
 const sayAfterMs = 5_000;
+const holderCheckMs = 1_000;
 const longMs = 300;
 
 /** These take about 45 seconds. */
@@ -46,9 +47,37 @@ async function waitShortly(client: Client, isLong: boolean): Promise<void> {
   );
 }
 
+/**
+ * Describes the holder of the migration lock if it has been idle in its transaction for a while. Another migrator is
+ * left out, because it is merely slow, and has an idle timeout.
+ */
+async function describeIdleHolder(client: Client): Promise<string | undefined> {
+  try {
+    const { rows } = await client.query<{ description: string }>(
+      `select ${describeProcess('holder.pid')} as description
+      from pg_stat_activity as holder
+      join pg_locks as lock on lock.pid = holder.pid and lock.database = holder.datid
+      where holder.datname = current_database()
+        and holder.state like 'idle in transaction%'
+        and holder.state_change <= clock_timestamp() - interval '${sayAfterMs} ms'
+        and holder.application_name <> '${migratorName}'
+        and lock.locktype = 'advisory'
+        and lock.objsubid = 1
+        and (lock.classid::bigint << 32 | lock.objid::bigint) = ${migrationLock}`,
+    );
+    return rows[0]?.description;
+  } catch (error) {
+    if (isConnectionFailure(error)) {
+      throw error;
+    }
+    // The role may not be allowed to read pg_locks.
+    return undefined;
+  }
+}
+
 /** Begins a transaction that holds the migration lock. Returns whether it had to wait for another migrator. */
 async function beginTurn(connection: MigrationConnection, log: Log): Promise<boolean> {
-  const startedAtMs = performance.now();
+  let reportAtMs = performance.now() + sayAfterMs;
   for (let hasWaited = false; ; hasWaited = true) {
     await connection.begin();
     const { rows } = await connection.client.query<{ is_taken: boolean }>(
@@ -59,8 +88,15 @@ async function beginTurn(connection: MigrationConnection, log: Log): Promise<boo
       return hasWaited;
     }
     await connection.client.query('rollback');
-    if (performance.now() - startedAtMs > sayAfterMs) {
+    if (performance.now() > reportAtMs) {
       log('Another server is migrating the schema. Waiting for it.');
+      const holder = await describeIdleHolder(connection.client);
+      if (holder !== undefined) {
+        log(
+          `Warning: The migration is waiting for ${holder}, which holds the migration lock. If your migration tool has run Trunkline's SQL script in that transaction and is waiting for this call, neither can finish. Call migrate() after the tool's migrations have committed.`,
+        );
+      }
+      reportAtMs = holder === undefined ? performance.now() + holderCheckMs : Infinity;
     }
     await sleep(turnPauseMs);
   }
