@@ -1,0 +1,28 @@
+import pg from 'pg';
+import { buildApp } from './app.ts';
+
+const pool = new pg.Pool({
+  connectionString: process.env.DATABASE_URL,
+  connectionTimeoutMillis: 5_000,
+  // Trunkline's maintenance shares the pool, and needs a generous limit.
+  statement_timeout: 120_000,
+  query_timeout: 125_000,
+});
+// Without these listeners, a restart of the database would end the process.
+pool.on('error', (error) => console.error(error.message));
+pool.on('connect', (client) => client.on('error', (error) => console.error(error.message)));
+
+const app = await buildApp(pool);
+// The SQS API authenticates nobody, so it is served only on loopback by default.
+const address = await app.listen({
+  host: process.env.HOST || '127.0.0.1',
+  port: Number(process.env.PORT || 3000),
+});
+console.log(`Listening on ${address}`);
+
+for (const signal of ['SIGINT', 'SIGTERM']) {
+  process.once(signal, async () => {
+    await app.close();
+    await pool.end();
+  });
+}
