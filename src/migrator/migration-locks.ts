@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Client, DatabaseError } from 'pg';
+import { type Client, DatabaseError, type QueryResult } from 'pg';
 import { MigrationError } from '../postgres/migration-error.ts';
 import { isConnectionFailure } from '../postgres/statements/sqlstate.ts';
 import { describeProcess } from './describe-process.ts';
@@ -53,8 +53,10 @@ async function waitShortly(client: Client, isLong: boolean): Promise<void> {
  */
 async function describeIdleHolder(client: Client): Promise<string | undefined> {
   try {
-    const { rows } = await client.query<{ description: string }>(
-      `select ${describeProcess('holder.pid')} as description
+    // A role that was taken with SET ROLE cannot see the other sessions of its login.
+    const results: unknown = await client.query(
+      `set local role none;
+      select ${describeProcess('holder.pid')} as description
       from pg_stat_activity as holder
       join pg_locks as lock on lock.pid = holder.pid and lock.database = holder.datid
       where holder.datname = current_database()
@@ -65,7 +67,7 @@ async function describeIdleHolder(client: Client): Promise<string | undefined> {
         and lock.objsubid = 1
         and (lock.classid::bigint << 32 | lock.objid::bigint) = ${migrationLock}`,
     );
-    return rows[0]?.description;
+    return (results as QueryResult<{ description: string }>[])[1]?.rows[0]?.description;
   } catch (error) {
     if (isConnectionFailure(error)) {
       throw error;

@@ -1,4 +1,4 @@
-import { chmod, cp, readFile } from 'node:fs/promises';
+import { chmod, cp, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { packageDirectory } from '../../src/config/package.ts';
@@ -29,6 +29,8 @@ it('runs outside the checkout with the commands of its README', async () => {
   const root = await temporaryDirectory();
   // Under root, PostgreSQL runs as another account.
   await chmod(root, 0o755);
+  // In a clone, the repository's configuration lies above the example.
+  await writeFile(join(root, 'vitest.config.ts'), `throw new Error('This is not the example.');`);
   const directory = join(root, 'examples/fastify');
   await cp(example, directory, {
     recursive: true,

@@ -3,6 +3,7 @@ import path, { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { transform } from 'esbuild';
 import { FileMigrationProvider, Kysely, type Migration, Migrator, PostgresDialect } from 'kysely';
+import { Pool } from 'pg';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { Trunkline } from '../../src/client/index.ts';
 import { packageDirectory } from '../../src/config/package.ts';
@@ -11,7 +12,8 @@ import { migratorName } from '../../src/migrator/migration-connection.ts';
 import { migrationLock } from '../../src/migrator/migration-locks.ts';
 import { migrate } from '../../src/setup/migrate.ts';
 import { createProject, runShell } from '../package/projects.ts';
-import { type TestDatabase, useDatabase } from '../support/database.ts';
+import { temporaryRole } from '../sql/access/temporary-role.ts';
+import { useDatabase } from '../support/database.ts';
 import { openSession } from '../support/sessions.ts';
 
 const page = await readFile(join(packageDirectory, 'docs/reference/sql-script.md'), 'utf8');
@@ -68,7 +70,7 @@ it("installs and upgrades with node-pg-migrate's recipe", async () => {
 });
 
 /** Runs Kysely's recipe, followed by other migrations in the same transaction. */
-async function migrateWithKysely({ pool }: TestDatabase, later: Record<string, Migration> = {}) {
+async function migrateWithKysely(connectionString: string, later: Record<string, Migration> = {}) {
   const migrationFolder = await createProject({ type: 'module' });
   await symlink(join(packageDirectory, 'node_modules'), join(migrationFolder, 'node_modules'));
   const { code } = await transform(recipeWith("from 'kysely'"), { loader: 'ts' });
@@ -78,10 +80,10 @@ async function migrateWithKysely({ pool }: TestDatabase, later: Record<string, M
     join(migrationFolder, '0001_trunkline.sql'),
   );
   const files = await new FileMigrationProvider({ fs, path, migrationFolder }).getMigrations();
-  const { error } = await new Migrator({
-    db: new Kysely({ dialect: new PostgresDialect({ pool }) }),
-    provider: { getMigrations: async () => ({ ...files, ...later }) },
-  }).migrateToLatest();
+  const db = new Kysely({ dialect: new PostgresDialect({ pool: new Pool({ connectionString }) }) });
+  const provider = { getMigrations: async () => ({ ...files, ...later }) };
+  const { error } = await new Migrator({ db, provider }).migrateToLatest();
+  await db.destroy();
   expect(error).toBeUndefined();
 }
 
@@ -92,7 +94,7 @@ function watchPrinting(): () => string[] {
 }
 
 it("installs with Kysely's recipe, and deploys jobs afterward", async () => {
-  await migrateWithKysely(forKysely);
+  await migrateWithKysely(forKysely.url);
   expect(await findDatabaseProblem(forKysely.pool)).toBeUndefined();
   const ship = new Trunkline(forKysely.pool).defineJob('ship', { handler() {} });
   await migrate(forKysely.url, { jobs: [ship] });
@@ -101,11 +103,17 @@ it("installs with Kysely's recipe, and deploys jobs afterward", async () => {
 
 it("warns once, and keeps waiting, when migrate is called from one of Kysely's migrations", async () => {
   const printed = watchPrinting();
+  // Logins that take the owner's role are how the manual rotates passwords.
+  const url = new URL(mistaken.url);
+  const owner = await temporaryRole(mistaken.pool);
+  await mistaken.pool.query(`grant create on database ${url.pathname.slice(1)} to ${owner};
+    grant create on schema public to ${owner}`);
+  url.searchParams.set('options', `-c role=${owner}`);
   let migration: Promise<void> | undefined;
-  await migrateWithKysely(mistaken, {
+  await migrateWithKysely(url.href, {
     '0002_jobs': {
       async up() {
-        migration = migrate(mistaken.url);
+        migration = migrate(url.href);
         await expect.poll(printed).not.toEqual([]);
         // A second warning would follow within a second.
         await sleep(1_500);

@@ -20,9 +20,8 @@ const address = await app.listen({
 });
 console.log(`Listening on ${address}`);
 
-for (const signal of ['SIGINT', 'SIGTERM']) {
-  process.once(signal, async () => {
-    await app.close();
-    await pool.end();
-  });
-}
+await new Promise((resolve) => process.on('SIGINT', resolve).on('SIGTERM', resolve));
+// Otherwise the connection of a request that is still running would stay open for over a minute.
+setInterval(() => app.server.closeIdleConnections(), 100).unref();
+await app.close();
+await pool.end();

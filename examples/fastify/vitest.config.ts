@@ -1,0 +1,2 @@
+// Without this file, Vitest would use the configuration of the repository around it.
+export default {};
