@@ -16,7 +16,7 @@ const program = existsSync('/usr/sbin/nginx') ? '/usr/sbin/nginx' : 'nginx';
 export const hasNginx: boolean = prerequisite('nginx', isRunnable(program, '-v'));
 
 /** A single process that writes only to its own directory, so that any user can run it. */
-function configuration(port: number, locations: string): string {
+function configuration(http: string): string {
   const temporaryPaths = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map(
     (name) => `${name}_temp_path ${name};`,
   );
@@ -28,11 +28,7 @@ events {}
 http {
   access_log off;
   ${temporaryPaths.join('\n  ')}
-  server {
-    listen 127.0.0.1:${port};
-    ${locations}
-    location / { return 404; }
-  }
+  ${http}
 }
 `;
 }
@@ -42,10 +38,21 @@ http {
  *
  * @param locations the `location` blocks and other directives of its server
  */
-export async function startNginx(locations: string): Promise<number> {
+export function startNginx(locations: string): Promise<number> {
+  return startNginxWith(
+    (port) => `server {
+    listen 127.0.0.1:${port};
+    ${locations}
+    location / { return 404; }
+  }`,
+  );
+}
+
+/** Like {@link startNginx}, with the contents of the `http` block for a given port. */
+export async function startNginxWith(configure: (port: number) => string): Promise<number> {
   const directory = await mkdtemp(join(tmpdir(), 'trunkline-nginx-'));
   const port = await checkListenAddress('127.0.0.1', 0);
-  await writeFile(join(directory, 'nginx.conf'), configuration(port, locations));
+  await writeFile(join(directory, 'nginx.conf'), configuration(configure(port)));
   const child = spawn(program, ['-p', directory, '-c', 'nginx.conf', '-e', 'stderr'], {
     stdio: ['ignore', 'ignore', 'pipe'],
   });
