@@ -45,10 +45,21 @@ export function readParameters(text: string): URLSearchParams {
   for (let count = 0; count < maxMembers; count += 1) {
     end = text.indexOf('&', end + 1);
     if (end === -1) {
-      return new URLSearchParams(text);
+      return new URLSearchParams(escapeNonAscii(text));
     }
   }
   throw new SqsError('MalformedInput', `A request can have at most ${maxMembers} parameters.`);
+}
+
+// With the `u` flag, a run of millions would overflow the stack.
+const nonAsciiCharacters = /[\x80-\uffff]+/g;
+
+/** Beside a stray `%` or an invalid escape, `URLSearchParams` keeps only the low byte of an unescaped character. */
+function escapeNonAscii(text: string): string {
+  // Comparing the lengths is much cheaper than searching a correctly encoded form.
+  return Buffer.byteLength(text) > text.length && text.includes('%')
+    ? text.replace(nonAsciiCharacters, encodeURIComponent)
+    : text;
 }
 
 const sendingAction = /^(?:SendMessage|Publish)(?:Batch)?$/;

@@ -283,6 +283,32 @@ describe('Parameters of a form', () => {
     expect(xmlError(answer)).toMatchObject({ status: 400, code: 'MalformedInput' });
   });
 
+  it.each(['SendMessage', 'Publish'])(
+    'stores unescaped characters beside a stray percent sign and an escape in %s',
+    async (action) => {
+      const queue = await sendJson(server.url, 'CreateQueue', { QueueName: action });
+      const { QueueUrl } = JSON.parse(queue.body);
+      const topic = await sendForm(server.url, { Action: 'CreateTopic', Name: action });
+      const TopicArn = element(topic.body, 'TopicArn') ?? '';
+      await sendForm(server.url, {
+        Action: 'Subscribe',
+        TopicArn,
+        Protocol: 'sqs',
+        Endpoint: `arn:aws:sqs:us-east-1:000000000000:${action}`,
+        'Attributes.entry.1.key': 'RawMessageDelivery',
+        'Attributes.entry.1.value': 'true',
+      });
+      const isSns = action === 'Publish';
+      await send(isSns ? server.url : QueueUrl, {
+        method: 'POST',
+        headers: { 'content-type': 'application/x-www-form-urlencoded' },
+        body: `Action=${action}&${isSns ? `TopicArn=${TopicArn}&Message` : 'MessageBody'}=José+😀+20%+a%2Fb`,
+      });
+      const received = await sendJson(server.url, 'ReceiveMessage', { QueueUrl });
+      expect(JSON.parse(received.body)).toMatchObject({ Messages: [{ Body: 'José 😀 20% a/b' }] });
+    },
+  );
+
   it('reads a plus sign as a space', async () => {
     const { body } = await send(server.queueUrl, {
       method: 'POST',
