@@ -18,7 +18,7 @@ export type FailedCall =
 export interface ConsumerEvents {
   /** Messages were received and are about to be handled. */
   received: [messages: readonly Message[]];
-  /** A receive waited its time and found nothing. */
+  /** A receive waited its time and found nothing, and no last attempt is waiting to start. */
   empty: [];
   /** A handler resolved. */
   handled: [message: Message, details: { durationMs: number }];

@@ -36,6 +36,8 @@ export interface IntakeParts extends Scope {
   outcomes: Outcomes;
   /** Messages have been added to `waiting`. */
   onArrived(): void;
+  /** Whether a last attempt has a ticket and is waiting to start. */
+  hasPendingStart(): boolean;
 }
 
 interface Received {
@@ -234,7 +236,7 @@ export class Intake {
   }
 
   async #receive(plan: Plan): Promise<void> {
-    const { settings, reporter, capacity, health, records, suspects, settlements } = this.#parts;
+    const { settings, capacity, health, records, suspects, settlements } = this.#parts;
     const { canExchange, isBatched, isTransactional } = settings;
     const { count, isLongPoll } = plan;
     const wait = isLongPoll ? new AbortController() : undefined;
@@ -294,7 +296,7 @@ export class Intake {
       if (wait === undefined) {
         this.#prefetch.recordRoundTrip(performance.now() - requestedAtMs);
       } else if (messages.length === 0 && !result.hasMore && !wait.signal.aborted) {
-        reporter.tell('empty');
+        this.#reportEmpty();
       }
       await accept(messages);
     } catch (error) {
@@ -325,12 +327,19 @@ export class Intake {
 
   /** Does what follows an empty long poll. Starting another would be a large part of what an idle worker costs. */
   #renew(plan: Plan): true {
-    const { health, reporter, suspects } = this.#parts;
+    const { health, suspects } = this.#parts;
     health.noteReceive();
-    reporter.tell('empty');
+    this.#reportEmpty();
     suspects.onEmpty(false);
     this.#planner.onReceived(plan, { received: 0, hasMore: false, isAlone: false });
     return true;
+  }
+
+  /** Scripts stop on `empty`, and that would give back the last attempts that are waiting to start. */
+  #reportEmpty(): void {
+    if (!this.#parts.hasPendingStart()) {
+      this.#parts.reporter.tell('empty');
+    }
   }
 
   async #accept(

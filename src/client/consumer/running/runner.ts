@@ -34,6 +34,7 @@ export class Runner {
   readonly #parts: RunnerParts;
   readonly #calls = new Set<HandlerCall>();
   readonly #stagger: Stagger;
+  #pendingStarts = 0;
 
   constructor(parts: RunnerParts) {
     this.#parts = parts;
@@ -48,6 +49,11 @@ export class Runner {
       );
   }
 
+  /** Whether a last attempt is waiting to start, so that a stop might give it back. */
+  get hasPendingStart(): boolean {
+    return this.#pendingStarts > 0;
+  }
+
   /** Never rejects. */
   async run(deliveries: Delivery[], ticket: Ticket): Promise<void> {
     const { settings, callHandler, waiting, outcomes, health, suspects, release } = this.#parts;
@@ -55,17 +61,19 @@ export class Runner {
     waiting.block(groups);
     // Messages that start together all pass the next check before any handler runs. A last attempt cannot afford that.
     const stagger = deliveries[0]?.risk?.isLast ? this.#stagger : undefined;
+    // A stop lets the batches that have been gathered run.
+    const mayBeLate = stagger !== undefined && !settings.isBatched;
     const readyAtMs = performance.now();
+    this.#pendingStarts += Number(mayBeLate);
     if (stagger !== undefined) {
       await stagger.wait();
     }
     // This always yields, because whoever has just freed the ticket must not wait for the handler's synchronous part.
     await (isLoopBlocked() && untilLoopIsFree());
+    this.#pendingStarts -= Number(mayBeLate);
     const batch = new Batch(deliveries, settings);
     const startedAtMs = performance.now();
-    // A stop lets the batches that have been gathered run.
-    const isLate =
-      stagger !== undefined && !settings.isBatched && startedAtMs - readyAtMs > lateStartMs;
+    const isLate = mayBeLate && startedAtMs - readyAtMs > lateStartMs;
     let hasTicket = true;
     const releaseTicket = (): void => {
       if (hasTicket) {
