@@ -27,7 +27,8 @@ async function startHaproxy(configure: (port: number) => string): Promise<number
   onTestFinished(() => rm(directory, { recursive: true, force: true }));
   const port = await checkListenAddress('127.0.0.1', 0);
   const file = join(directory, 'haproxy.cfg');
-  await writeFile(file, configure(port));
+  // On a busy machine, a check could take over two seconds, and remove the server that is to remain.
+  await writeFile(file, `defaults\n  timeout check 60s\n${configure(port)}`);
   const { child, output } = startProgram(haproxy, ['-db', '-f', file]);
   await expect
     .poll(() => (child.exitCode === null ? statusOf(`http://127.0.0.1:${port}`) : output()))
