@@ -28,7 +28,7 @@ const queries = examples.filter(({ table }) => table !== '');
 
 const [firstTraffic = '', laterTraffic = '', maintenance = ''] = setup.map(({ code }) => code);
 const isAboutHistory = ({ code }: { code: string }) => /_history|queue_timings/.test(code);
-const isChart = ({ code }: { code: string }) => code.includes('backlog_history');
+const isChart = ({ code }: { code: string }) => code.startsWith('select starts_at,');
 
 /** As in psql, each statement commits by itself. */
 async function paste(code: string): Promise<void> {
@@ -52,8 +52,8 @@ beforeAll(async () => {
 
 const asText = { getTypeParser: () => String };
 
-/** Durations, rates and hours differ from run to run. */
-const varying = [/^\d\d:\d\d:\d\d(\.\d+)?$/, /^\d+\.\d\d$/, /^[\d-]{10} \d\d:\d\d:00[+-]/];
+/** Durations, rates, hours and days differ from run to run. */
+const varying = [/^\d\d:\d\d:\d\d(\.\d+)?$/, /^\d+\.\d\d$/, /^[\d-]{10}($| \d\d:\d\d:00[+-])/];
 
 function expectedCell(cell: string): unknown {
   const pattern = varying.find((candidate) => candidate.test(cell));
@@ -79,9 +79,10 @@ function expectTable({ fields, rows }: QueryResult, table: string): void {
 async function expectAnswers(selected: typeof queries): Promise<void> {
   const owner = await openSession(database);
   const reporter = await openSessionAs(database, 'trunkline_report');
-  // In this zone it is 12:45, so all the traffic falls in one hour of one day.
+  // In this zone it is between 12:30 and 12:45, so all the traffic falls in one hour of one day.
   const now = new Date();
-  const offsetMinutes = 60 * (12 - now.getUTCHours()) + 45 - now.getUTCMinutes();
+  const offsetMinutes =
+    60 * (12 - now.getUTCHours()) + 30 - 15 * Math.floor(now.getUTCMinutes() / 15);
   await reporter.query(`set time zone interval '${offsetMinutes} minutes'`);
   for (const { code, table } of selected) {
     const session = /message_status|dead_letter_reasons|queue_messages/.test(code)
@@ -92,7 +93,7 @@ async function expectAnswers(selected: typeof queries): Promise<void> {
 }
 
 it('gives the answers that the guide shows', async () => {
-  expect([setup.length, queries.length]).toEqual([3, 15]);
+  expect([setup.length, queries.length]).toEqual([3, 16]);
   await expectAnswers(queries.filter((query) => !isAboutHistory(query)));
   await waitTwoMinutes();
   await paste(maintenance);

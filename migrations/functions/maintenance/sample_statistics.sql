@@ -108,7 +108,22 @@ begin
 end
 $$;
 
--- Returns a sample for each queue whose counts differ from its last one. Stable, so it uses the caller's snapshot.
+-- Returns whether the age that charts take from a sample has become over ten seconds too high. This happens when the
+-- oldest message is received and comes back between two samples, which changes no count.
+create or replace function trunkline._overstates_age(p_sample trunkline.queue_statistics, p_now timestamptz)
+returns boolean
+language plpgsql
+stable
+set search_path = pg_catalog, pg_temp
+as $$
+begin
+  return p_sample.unpaused_from is null
+    and trunkline._oldest_message(p_sample.queue_id, p_sample.visible_from, p_now)
+      > p_sample.visible_from + interval '10 seconds';
+end
+$$;
+
+-- Returns a sample for each queue whose figures differ from its last one. Stable, so it uses the caller's snapshot.
 create or replace function trunkline._new_statistics(
   p_horizon trunkline.commit_horizon,
   p_sampled_at timestamptz,
@@ -244,6 +259,7 @@ begin
       -- _queue_counts needs a new sample.
       or counted.hidden > trunkline._max_counted_hidden()
       or mark.visible_from < (candidate.sample).visible_from
+      or stored.visible > 0 and trunkline._overstates_age(candidate.sample, p_now)
     union all
     select row(
       carried.account_id, carried.queue_name, p_now, 0, 0, 0, 0, 0, 0, '-infinity', null, 0, carried.outcomes, null, null,
@@ -343,6 +359,7 @@ begin
       order by message.visible_at
       limit 1
     )
+    or (latest.sample).visible > 0 and trunkline._overstates_age(latest.sample, p_now)
     or (
       v_are_all
       and (known.queue).is_fifo

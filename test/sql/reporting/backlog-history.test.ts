@@ -1,8 +1,9 @@
+import { readFile } from 'node:fs/promises';
 import { beforeEach, expect, it } from 'vitest';
 import { useDatabase } from '../../support/database.ts';
 import { openSessionAs } from '../../support/sessions.ts';
 import { call, createQueue } from '../../support/sql-api-calls.ts';
-import { sample } from './reports.ts';
+import { historyOf, type SamplePosition, sample, sampleSince } from './reports.ts';
 
 const database = useDatabase();
 const { pool } = database;
@@ -71,6 +72,86 @@ it('does not add the idle time before a send to its age', async () => {
   await sample(pool, at(0));
   expect(await chart(0, 3, 1)).toMatchObject({ age: [0, 1, 2] });
 });
+
+it.each([
+  ['standard', {}],
+  ['FIFO', { FifoQueue: 'true' }],
+])(
+  'restarts the age of a %s message that came back between two samples',
+  async (kind, attributes) => {
+    queue = kind === 'FIFO' ? 'returning.fifo' : 'returning';
+    await pool.query('select trunkline.create_queue($1, $2)', [queue, attributes]);
+    await pool.query(`select trunkline.send_message($1, 'a', null, null::jsonb, $2, $2)`, [
+      queue,
+      kind === 'FIFO' ? 'group' : null,
+    ]);
+    await pool.query('select trunkline._advance_commit_horizon()');
+    await pool.query('select trunkline._advance_commit_horizon()');
+    let position: SamplePosition | undefined;
+    async function sampleAt(minute: number, visibleSince: number): Promise<void> {
+      await pool.query('update trunkline.messages set visible_at = $1', [at(visibleSince)]);
+      await pool.query('update trunkline.queue_progress set visible_from = $1', [at(-1)]);
+      // The horizon lags by a few seconds, as it does while maintenance runs.
+      await pool.query('update trunkline.commit_horizon set horizon_at = $1', [at(minute - 0.1)]);
+      position = await sampleSince(pool, position, at(minute));
+    }
+    await sampleAt(0, 0);
+    await sampleAt(29, 0);
+    await pool.query(
+      'select trunkline.release_message($1, receipt_handle) from trunkline.receive_message($1)',
+      [queue],
+    );
+    await sampleAt(30, 29.5);
+    await sampleAt(31, 29.5);
+    // Each return is within the bound, but together they are not.
+    await sampleAt(32, 29.6);
+    await sampleAt(33, 29.75);
+    await sample(pool, at(34));
+    expect(await chart(29, 35, 1)).toMatchObject({ age: [29.1, 0.5, 1.5, 2.5, 3.25, 4.25] });
+    // While the queue is stalled, nothing is written.
+    expect((await historyOf(pool, queue)).map((row) => row.sampled_at)).toEqual(
+      [0, 30, 33].map(at),
+    );
+  },
+);
+
+it.each([
+  ['Europe/Berlin', '2020-03-29T00:00+01:00', 23, true],
+  ['America/New_York', '2020-11-01T00:00-04:00', 25, true],
+  ['Australia/Adelaide', '2020-04-05T00:00+10:30', 25, false],
+])(
+  "has local days in %s by the guide's query, when the clocks change on %s",
+  async (zone, midnight, hours, isExactByHour) => {
+    const start = (Date.parse(midnight) - at(0).getTime()) / 60_000;
+    const end = start + hours * 60;
+    await change(start - 1, 1);
+    await change(start + 1, 2);
+    await change(end - 1, 4);
+    await change(end + 1, -3);
+
+    const guide = await readFile(
+      new URL('../../../docs/guides/reporting.md', import.meta.url),
+      'utf8',
+    );
+    const query = String(/^select starts_at::date[^;]*/m.exec(guide)).replace(
+      `'exports', current_date - 1`,
+      '$1, $2::date - 1, $2::date + 2',
+    );
+    const reporter = await openSessionAs(database, 'trunkline_report');
+    await reporter.query(`set time zone '${zone}'`);
+    const read = async () => (await reporter.query(query, [queue, midnight.slice(0, 10)])).rows;
+    const days = [
+      { peak_visible: '1', sent: '1', deleted: '0' },
+      { peak_visible: '7', sent: '6', deleted: '0' },
+      { peak_visible: '7', sent: '0', deleted: '3' },
+    ];
+    expect(await read()).toMatchObject(days);
+    if (isExactByHour) {
+      await reap(end + 3 * day);
+      expect(await read()).toMatchObject(days);
+    }
+  },
+);
 
 it('has the counts and outcomes of queue_history, for the account of the session', async () => {
   await change(1, 1);
