@@ -96,6 +96,7 @@ end;
 
 -- Returns whether the caller may use a queue of this name for 'send', 'receive', 'peek', 'manage', or 'any' of these.
 -- 'send_direct' is 'send' without send_indirect, for functions that a role can execute by another privilege.
+-- _authorize_queue has a shortcut for 'send' and 'receive', which needs any restriction that is added here.
 create or replace function trunkline._is_granted(p_account_id text, p_queue_name text, p_privilege text)
 returns boolean
 language plpgsql
@@ -103,7 +104,7 @@ stable
 set search_path = pg_catalog, pg_temp
 as $$
 declare
-  v_role constant name := trunkline._caller();
+  v_role constant name := trunkline._session_role();
 begin
   if pg_has_role(v_role, current_user, 'usage') or exists (
     select
