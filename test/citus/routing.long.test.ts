@@ -203,6 +203,21 @@ describe.runIf(citusBin)('A cluster', { timeout: 300_000 }, () => {
     expect(await asGuest(send('two'))).toEqual(allowed);
     await query(owner(), 'revoke trunkline_messages from guest');
     expect(await asGuest(send('two'))).toEqual(denied);
+
+    await query(
+      owner(),
+      'create role readers',
+      'grant readers to guest',
+      `select trunkline.grant_queues('readers', 'tw*', '{receive}')`,
+      `select trunkline.grant_queues('readers', 'one', '{send}')`,
+    );
+    const consume = (queue: string) =>
+      `select trunkline.delete_message('${queue}', receipt_handle) from trunkline.receive_message('${queue}')`;
+    expect(await asGuest(consume('two'))).toEqual(allowed);
+    expect(await asGuest('set role readers', consume('two'))).toEqual(allowed);
+    expect(await asGuest(consume('one'))).toEqual(denied);
+    expect(await asGuest(send('two'))).toEqual(denied);
+    await query(owner(), `select trunkline.revoke_queues('readers')`);
   });
 
   it("charts a worker's queue from every node", async () => {
