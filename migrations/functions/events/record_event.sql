@@ -3,7 +3,9 @@
 create or replace function trunkline._act_for(p_actor text, p_source text, p_operation_id text default null)
 returns text
 language sql
-return set_config('trunkline.acting_for', array[left(p_actor, 300), p_source, p_operation_id]::text, true);
+return set_config('trunkline.acting_for', array[
+  trunkline._shorten(p_actor, 300), p_source, p_operation_id
+]::text, true);
 
 -- Adds an event in the caller's transaction. The details must contain no message contents, policies or tag values,
 -- which the reporting role cannot otherwise read.

@@ -7,7 +7,7 @@ strict
 set search_path = pg_catalog, pg_temp
 as $$
 begin
-  return nullif(trunkline._without_forbidden_characters(left(p_error, 1024)), '');
+  return nullif(trunkline._without_forbidden_characters(trunkline._shorten(p_error, 1024)), '');
 end
 $$;
 
@@ -25,7 +25,7 @@ begin
     return null;
   end if;
   perform set_config('trunkline.stack_trace', '', true);
-  return trunkline._without_forbidden_characters(left(v_frames, 4096));
+  return trunkline._without_forbidden_characters(trunkline._shorten(v_frames, 4096));
 end
 $$;
 
@@ -47,13 +47,21 @@ begin
 end
 $$;
 
--- Dead letters from earlier releases have only the attribute.
+-- Dead letters from earlier releases have only the attribute. It is shortened as by _shorten. The first condition holds
+-- only in SQL_ASCII, and unlike getdatabaseencoding() it is immutable, so this function is still inlined.
 create or replace function trunkline._last_error(p_last_error text, p_attributes jsonb)
 returns text
 language sql
 immutable
 parallel safe
-return coalesce(p_last_error, left(p_attributes -> 'DeadLetterReason' ->> 'StringValue', 1024));
+return coalesce(p_last_error, case
+  when octet_length(chr(128)) = 1
+    and ascii(substr(p_attributes -> 'DeadLetterReason' ->> 'StringValue', 1025, 1)) between 128 and 191
+  then regexp_replace(
+    left(p_attributes -> 'DeadLetterReason' ->> 'StringValue', 1024), E'[\\xc0-\\xff][\\x80-\\xbf]*$', ''
+  )
+  else left(p_attributes -> 'DeadLetterReason' ->> 'StringValue', 1024)
+end);
 
 -- Returns what similar errors have in common: the first line, with # in place of each value that varies by message.
 -- Separate, guarded patterns are several times faster than a single one.
@@ -88,6 +96,10 @@ begin
     '#',
     'gi'
   );
+  -- This ends on a whole character, as _shorten does.
+  if getdatabaseencoding() = 'SQL_ASCII' and ascii(substr(v_line, 201, 1)) between 128 and 191 then
+    v_line := regexp_replace(left(v_line, 200), E'[\\xc0-\\xff][\\x80-\\xbf]*$', '');
+  end if;
   return nullif(rtrim(left(v_line, 200), e' \t\r'), '');
 end
 $$;

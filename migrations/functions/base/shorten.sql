@@ -1,0 +1,19 @@
+-- Like left(), but ends on a whole UTF-8 character in a SQL_ASCII database too, where lengths count bytes. A client
+-- could not read the text otherwise. If the first byte that is cut off continues a character, all of it is dropped.
+--
+-- _last_error and _failure_reason repeat this, because the readers of views may have no privilege to call it.
+create or replace function trunkline._shorten(p_text text, p_length integer)
+returns text
+language plpgsql
+immutable
+strict
+parallel safe
+set search_path = pg_catalog, pg_temp
+as $$
+begin
+  if getdatabaseencoding() = 'SQL_ASCII' and ascii(substr(p_text, p_length + 1, 1)) between 128 and 191 then
+    return regexp_replace(left(p_text, p_length) collate "C", E'[\\xc0-\\xff][\\x80-\\xbf]*$', '');
+  end if;
+  return left(p_text, p_length);
+end
+$$;
