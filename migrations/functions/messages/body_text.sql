@@ -1,12 +1,28 @@
+-- Returns U+FFFE or U+FFFF. They are written as bytes, because a SQL_ASCII database rejects Unicode escapes. A return
+-- body would store the characters themselves, which most encodings of a dump lack. The planner evaluates the call.
+create or replace function trunkline._noncharacter(p_code text)
+returns text
+language plpgsql
+immutable
+parallel safe
+set search_path = pg_catalog, pg_temp
+as $$
+begin
+  return case p_code when 'fffe' then E'\xef\xbf\xbe' when 'ffff' then E'\xef\xbf\xbf' end;
+end
+$$;
+
 -- JSON escapes every character that SQS forbids, except U+FFFE and U+FFFF. A SQL_ASCII database accepts those two in a
--- body, and could not read their escapes, which is also why they are written as bytes here.
+-- body, and could not read their escapes.
 create or replace function trunkline._escape_noncharacters(p_json text)
 returns text
 language sql
 stable
 return case
   when getdatabaseencoding() = 'SQL_ASCII' then p_json
-  else replace(replace(p_json, E'\xef\xbf\xbe', E'\\ufffe'), E'\xef\xbf\xbf', E'\\uffff')
+  else replace(
+    replace(p_json, trunkline._noncharacter('fffe'), E'\\ufffe'), trunkline._noncharacter('ffff'), E'\\uffff'
+  )
 end;
 
 create or replace function trunkline._escape_noncharacters(p_json text[])

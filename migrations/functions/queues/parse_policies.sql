@@ -131,7 +131,8 @@ begin
     or jsonb_typeof(v_sources) <> 'array'
     or jsonb_path_exists(v_sources, '$[*] ? (@.type() != "string")')
   then
-    raise exception 'Invalid value for the parameter RedriveAllowPolicy. Reason: Amazon SQS can''t create the redrive allow policy, as it’s in an unsupported format.'
+    -- SQS has a curly apostrophe here. It is written as bytes, so that a dump is ASCII.
+    raise exception E'Invalid value for the parameter RedriveAllowPolicy. Reason: Amazon SQS can''t create the redrive allow policy, as it\xe2\x80\x99s in an unsupported format.'
       using errcode = 'TQ012';
   end if;
   v_reason := case

@@ -1,11 +1,12 @@
 -- Returns a line of an envelope, or null for a null value. to_json escapes all but two characters that SQS forbids.
--- They are written as bytes, because a SQL_ASCII database rejects Unicode escapes.
 create or replace function trunkline._envelope_member(p_name text, p_value text)
 returns text
 language sql
 stable
-return '  "' || p_name || '" : '
-  || replace(replace(to_json(p_value)::text, E'\xef\xbf\xbe', E'\\ufffe'), E'\xef\xbf\xbf', E'\\uffff') || E',\n';
+return '  "' || p_name || '" : ' || replace(
+  replace(to_json(p_value)::text, trunkline._noncharacter('fffe'), E'\\ufffe'),
+  trunkline._noncharacter('ffff'), E'\\uffff'
+) || E',\n';
 
 -- Returns the part of an envelope that follows the subscription id.
 create or replace function trunkline._envelope_tail(p_attributes jsonb)

@@ -157,7 +157,8 @@ begin
   for v_index in 0 .. jsonb_array_length(v_values) - 1 loop
     v_value := v_values ->> v_index;
     -- Only plain variables that the request has are supported. Any other makes the value null.
-    while (p_request -> 'AllowsVariables')::boolean and strpos(v_value, '${') > 0 loop
+    -- The opening characters are written apart, or Flyway would take them for a placeholder in a dump.
+    while (p_request -> 'AllowsVariables')::boolean and strpos(v_value, '$' || '{') > 0 loop
       v_value := regexp_replace(
         v_value, '[$][{][^}]*[}]', p_request ->> lower(substring(v_value from '[$][{]([^}]*)[}]'))
       );
