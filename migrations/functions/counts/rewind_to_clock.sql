@@ -28,6 +28,14 @@ begin
 
   delete from trunkline.queue_statistics as sample where sample.sampled_at > '-infinity' and sample.sampled_at > p_now;
   delete from trunkline.archive_totals as totals where greatest(totals.counted_until, totals.trimmed_until) > p_now;
+
+  -- Otherwise the messages that are being forwarded when that time comes would be discarded. The minute spares a purge
+  -- that has committed since p_now. purged_at stays, because other databases take a change of it for another purge.
+  update trunkline.queues
+  set cleared_at = null
+  where id = any (array(
+    select id from trunkline.queues where cleared_at > p_now + interval '1 minute' for no key update skip locked
+  ));
 end
 $$;
 

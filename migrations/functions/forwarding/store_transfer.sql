@@ -223,7 +223,8 @@ begin
   set keep_until = v_now + interval '1 hour'
   where stored.id = p_previous_id;
 
-  if v_queue.forwards_to is null and v_queue.cleared_at is not null and p_source_time is not null then
+  -- After the clock was set back, a time in the future would discard every message.
+  if v_queue.forwards_to is null and v_queue.cleared_at <= v_now and p_source_time is not null then
     select json_agg(listed.message) into p_messages
     from json_array_elements(p_messages) as listed (message)
     where (p_source_time - (listed.message ->> 'queued_at')::timestamptz > v_now - v_queue.cleared_at) is not true;

@@ -31,7 +31,11 @@ declare
   v_cooldown constant integer := coalesce((trunkline._require_settings()).purge_cooldown_seconds, 60);
   v_new_id bigint;
 begin
-  if v_cooldown > 0 and v_queue.purged_at > v_now - make_interval(secs => v_cooldown) then
+  -- A purge that is dated over a minute ahead was made before the clock was set back. The clock is read again, because
+  -- the wait for the lock may have been long.
+  if v_cooldown > 0 and v_queue.purged_at > v_now - make_interval(secs => v_cooldown)
+    and v_queue.purged_at <= coalesce(p_now, clock_timestamp()) + interval '1 minute'
+  then
     raise exception 'Only one PurgeQueue operation on % is allowed every % seconds.', v_queue.name, v_cooldown
       using errcode = 'TQ003',
         hint = 'In a test database, set purge_cooldown_seconds to 0 in the table trunkline.settings.';

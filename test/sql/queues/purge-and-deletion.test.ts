@@ -79,6 +79,15 @@ describe('A purge', () => {
     await purgeQueue(pool, queueId, later(60));
   });
 
+  it('ignores the cooldown of a purge that is dated over a minute ahead', async () => {
+    const start = new Date('2030-01-01T00:00:00Z');
+    const earlier = (seconds: number) => new Date(start.getTime() - seconds * 1000);
+    const queueId = await purgeQueue(pool, await createQueue(pool), start);
+    await expect(purgeQueue(pool, queueId, earlier(60))).rejects.toMatchObject({ code: 'TQ003' });
+    const purgedId = await purgeQueue(pool, queueId, earlier(61));
+    await expect(purgeQueue(pool, purgedId, earlier(60))).rejects.toMatchObject({ code: 'TQ003' });
+  });
+
   it('purges once when two come at the same time', async () => {
     const queueId = await createQueue(pool);
     const first = await openSession(database);
