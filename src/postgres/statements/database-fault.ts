@@ -35,9 +35,10 @@ const faults: readonly (FaultTexts & { sqlState: RegExp })[] = [
   {
     // A function, table or column is not there, or has another type.
     sqlState: /^(42883|42P01|42703|42804|22P02)$/,
-    clientMessage: 'The database has been migrated by a later version of the server. Try again.',
+    clientMessage:
+      'The database has been migrated by a later version of the server, or restored incompletely. Try again.',
     fault:
-      'has a schema version that this server does not support. Upgrade the server to the version that migrated it.',
+      'has a schema version that this server does not support, or was restored incompletely. Upgrade the server to the version that migrated it, or restore the whole schema trunkline, including its functions.',
   },
   {
     sqlState: /^3[DF]000$/,

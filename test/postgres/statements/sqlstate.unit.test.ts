@@ -9,6 +9,7 @@ function databaseError(code: string): DatabaseError {
 
 it.each([
   ['42883, a function that a later version has taken away', /later version/, /schema version/],
+  ['42883, a function that a restore has left out', /restored incompletely/, /whole schema/],
   ['42P01, a table that a later version has taken away', /later version/, /schema version/],
   ['42703, a column that a later version has taken away', /later version/, /schema version/],
   ['42804, a column that a later version has changed', /later version/, /schema version/],
