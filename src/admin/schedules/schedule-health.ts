@@ -35,9 +35,12 @@ function readHealth(database: StatementRunner['typed']): Promise<ScheduleHealth>
     .executeTakeFirstOrThrow();
 }
 
-interface FailingSchedule extends Target {
+interface NamedSchedule extends Target {
   accountId: string;
   name: string;
+}
+
+interface FailingSchedule extends NamedSchedule {
   lastError: string;
   isBlocked: boolean;
 }
@@ -67,18 +70,49 @@ async function readFailing(pool: Pool, viewer: Viewer | undefined): Promise<Fail
   return rows;
 }
 
+/** A run that was skipped has advanced its schedule too. The query reads the partial index of recurring schedules. */
+async function checkFutureRuns(pool: Pool, viewer: Viewer | undefined): Promise<Finding[]> {
+  const { rows } = await pool.query<NamedSchedule>(
+    `select account_id as "accountId", name, queue_name as "queueName", topic_name as "topicName"
+    from trunkline.schedules
+    where cron is not null and greatest(last_due_at, last_skipped_at) > clock_timestamp() + interval '1 minute'
+    order by account_id collate "C", name collate "C"`,
+  );
+  if (rows.length === 0) {
+    return [];
+  }
+  const subjects = shownTo(viewer, rows).map(
+    ({ accountId, name }): Subject => ({ kind: 'schedule', accountId, name }),
+  );
+  const named = subjects.map(({ accountId, name }) => `${accountId}/${name}`);
+  const summary = 'The last run of these schedules is in the future';
+  const advice =
+    "The database's clock was set back, and they send nothing until it catches up. To restart one sooner, delete it and create it again, which can repeat runs that it has already sent.";
+  return [
+    {
+      level: 'problem',
+      about,
+      text: `${summary}: ${listNames(named, rows.length)}. ${advice}`,
+      list: { summary, subjects, total: rows.length, advice },
+    },
+  ];
+}
+
+function shownTo<Row extends NamedSchedule>(viewer: Viewer | undefined, rows: Row[]): Row[] {
+  return rows
+    .filter(
+      (row) => viewer === undefined || (row.accountId === viewer.accountId && viewer.mayView(row)),
+    )
+    .slice(0, maxNamed);
+}
+
 export async function checkSchedules({ pool, viewer }: CheckedDatabase): Promise<Finding[]> {
   const database = typedDatabase(pool);
   const { failing, lagSeconds } = await readHealth(database);
   const findings: Finding[] = [];
   if (failing > 0) {
     const rows = await readFailing(pool, viewer);
-    const shown = rows
-      .filter(
-        (row) =>
-          viewer === undefined || (row.accountId === viewer.accountId && viewer.mayView(row)),
-      )
-      .slice(0, maxNamed);
+    const shown = shownTo(viewer, rows);
     const named = shown.map((row) => `${row.accountId}/${row.name} (${row.lastError})`);
     const subjects = shown.map(
       ({ accountId, name, lastError }): Subject => ({
@@ -105,6 +139,7 @@ export async function checkSchedules({ pool, viewer }: CheckedDatabase): Promise
       text: `A schedule has been due for ${Math.round(lagSeconds)} seconds. Check that maintenance is running and is not from an older version of Trunkline, and that no open transaction has changed the schedule.`,
     });
   }
+  findings.push(...(await checkFutureRuns(pool, viewer)));
   return findings.length > 0
     ? findings
     : [
