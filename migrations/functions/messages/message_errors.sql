@@ -47,8 +47,7 @@ begin
 end
 $$;
 
--- Dead letters from earlier releases have only the attribute. It is shortened as by _shorten. The first condition holds
--- only in SQL_ASCII, and unlike getdatabaseencoding() it is immutable, so this function is still inlined.
+-- Dead letters from earlier releases have only the attribute. It is shortened as by _shorten.
 create or replace function trunkline._last_error(p_last_error text, p_attributes jsonb)
 returns text
 language sql
@@ -97,7 +96,7 @@ begin
     'gi'
   );
   -- This ends on a whole character, as _shorten does.
-  if getdatabaseencoding() = 'SQL_ASCII' and ascii(substr(v_line, 201, 1)) between 128 and 191 then
+  if octet_length(chr(128)) = 1 and ascii(substr(v_line, 201, 1)) between 128 and 191 then
     v_line := regexp_replace(left(v_line, 200), E'[\\xc0-\\xff][\\x80-\\xbf]*$', '');
   end if;
   return nullif(rtrim(left(v_line, 200), e' \t\r'), '');
