@@ -115,7 +115,7 @@ begin
       ),
       -- A queue keeps one row, which includes the messages of its forwarding queues and its detour.
       (
-        'trunkline.queue_backlog', 'trunkline._report_counts', 'trunkline._report_other_queues, trunkline._report_other_backlog',
+        'trunkline.queue_backlog', 'trunkline._report_states', 'trunkline._report_other_queues, trunkline._report_other_backlog',
         'select distinct on (1, 2) ltrim(account_id, ''/'') as account_id, queue_name, %4$s
         from (
           (%1$s)

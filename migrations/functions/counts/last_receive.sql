@@ -1,7 +1,8 @@
--- Returns when messages of a queue were last received, or null if no receive is known.
+-- Returns when messages of a queue were last received, or null if no receive is known. A known receive after p_after
+-- is returned without looking for a later one, which would read the hidden messages.
 --
 -- A receive records its time only in the messages. Deltas carry it on when those leave, and samples find it meanwhile.
-create or replace function trunkline._last_received_at(p_queue_id bigint, p_now timestamptz)
+create or replace function trunkline._find_receive(p_queue_id bigint, p_after timestamptz, p_now timestamptz)
 returns timestamptz
 language plpgsql
 stable
@@ -22,7 +23,7 @@ begin
   where (delta.queue_id, delta.id) > (p_queue_id, coalesce(v_progress.folded_through, 0))
     and delta.queue_id <= p_queue_id;
   if v_stored <= 0
-    or v_known > p_now - interval '2 seconds'
+    or v_known > p_after
     -- As in _queue_counts, very many hidden messages are left to the samples.
     or v_progress.hidden_sample > trunkline._max_counted_hidden()
   then
@@ -34,3 +35,10 @@ begin
   );
 end
 $$;
+
+-- Returns the latest receive, to within two seconds. Inlined.
+create or replace function trunkline._last_received_at(p_queue_id bigint, p_now timestamptz)
+returns timestamptz
+language sql
+stable
+return trunkline._find_receive(p_queue_id, p_now - interval '2 seconds', p_now);

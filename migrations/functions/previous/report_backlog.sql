@@ -62,3 +62,15 @@ begin
   ) as rate on true;
 end
 $$;
+
+-- Up to 0.19.0, queue_backlog and _count_jobs called this. Scripts that give a role direct grants on the view name it.
+create or replace function trunkline._report_counts(
+  p_queue_id bigint, p_now timestamptz, out visible bigint, out in_flight bigint, out delayed bigint
+)
+language sql
+stable
+security definer
+set search_path = pg_catalog, pg_temp
+as $$
+  select * from trunkline._queue_counts(p_queue_id, p_now)
+$$;

@@ -38,7 +38,7 @@ beforeAll(async () => {
 
 it('computes only the columns that a query uses, and each of them once', async () => {
   expect(await callsFor('queue_name, paused_at')).toEqual({ _clock: 1 });
-  const counts = { _clock: 1, _report_counts: 3, _count_hidden_messages: 1, _in_flight_until: 1 };
+  const counts = { _clock: 1, _report_states: 3, _in_flight_until: 1 };
   expect(await callsFor('visible')).toEqual(counts);
   expect(await callsFor('visible, in_flight, delayed')).toEqual(counts);
   expect(await callsFor('in_per_minute, out_per_minute')).toEqual({

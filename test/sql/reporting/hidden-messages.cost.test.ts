@@ -1,0 +1,74 @@
+import { beforeAll, expect, it } from 'vitest';
+import { foldAllCountDeltas } from '../../support/background-work.ts';
+import { useDatabase } from '../../support/database.ts';
+import { explain, pagesIn } from '../../support/pages.ts';
+import { openSession } from '../../support/sessions.ts';
+import { createQueue } from '../../support/sql-api-calls.ts';
+import { storeMany } from './reports.ts';
+
+const database = useDatabase();
+const { pool } = database;
+
+// A lower limit lets a small queue be sampled.
+beforeAll(async () => {
+  await pool.query(
+    'create or replace function trunkline._max_counted_hidden() returns bigint immutable return 25000',
+  );
+});
+
+/** Applies `changes` to the messages of a new queue, and samples them. */
+async function createSampledQueue(count: number, changes: string): Promise<string> {
+  const name = await createQueue(pool);
+  await storeMany(pool, name, count);
+  await pool.query(
+    `update trunkline.messages set ${changes} where queue_id = (select id from trunkline.queues where name = $1)`,
+    [name],
+  );
+  await pool.query('vacuum analyze trunkline.messages');
+  await foldAllCountDeltas(pool);
+  return name;
+}
+
+/** Returns a function that counts the pages of a queue's row, with the clock stopped after its last receive. */
+async function measureAfter(seconds: number, name: string) {
+  const session = await openSession(database);
+  const { rows } = await session.query(
+    `select (coalesce(max(last_received_at), max(sampled_at)) + make_interval(secs => $2))::text as now
+    from trunkline.queue_progress where queue_id = (select id from trunkline.queues where name = $1)`,
+    [name, seconds],
+  );
+  await session.query(
+    `create or replace function trunkline._clock() returns timestamptz language plpgsql stable
+    as $$ begin return '${rows[0].now}'; end $$`,
+  );
+  return async (columns: string, view = 'queue_backlog'): Promise<number> => {
+    const query = `select ${columns} from trunkline.${view} where queue_name = $1`;
+    const read = async (): Promise<number> => pagesIn(await explain(session, query, [name]));
+    // The first run also reads the catalog.
+    return Math.min(await read(), await read(), await read());
+  };
+}
+
+it('reads the messages in flight once for busy consumers, and twice for slow ones', async () => {
+  const name = await createSampledQueue(
+    20_000,
+    `receive_count = 1, receipt_nonce = 'held', received_at = now(),
+    visible_at = now() + case when id % 1000 = 0 then interval '-10 minutes' else '1 hour' end`,
+  );
+  const busy = await measureAfter(1, name);
+  const pass = await busy('in_flight');
+  expect(pass).toBeGreaterThan(300);
+  expect(await busy('*')).toBeLessThan(pass + 150);
+  expect(await busy('last_received_at, unattended_for')).toBeLessThan(40);
+
+  const slow = await measureAfter(30, name);
+  expect(await slow('*')).toBeLessThan(2 * pass + 150);
+  expect(await slow('unattended_for')).toBeLessThan(40);
+  expect(await slow('*', 'queue_problems')).toBeLessThan(150);
+});
+
+it('reads no delayed message if the sample has none in flight', async () => {
+  const name = await createSampledQueue(30_000, `visible_at = now() + interval '15 minutes'`);
+  const pagesFor = await measureAfter(1, name);
+  expect(await pagesFor('*')).toBeLessThan(150);
+});
