@@ -88,7 +88,7 @@ async function readAtSeveralTimes(view: string, start: string): Promise<Row[]> {
         [start, seconds],
       );
       const { rows } = await session.query(
-        `select to_jsonb(each) as row from trunkline.${view} as each order by queue_name, each::text`,
+        `select to_jsonb(each) as row from trunkline.${view} as each order by queue_name, 1`,
       );
       found.push(...rows.map(({ row }) => ({ ...row, limit, seconds })));
     }
