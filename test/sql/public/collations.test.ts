@@ -6,11 +6,14 @@ const database = useDatabase();
 const { pool } = database;
 
 beforeAll(async () => {
+  const { rows } = await pool.query('show server_version_num');
+  const localeColumn =
+    Number(rows[0].server_version_num) < 170_000 ? 'colliculocale' : 'colllocale';
   await pool.query(`
     create collation nocase (provider = icu, locale = 'und-u-ks-level2', deterministic = false);
-    -- No locale has this name, so any comparison under this collation fails.
-    create collation unusable from "C";
-    update pg_collation set collcollate = 'missing', collctype = 'missing' where collname = 'unusable';
+    -- ICU has no such strength, so any comparison fails. A missing libc locale would not do: musl accepts any name.
+    create collation unusable (provider = icu, locale = 'und');
+    update pg_collation set ${localeColumn} = 'und@colStrength=missing' where collname = 'unusable';
     select trunkline.create_queue('a'), trunkline.create_topic('a');
     select trunkline.create_schedule('a', 'a', message_body => 'a', cron => '0 0 * * *')`);
 });
