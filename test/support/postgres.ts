@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { PostgreSqlContainer } from '@testcontainers/postgresql';
 import { Client } from 'pg';
-import { getContainerRuntimeClient } from 'testcontainers';
+import { getContainerRuntimeClient, Wait } from 'testcontainers';
 import type { TestProject } from 'vitest/node';
 import { migrate } from '../../src/migrator/migrate.ts';
 import { startEmbeddedPostgres } from '../../src/server/embedded/index.ts';
@@ -64,6 +64,16 @@ async function startContainer(settings: Settings): Promise<Postgres | undefined>
   const flags = Object.entries(settings).flatMap(([name, value]) => ['-c', `${name}=${value}`]);
   const container = await new PostgreSqlContainer(image)
     .withCommand(['postgres', ...flags])
+    // The default health check would start a process four times a second until the tests end.
+    // @ts-expect-error Docker accepts NONE, but Testcontainers' type omits it.
+    .withHealthCheck({ test: ['NONE'] })
+    // The first message comes from the temporary server that initializes the database.
+    .withWaitStrategy(
+      Wait.forAll([
+        Wait.forLogMessage('database system is ready to accept connections', 2),
+        Wait.forListeningPorts(),
+      ]),
+    )
     .start();
   return {
     description: `${image} in a container`,
@@ -122,10 +132,6 @@ export default async function setup(project: TestProject): Promise<() => Promise
   };
   const given = findGivenPostgres(project.name);
   const postgres = given ?? (await startContainer(settings)) ?? (await startEmbedded(settings));
-  // A signal ends vitest at once, without what is returned below, and a container would outlive it.
-  for (const signal of ['SIGINT', 'SIGTERM'] as const) {
-    process.once(signal, () => void postgres.stop());
-  }
   const templateName = `trunkline_template_${project.name}_${process.pid}`;
   const administration = new Client({ connectionString: postgres.url });
   await administration.connect();
@@ -153,6 +159,7 @@ export default async function setup(project: TestProject): Promise<() => Promise
   project.provide('administrationUrl', postgres.url);
   project.provide('templateName', templateName);
 
+  // A signal skips this. Testcontainers' Ryuk then removes the container, and the embedded PostgreSQL stops by itself.
   return async () => {
     try {
       const { rows: left } = await administration.query<{ datname: string }>(
