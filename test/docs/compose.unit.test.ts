@@ -2,6 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { expect, it } from 'vitest';
 import { parse } from 'yaml';
+import { readConfig } from '../../src/config/config.ts';
 
 const composeFile = resolve(import.meta.dirname, '../../docker-compose.yml');
 
@@ -37,3 +38,13 @@ it.each(['', '9401'])(
     expect(ports).toContain(`${host}:${environment.TRUNKLINE_ADMIN_PORT}`);
   },
 );
+
+it('gives the server the encryption key, which is optional', async () => {
+  async function keysWith(variables: Record<string, string>): Promise<unknown> {
+    const { environment } = parse(await composeWith(variables)).services.trunkline;
+    return readConfig(environment).access.encryptionKeys;
+  }
+  const key = Buffer.alloc(32, 'key');
+  expect(await keysWith({ TRUNKLINE_ENCRYPTION_KEY: key.toString('base64') })).toEqual([key]);
+  expect(await keysWith({})).toBeUndefined();
+});
