@@ -34,7 +34,10 @@ COPY --from=dependencies /app/node_modules node_modules
 COPY --from=build /app/dist dist
 COPY migrations migrations
 COPY LICENSE package.json ./
-RUN chmod +x dist/cli/main.js && ln -s /app/dist/cli/main.js /usr/local/bin/trunkline
+# Copies keep the modes that they have in the clone, where a strict umask hides them from other users.
+RUN chmod -R a+rX dist migrations LICENSE package.json \
+  && chmod +x dist/cli/main.js \
+  && ln -s /app/dist/cli/main.js /usr/local/bin/trunkline
 # Everything here belongs to root: the server writes no files.
 USER node
 EXPOSE 9324
