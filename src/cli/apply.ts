@@ -14,6 +14,8 @@ export function applyCommand(parser: Argv<{ json: boolean }>) {
     (options) =>
       options
         .positional('file', { type: 'string', demandOption: true, describe: 'The file' })
+        // Otherwise yargs would turn "-" into an empty string, which the error could not name.
+        .requiresArg('file')
         .option('dry-run', {
           type: 'boolean',
           default: false,

@@ -270,6 +270,7 @@ const policyOptions = {
   },
   policy: {
     type: 'string',
+    requiresArg: true,
     describe: 'A file with an AWS policy, instead of --allow and --queues',
     conflicts: ['allow', 'queues'],
   },

@@ -1,4 +1,4 @@
-import { closeSync, openSync, readSync } from 'node:fs';
+import { closeSync, existsSync, openSync, readSync } from 'node:fs';
 import { TextDecoder } from 'node:util';
 import { errorAt, InputError } from './input-error.ts';
 import { inputLimits, mebibyte } from './limits.ts';
@@ -94,6 +94,9 @@ function readBytes(path: string, limitMiB: number): Buffer {
       size += count;
     }
   } catch (error) {
+    if (path === '-' && !existsSync(path)) {
+      throw new InputError('There is no file named "-". To read standard input, use /dev/stdin.');
+    }
     throw new InputError(
       `${path} cannot be read: ${error instanceof Error ? error.message : error}`,
       { cause: error },
