@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { transform } from 'esbuild';
-import { Kysely, PostgresDialect, sql } from 'kysely';
+import { CamelCasePlugin, Kysely, PostgresDialect, sql } from 'kysely';
 import { beforeAll, expect, it } from 'vitest';
 import { Trunkline } from '../../src/client/index.ts';
 import { useDatabase } from '../support/database.ts';
@@ -47,4 +47,18 @@ it('sends in the returning clause of a Kysely insert', async () => {
     [order.messageId],
   );
   expect(rows).toEqual([{ body_json: { order: Number(order.id) } }]);
+});
+
+it("types a view's columns correctly under Kysely's CamelCasePlugin", async () => {
+  const blocks = await readBlocks('reporting', 'ts');
+  const example = blocks.find((block) => block.includes('withTables')) ?? '';
+  const { code } = await transform(example, { loader: 'ts' });
+  await pool.query(`select trunkline.create_queue('typed'), trunkline.send('typed', 'a')`);
+  const plugins = [new CamelCasePlugin()];
+  const db = new Kysely({ dialect: new PostgresDialect({ pool }), plugins });
+  expect(await new AsyncFunction('db', `${code} return backlog;`)(db)).toContainEqual({
+    queue_name: 'typed',
+    visible: '1',
+    oldest_visible_age: expect.anything(),
+  });
 });
