@@ -39,8 +39,6 @@ const caller = fc.record({
 type Generated<Source> = Source extends fc.Arbitrary<infer Value> ? Value : never;
 
 beforeAll(async () => {
-  // Only a role that can use the schema takes the shortcut.
-  await pool.query('grant usage on schema trunkline to public');
   // Like the public functions, this one runs with the owner's rights. A refusal must also keep its error.
   await pool.query(`
     create function public.ask(name text, privilege text, out actual text, out expected text)
@@ -114,8 +112,10 @@ it('allows exactly what _is_granted allows, in the same account', async () => {
       await session.query('begin');
       try {
         if (mayExecuteSend) {
-          // send_indirect then has no effect.
-          await session.query('grant execute on function trunkline._send_jobs to public');
+          // Sends then take the shortcut, and send_indirect has no effect.
+          await session.query(
+            'grant execute on function trunkline.send(text, text, float8, anycompatible, text, text, text) to public',
+          );
         }
         for (const [index, created] of roles.entries()) {
           await apply(session, { created, inherits: index < 3 });
