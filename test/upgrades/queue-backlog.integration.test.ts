@@ -154,6 +154,11 @@ describe.runIf(prerequisite('The git history', isInHistory(release0190)))('after
     await expect(stranger.query('select trunkline._report_states(1, now())')).rejects.toThrow(
       'permission denied',
     );
+    // As in a new installation, reading all tables is not enough for the counts.
+    const analyst = await openSessionAs(granted, 'pg_read_all_data');
+    await expect(analyst.query('select visible from trunkline.queue_backlog')).rejects.toThrow(
+      'permission denied',
+    );
   });
 
   it('reports the same of random queues, but no age when nothing is in flight', async () => {
