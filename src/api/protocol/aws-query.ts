@@ -45,21 +45,48 @@ export function readParameters(text: string): URLSearchParams {
   for (let count = 0; count < maxMembers; count += 1) {
     end = text.indexOf('&', end + 1);
     if (end === -1) {
-      return new URLSearchParams(escapeNonAscii(text));
+      return parseForm(text);
     }
   }
   throw new SqsError('MalformedInput', `A request can have at most ${maxMembers} parameters.`);
 }
 
-// With the `u` flag, a run of millions would overflow the stack.
-const nonAsciiCharacters = /[\x80-\uffff]+/g;
-
 /** Beside a stray `%` or an invalid escape, `URLSearchParams` keeps only the low byte of an unescaped character. */
-function escapeNonAscii(text: string): string {
+function parseForm(text: string): URLSearchParams {
   // Comparing the lengths is much cheaper than searching a correctly encoded form.
-  return Buffer.byteLength(text) > text.length && text.includes('%')
-    ? text.replace(nonAsciiCharacters, encodeURIComponent)
-    : text;
+  if (Buffer.byteLength(text) === text.length || !text.includes('%')) {
+    return new URLSearchParams(text);
+  }
+  const parameters = new URLSearchParams();
+  for (const pair of text.split('&').filter((each) => each !== '')) {
+    const end = `${pair}=`.indexOf('=');
+    parameters.append(decodeField(pair.slice(0, end)), decodeField(pair.slice(end + 1)));
+  }
+  return parameters;
+}
+
+const [percent, plus, space] = [0x25, 0x2b, 0x20];
+/** The value of each byte as a hexadecimal digit, or NaN. */
+const hexDigits = Array.from({ length: 256 }, (_, byte) =>
+  Number.parseInt(String.fromCharCode(byte), 16),
+);
+
+/** Decodes in place, because a regular expression would take seconds for millions of matches. */
+function decodeField(field: string): string {
+  const bytes = Buffer.from(field);
+  const digitAt = (index: number): number => hexDigits[bytes[index] ?? 0] ?? Number.NaN;
+  let length = 0;
+  for (let index = 0; index < bytes.length; index += 1, length += 1) {
+    const byte = bytes[index] ?? 0;
+    const escaped = byte === percent ? digitAt(index + 1) * 16 + digitAt(index + 2) : Number.NaN;
+    if (Number.isNaN(escaped)) {
+      bytes[length] = byte === plus ? space : byte;
+    } else {
+      bytes[length] = escaped;
+      index += 2;
+    }
+  }
+  return bytes.toString('utf8', 0, length);
 }
 
 const sendingAction = /^(?:SendMessage|Publish)(?:Batch)?$/;
