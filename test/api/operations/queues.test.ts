@@ -311,6 +311,13 @@ describe('A server with a cooldown for the names of deleted queues', () => {
       `update trunkline.queue_tombstones set added_at = added_at - interval '60 seconds'`,
     );
     expect((await client.createQueue({ QueueName: 'again' })).QueueUrl).toBe(QueueUrl);
+
+    // A deletion under a clock that was ahead does not block the name for hours.
+    await client.deleteQueue({ QueueUrl });
+    await database.pool.query(
+      `update trunkline.queue_tombstones set added_at = added_at + interval '8 hours'`,
+    );
+    expect((await client.createQueue({ QueueName: 'again' })).QueueUrl).toBe(QueueUrl);
     client.destroy();
   });
 });
