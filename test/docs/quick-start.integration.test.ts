@@ -70,10 +70,7 @@ describe.runIf(hasAwsCli && hasPsql)('README.md', () => {
   it('stores the order and prints the output that it shows', async () => {
     const directory = await createClone(database.url);
 
-    const read = async (language: string): Promise<string[]> => [
-      ...(await readBlocks('README.md', 'Example', language)),
-      ...(await readBlocks('README.md', 'How it works', language)),
-    ];
+    const read = (language: string) => readBlocks('README.md', 'Example', language);
     const [, received = '', backlog = ''] = await runBlocks(
       await read('sh'),
       server.url,
