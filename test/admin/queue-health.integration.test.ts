@@ -90,7 +90,7 @@ it('shows outcomes and problems on the command line', async () => {
   expect(text).toMatch(/^healthy .* 1 +0 +0 +0 +-$/m);
   expect(text).toMatch(/^crashing.fifo .* 0 +0 +- +4 +\d\dm.*$/m);
   expect(text.split('\n').filter((line) => line.includes(':'))).toEqual([
-    expect.stringMatching(/^abandoned: unattended\. Nobody has received/),
+    expect.stringMatching(/^abandoned: unattended\. No consumer has received/),
     'crashing.fifo: failing. 4 of the last 4 deliveries timed out.',
     expect.stringMatching(/^crashing.fifo: stuck_group\. .*tenant-7/),
     expect.stringMatching(/^broken: dead_letters\. .*3 messages/),
@@ -173,7 +173,7 @@ it.skipIf(!hasBrowser)(
     await page.getByRole('heading', { name: 'Failure reasons in dead' }).waitFor();
 
     await page.goto(`${url}queues/abandoned`);
-    await page.getByText('Nobody has received for').waitFor();
+    await page.getByText('No consumer has received a message for').waitFor();
     await page.getByText('Processing p95').waitFor();
   },
 );

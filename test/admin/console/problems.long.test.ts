@@ -129,7 +129,7 @@ describe.skipIf(!hasBrowser)('Problems in the console', () => {
     await page.keyboard.press('Enter');
     await page.getByText('trunkline:finish-within: 24h').waitFor();
     await page.getByRole('link', { name: 'Overview' }).click();
-    await page.locator('[data-severity=notice]').getByText('Nobody has received').waitFor();
+    await page.locator('[data-severity=notice]').getByText('No consumer has received').waitFor();
   });
 
   it('can have a name from a later schema', async () => {
@@ -145,7 +145,7 @@ describe.skipIf(!hasBrowser)('Problems in the console', () => {
     const page = await browser.open(await consoleUrl(database));
     await badgeOf(page, 'receipts').getByText('too hot').click();
     await page.getByRole('heading', { name: 'receipts' }).waitFor();
-    await page.getByText('Nobody has received').waitFor();
+    await page.getByText('No consumer has received').waitFor();
   });
 });
 
