@@ -194,6 +194,13 @@ describe.runIf(prerequisite('The git history', isInHistory(release0190)))('after
     expect(await readAtSeveralTimes('queue_backlog', rows[0].start)).toEqual(
       backlog.map((row) => (row['in_flight'] === 0 ? { ...row, oldest_in_flight_age: null } : row)),
     );
-    expect(await readAtSeveralTimes('queue_problems', rows[0].start)).toEqual(problems);
+    const reword = (detail: unknown) =>
+      String(detail).replace(
+        /^Nobody has received (.*) although messages/,
+        'No consumer has received a message $1 although some',
+      );
+    expect(await readAtSeveralTimes('queue_problems', rows[0].start)).toEqual(
+      problems.map((row) => ({ ...row, detail: reword(row['detail']) })),
+    );
   });
 });
