@@ -58,7 +58,8 @@ function parseForm(text: string): URLSearchParams {
     return new URLSearchParams(text);
   }
   const parameters = new URLSearchParams();
-  for (const pair of text.split('&').filter((each) => each !== '')) {
+  const pairs = text.replace(/^\?/, '').split('&');
+  for (const pair of pairs.filter((each) => each !== '')) {
     const end = `${pair}=`.indexOf('=');
     parameters.append(decodeField(pair.slice(0, end)), decodeField(pair.slice(end + 1)));
   }

@@ -34,6 +34,12 @@ it('reads any mixture of characters, escapes and stray percent signs', () => {
   );
 });
 
+it('ignores a leading question mark, whatever follows it', () => {
+  for (const value of ['e', 'é']) {
+    expect([...readParameters(`?a=${value}%20`)]).toEqual([['a', `${value} `]]);
+  }
+});
+
 it('refuses a message if and only if its bytes or its escapes are not UTF-8', () => {
   const piece = fc.oneof(
     { weight: 9, arbitrary: validPiece.map((text) => Buffer.from(text)) },
