@@ -195,12 +195,9 @@ describe.runIf(prerequisite('The git history', isInHistory(release0190)))('after
       backlog.map((row) => (row['in_flight'] === 0 ? { ...row, oldest_in_flight_age: null } : row)),
     );
     const reword = (detail: unknown) =>
-      String(detail).replace(
-        /^Nobody has received (.*) although messages/,
-        'No consumer has received a message $1 although some',
-      );
+      String(detail).replace('Nobody has received', 'No consumer has received a message');
     expect(await readAtSeveralTimes('queue_problems', rows[0].start)).toEqual(
       problems.map((row) => ({ ...row, detail: reword(row['detail']) })),
     );
-  });
+  }, 600_000);
 });

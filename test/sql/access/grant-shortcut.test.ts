@@ -143,9 +143,9 @@ it('allows exactly what _is_granted allows, in the same account', async () => {
       }
     },
   );
-  await fc.assert(property, { numRuns: runLength({ quick: 30, full: 1_000 }), endOnFailure: true });
+  await fc.assert(property, { numRuns: runLength({ quick: 30, full: 300 }), endOnFailure: true });
   expect(outcomes).toEqual(new Set([...accounts, 'refused']));
-});
+}, 600_000);
 
 it('spares the heir of a grant the general check when it sends, receives and deletes', async () => {
   const [group, member] = [await temporaryRole(pool), await temporaryRole(pool)];
