@@ -132,7 +132,7 @@ begin
     or jsonb_path_exists(v_sources, '$[*] ? (@.type() != "string")')
   then
     -- SQS has a curly apostrophe here. It is written as bytes, so that a dump is ASCII.
-    raise exception E'Invalid value for the parameter RedriveAllowPolicy. Reason: Amazon SQS can''t create the redrive allow policy, as it\xe2\x80\x99s in an unsupported format.'
+    raise exception E'Invalid value for the parameter RedriveAllowPolicy. Reason: Amazon SQS can\x27t create the redrive allow policy, as it\xe2\x80\x99s in an unsupported format.'
       using errcode = 'TQ012';
   end if;
   v_reason := case
