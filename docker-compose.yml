@@ -25,12 +25,12 @@ services:
     depends_on:
       postgres:
         condition: service_healthy
+    # Passes TRUNKLINE_ENCRYPTION_KEY. Under `environment`, it would hide a key from the env_file of an override.
+    env_file: [deploy/compose.env]
     environment:
       DATABASE_URL: postgresql://postgres@postgres:5432/trunkline
       # Apart from the URL, in which it would have to be percent-encoded.
       PGPASSWORD: ${POSTGRES_PASSWORD:-trunkline}
-      # Needed only for access keys. Generate it with: openssl rand -base64 32
-      TRUNKLINE_ENCRYPTION_KEY: "${TRUNKLINE_ENCRYPTION_KEY:-}"
       # Anybody who reaches the port may use the queues. Only the containers of this file and, by the address
       # under `ports`, programs on this machine do.
       TRUNKLINE_ALLOW_ANONYMOUS: "true"

@@ -39,12 +39,11 @@ it.each(['', '9401'])(
   },
 );
 
-it('gives the server the encryption key, which is optional', async () => {
-  async function keysWith(variables: Record<string, string>): Promise<unknown> {
-    const { environment } = parse(await composeWith(variables)).services.trunkline;
-    return readConfig(environment).access.encryptionKeys;
-  }
-  const key = Buffer.alloc(32, 'key');
-  expect(await keysWith({ TRUNKLINE_ENCRYPTION_KEY: key.toString('base64') })).toEqual([key]);
-  expect(await keysWith({})).toBeUndefined();
+it('gives the server the encryption key, and lets the env_file of an override replace it', async () => {
+  const { environment, env_file } = parse(await composeWith({})).services.trunkline;
+  // Even an entry without a value would take precedence over every env_file.
+  expect(environment).not.toHaveProperty('TRUNKLINE_ENCRYPTION_KEY');
+  const text = await readFile(resolve(composeFile, '..', env_file[0]), 'utf8');
+  expect(text.split('\n')).toContain('TRUNKLINE_ENCRYPTION_KEY');
+  expect(readConfig(environment).access.encryptionKeys).toBeUndefined();
 });
