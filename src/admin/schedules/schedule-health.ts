@@ -70,12 +70,17 @@ async function readFailing(pool: Pool, viewer: Viewer | undefined): Promise<Fail
   return rows;
 }
 
-/** A run that was skipped has advanced its schedule too. The query reads the partial index of recurring schedules. */
+/**
+ * A skipped run has advanced its schedule too, unless a new expression has restarted it since. The query reads the
+ * partial index of recurring schedules.
+ */
 async function checkFutureRuns(pool: Pool, viewer: Viewer | undefined): Promise<Finding[]> {
   const { rows } = await pool.query<NamedSchedule>(
     `select account_id as "accountId", name, queue_name as "queueName", topic_name as "topicName"
     from trunkline.schedules
-    where cron is not null and greatest(last_due_at, last_skipped_at) > clock_timestamp() + interval '1 minute'
+    where cron is not null
+      and greatest(last_due_at, case when due_at > last_skipped_at then last_skipped_at end)
+        > clock_timestamp() + interval '1 minute'
     order by account_id collate "C", name collate "C"`,
   );
   if (rows.length === 0) {

@@ -48,6 +48,10 @@ it('warns of schedules that ran under a clock that was ahead, until they are cre
     },
   ]);
 
+  // A new expression restarts a schedule that has only skipped runs.
+  await createSchedule(pool, { ...schedules[1], cron: '* * * * *' });
+  expect(await examine()).toMatchObject([{ text: expect.stringMatching(/: \d+\/sent\. /) }]);
+
   await deleteAll();
   for (const schedule of schedules) {
     await createSchedule(pool, schedule);
