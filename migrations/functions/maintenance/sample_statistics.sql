@@ -294,28 +294,30 @@ begin
       max(changed.added) as added,
       max(changed.removed) as removed,
       max(changed.failures) as failures,
-      bool_or(changed.has_delta) as has_delta
+      bool_or(changed.has_delta) as has_delta,
+      max(changed.watched_until) as watched_until
     from (
-      select queue_id, added, removed, (outcomes).failed + coalesce(timed_out, 0) as failures, false as has_delta
+      select queue_id, added, removed, (outcomes).failed + coalesce(timed_out, 0) as failures, false as has_delta,
+        watched_until
       from trunkline.queue_progress
       where folded_through > case when v_are_all then -1 else p_delta_id end
       union all
-      select queue_id, added, removed, (outcomes).failed + coalesce(timed_out, 0), false
+      select queue_id, added, removed, (outcomes).failed + coalesce(timed_out, 0), false, watched_until
       from trunkline.queue_progress
       where added <> removed
       union all
-      select delta.queue_id, null, null, null, true
+      select delta.queue_id, null, null, null, true, null
       from trunkline.count_deltas as delta
       where delta.id > (p_horizon).horizon_delta_id
       union all
-      select queue.id, null, null, null, true
+      select queue.id, null, null, null, true, null
       from trunkline.former_queues as former
       cross join lateral (
         select id from trunkline.queues where account_id = former.account_id and name = former.queue_name limit 1
       ) as queue
       where former.needs_sample
       union all
-      select queue.id, null, null, null, false
+      select queue.id, null, null, null, false, null
       from trunkline.queues as queue
       where queue.id > case when v_are_all then -1 else p_queue_id end
     ) as changed
@@ -359,7 +361,11 @@ begin
       order by message.visible_at
       limit 1
     )
-    or (latest.sample).visible > 0 and trunkline._overstates_age(latest.sample, p_now)
+    -- Only a queue with a recent receive is probed, because the probe can pass many deleted messages of one batch.
+    -- A receive finds its queue watched, or adds a delta.
+    or (latest.sample).visible > 0 and case when v_are_all or examined.watched_until > p_now - interval '2 minutes'
+      then trunkline._overstates_age(latest.sample, p_now)
+    end
     or (
       v_are_all
       and (known.queue).is_fifo
