@@ -1,5 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { beforeEach, expect, it } from 'vitest';
+import { foldAllCountDeltas } from '../../support/background-work.ts';
 import { useDatabase } from '../../support/database.ts';
 import { openSessionAs } from '../../support/sessions.ts';
 import { call, createQueue } from '../../support/sql-api-calls.ts';
@@ -71,6 +72,26 @@ it('does not add the idle time before a send to its age', async () => {
   await pool.query('update trunkline.commit_horizon set horizon_at = $1', [at(-480)]);
   await sample(pool, at(0));
   expect(await chart(0, 3, 1)).toMatchObject({ age: [0, 1, 2] });
+});
+
+it('samples a message that came back even after maintenance has folded its deltas', async () => {
+  await pool.query(`select trunkline.send_message($1, 'a')`, [queue]);
+  await foldAllCountDeltas(pool);
+  await pool.query('update trunkline.messages set visible_at = $1', [at(0)]);
+  await pool.query('update trunkline.queue_progress set visible_from = $1', [at(-1)]);
+  await pool.query('update trunkline.commit_horizon set horizon_at = $1', [at(0.9)]);
+  const position = await sampleSince(pool, undefined, at(1));
+
+  await pool.query(
+    'select trunkline.release_message($1, receipt_handle) from trunkline.receive_message($1)',
+    [queue],
+  );
+  await foldAllCountDeltas(pool);
+  await sampleSince(pool, position, new Date(Date.now() + 60_000));
+  expect((await historyOf(pool, queue)).map((row) => row.sampled_at)).toEqual([
+    at(1),
+    expect.any(Date),
+  ]);
 });
 
 it.each([
