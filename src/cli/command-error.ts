@@ -1,4 +1,4 @@
-import { DatabaseError } from 'pg';
+import type { DatabaseError } from 'pg';
 import { PolicyError } from '../access/policy/document.ts';
 import { TrunklineError } from '../client/shared/errors/error.ts';
 import { withoutHint } from '../client/shared/errors/hints.ts';
@@ -8,6 +8,7 @@ import { ConfigError } from '../config/setting-values.ts';
 import { ConnectionError } from '../postgres/connections/connect.ts';
 import { MigrationError } from '../postgres/migration-error.ts';
 import { DatabaseFault } from '../postgres/statements/database-fault.ts';
+import { isDatabaseError } from '../postgres/statements/is-database-error.ts';
 import { toClientError } from '../postgres/statements/sqlstate.ts';
 import { SqsError } from '../sqs/errors.ts';
 
@@ -34,7 +35,7 @@ export function explain(thrown: unknown): string {
 /** Returns the hint that Trunkline's functions gave with an error. */
 function hintsOf(error: unknown): string[] {
   const raised = error instanceof TrunklineError ? error.cause : error;
-  return raised instanceof DatabaseError && raised.hint !== undefined
+  return isDatabaseError(raised) && raised.hint !== undefined
     ? [forCommands(raised.hint, raised)]
     : [];
 }

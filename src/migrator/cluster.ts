@@ -1,6 +1,6 @@
 /** Brings every node of a Citus cluster up to date. docs/internals/cluster.md describes the steps. */
 
-import { DatabaseError, type QueryResultRow } from 'pg';
+import type { QueryResultRow } from 'pg';
 import {
   type CitusNode,
   describeNode,
@@ -9,6 +9,7 @@ import {
 } from '../postgres/connections/citus-nodes.ts';
 import { isConnectTimeout } from '../postgres/connections/paused-database.ts';
 import { MigrationError } from '../postgres/migration-error.ts';
+import { isDatabaseError } from '../postgres/statements/is-database-error.ts';
 import { isConnectionFailure } from '../postgres/statements/sqlstate.ts';
 import { withPool } from '../postgres/stores/resolve-config.ts';
 import { ddlPropagation } from './citus-settings.ts';
@@ -198,7 +199,7 @@ async function refuseClone(mainUrl: string, node: CitusNode): Promise<void> {
 }
 
 function describeFailure(node: CitusNode, error: Error): string {
-  const { code, detail } = error instanceof DatabaseError ? error : Object(undefined);
+  const { code, detail } = isDatabaseError(error) ? error : Object(undefined);
   const reason =
     code === '23505'
       ? `It has a queue whose name another node has too. ${detail}`

@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type ClientBase, DatabaseError } from 'pg';
+import type { ClientBase } from 'pg';
 import { MigrationError } from '../postgres/migration-error.ts';
+import { isDatabaseError } from '../postgres/statements/is-database-error.ts';
 import { isConnectionFailure } from '../postgres/statements/sqlstate.ts';
 import { describeProcess } from './describe-process.ts';
 import type { MigrationConnection } from './migration-connection.ts';
@@ -137,7 +138,7 @@ export async function buildIndex(
   try {
     await connection.runOutsideTransaction(index.build);
   } catch (error) {
-    throw error instanceof DatabaseError && !isConnectionFailure(error)
+    throw isDatabaseError(error) && !isConnectionFailure(error)
       ? new MigrationError(
           `The index ${index.name} could not be built: ${error.message}. The schema keeps its version, and the next attempt builds the index again.`,
           { cause: error },

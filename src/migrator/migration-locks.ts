@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Client, DatabaseError, type QueryResult } from 'pg';
+import type { Client, QueryResult } from 'pg';
 import { MigrationError } from '../postgres/migration-error.ts';
+import { isDatabaseError } from '../postgres/statements/is-database-error.ts';
 import { isConnectionFailure } from '../postgres/statements/sqlstate.ts';
 import { describeProcess } from './describe-process.ts';
 import { type MigrationConnection, migratorName } from './migration-connection.ts';
@@ -33,7 +34,7 @@ type Log = (message: string) => void;
 
 /** SQLSTATEs lock_not_available and deadlock_detected. */
 export function isLockConflict(error: unknown): boolean {
-  return error instanceof DatabaseError && (error.code === '55P03' || error.code === '40P01');
+  return isDatabaseError(error) && (error.code === '55P03' || error.code === '40P01');
 }
 
 /** An expression for the longer `lock_timeout`. */

@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { type MigrationBuilder, runner } from 'node-pg-migrate';
-import { type Client, DatabaseError } from 'pg';
+import type { Client } from 'pg';
+import { isDatabaseError } from '../postgres/statements/is-database-error.ts';
 import { addFileToError } from './embedded-files.ts';
 import { migrationSettings } from './numbered-migrations.ts';
 import type { Script } from './schema-files.ts';
@@ -11,7 +12,7 @@ async function runMigration(builder: MigrationBuilder, { name, text }: Script): 
   try {
     await builder.db.query(text);
   } catch (error) {
-    throw error instanceof DatabaseError ? addFileToError(error, name) : error;
+    throw isDatabaseError(error) ? addFileToError(error, name) : error;
   }
 }
 

@@ -1,8 +1,9 @@
-import { DatabaseError, type PoolClient, type QueryResultRow } from 'pg';
+import type { PoolClient, QueryResultRow } from 'pg';
 import type { MetricStatements } from '../admin/metrics/metric.ts';
 import { scrapeLimitMs } from '../admin/metrics/shared-query.ts';
 import { describeError } from '../client/shared/errors/describe-error.ts';
 import { PostgresPool } from '../postgres/connections/postgres-client.ts';
+import { isDatabaseError } from '../postgres/statements/is-database-error.ts';
 import { createKysely } from '../postgres/statements/typed-database.ts';
 
 /** A database that has not even ended a statement this long after its timeout is gone, as after a failover. */
@@ -118,7 +119,7 @@ export class MetricsDatabase {
   /** Collectors swallow errors, so this warns of them: once for each cause, until all statements work again. */
   #noteFailure(statement: string, error: unknown): void {
     this.#failingStatements.add(statement);
-    const sqlState = error instanceof DatabaseError ? error.code : undefined;
+    const sqlState = isDatabaseError(error) ? error.code : undefined;
     const remedy = advice[sqlState ?? ''];
     const cause = remedy ?? sqlState;
     if (this.#closed === undefined && !this.#reportedCauses.has(cause)) {

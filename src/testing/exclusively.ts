@@ -1,4 +1,5 @@
-import { DatabaseError, type Pool, type PoolClient } from 'pg';
+import type { Pool, PoolClient } from 'pg';
+import { isDatabaseError } from '../postgres/statements/is-database-error.ts';
 
 /** The last one outlasts deadlock_timeout, after which autovacuum gives way. */
 const lockTimeoutsMs = [20, 20, 50, 50, 100, 100, 200, 500, 1_000, 2_000];
@@ -45,7 +46,7 @@ export async function exclusively<Result>(
         return result;
       } catch (error) {
         await client.query('rollback');
-        if (!(error instanceof DatabaseError && lockFailures.includes(error.code ?? ''))) {
+        if (!(isDatabaseError(error) && lockFailures.includes(error.code ?? ''))) {
           throw error;
         }
       }

@@ -16,6 +16,11 @@ const confined: { text: RegExp; allowedIn: readonly string[]; reason: string }[]
     allowedIn: ['postgres/connections/postgres-client.ts', 'server/embedded/'],
     reason: "PostgresClient and PostgresPool read users' connection strings",
   },
+  {
+    text: /\binstanceof\s+(\w+\.)?DatabaseError\b/,
+    allowedIn: ['postgres/statements/is-database-error.ts'],
+    reason: 'isDatabaseError also recognizes the errors of another copy of pg',
+  },
 ];
 
 const files = readdirSync(root, { recursive: true, encoding: 'utf8' })
@@ -27,7 +32,7 @@ describe('architecture', () => {
     expect(files.length).toBeGreaterThan(30);
   });
 
-  it("uses the local clock and pg's own constructors only where that is safe", () => {
+  it("uses the local clock and pg's own classes only where that is safe", () => {
     const breaches = files.flatMap(({ file, text }) =>
       confined
         .filter(

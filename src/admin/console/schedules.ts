@@ -1,9 +1,9 @@
-import { DatabaseError } from 'pg';
 import type { Access } from '../../access/access.ts';
 import { fromDatabaseError } from '../../api/sns/errors.ts';
 import type { QueueDatabase } from '../../engine/queue-database.ts';
 import type { Databases } from '../../engine/routing/databases.ts';
 import { isLocked } from '../../postgres/contention/contention.ts';
+import { isDatabaseError } from '../../postgres/statements/is-database-error.ts';
 import { type Actor, actingFor } from '../../postgres/stores/actor.ts';
 import { SqsError } from '../../sqs/errors.ts';
 import type { Target } from '../viewer.ts';
@@ -254,11 +254,11 @@ export function explain(error: unknown): unknown {
     );
   }
   // ISO 8601 allows years and offsets that PostgreSQL does not.
-  if (error instanceof DatabaseError && /^2200[789]$/.test(error.code ?? '')) {
+  if (isDatabaseError(error) && /^2200[789]$/.test(error.code ?? '')) {
     return new SqsError('InvalidParameterValue', `The time is not valid: ${error.message}.`);
   }
   // The schedule's creator may no longer send.
-  return error instanceof DatabaseError && error.code === '42501'
+  return isDatabaseError(error) && error.code === '42501'
     ? new SqsError('AccessDenied', error.message)
     : fromDatabaseError(error);
 }

@@ -1,5 +1,5 @@
-import { DatabaseError } from 'pg';
 import { fullDiskAdvice } from '../../postgres/statements/database-fault.ts';
+import { isDatabaseError } from '../../postgres/statements/is-database-error.ts';
 import type { CheckedDatabase, Finding } from './finding.ts';
 
 /** Checks of what the tables of Trunkline take beside their rows. */
@@ -14,12 +14,12 @@ export async function checkDiskSpace({ pool }: Connected): Promise<Finding[]> {
       select count(*) from generate_series(1, 20000)`,
     );
   } catch (error) {
-    if (error instanceof DatabaseError && error.code === '53100') {
+    if (isDatabaseError(error) && error.code === '53100') {
       const text = `The database has no disk space left: ${error.message}. ${fullDiskAdvice}`;
       return [{ level: 'problem', about: 'disk', text }];
     }
     // A temp_file_limit that forbids the file says nothing about the disk.
-    if (!(error instanceof DatabaseError && error.code === '53400')) {
+    if (!(isDatabaseError(error) && error.code === '53400')) {
       throw error;
     }
   }

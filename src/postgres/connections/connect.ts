@@ -1,8 +1,8 @@
 import pRetry, { AbortError } from 'p-retry';
-import { DatabaseError } from 'pg';
 import { ConnectionError } from '../../config/connection-string.ts';
 import { TransientMigrationError } from '../migration-error.ts';
 import { describePlace, fullDiskAdvice } from '../statements/database-fault.ts';
+import { isDatabaseError } from '../statements/is-database-error.ts';
 import { isConnectionFailure } from '../statements/sqlstate.ts';
 import { attemptsBehind, NoPrimaryError } from './host-selection.ts';
 import { connectTimeoutAdvice, isConnectTimeout } from './paused-database.ts';
@@ -15,7 +15,7 @@ function explainFailure(error: unknown, where: string, urlSetting: string): stri
   if (error instanceof ConnectionError) {
     return `${error.message} The connection string is in ${urlSetting}.`;
   }
-  if (!(error instanceof DatabaseError)) {
+  if (!isDatabaseError(error)) {
     return undefined;
   }
   switch (error.code) {
@@ -38,7 +38,7 @@ function explainFailure(error: unknown, where: string, urlSetting: string): stri
 
 /** Explains a failure that has outlasted the wait. */
 function explainOutage(error: unknown, where: string, urlSetting: string): string {
-  if (error instanceof DatabaseError && error.code === '53100') {
+  if (isDatabaseError(error) && error.code === '53100') {
     return `The database at ${where} has no disk space left: ${error.message}. ${fullDiskAdvice}`;
   }
   const checkCluster =
@@ -53,7 +53,7 @@ function explainOutage(error: unknown, where: string, urlSetting: string): strin
   if (isConnectTimeout(error)) {
     return `${unreachable} ${connectTimeoutAdvice} Otherwise, check that PostgreSQL is running there and that ${urlSetting} is correct.`;
   }
-  if (error instanceof DatabaseError) {
+  if (isDatabaseError(error)) {
     return `${unreachable} The server is running, but does not accept connections. If this lasts, its log says why.`;
   }
   return /Connection terminated unexpectedly|ECONNRESET|EPIPE/.test(reasonOf(error))

@@ -1,5 +1,5 @@
-import { DatabaseError } from 'pg';
 import { ConnectionError, type ConnectionParameters } from '../../config/connection-string.ts';
+import { isDatabaseError } from '../statements/is-database-error.ts';
 
 export function isTlsUnsupported(error: Error): boolean {
   return error.message === 'The server does not support SSL connections';
@@ -7,7 +7,7 @@ export function isTlsUnsupported(error: Error): boolean {
 
 /** The server rejected an encrypted or unencrypted connection as such. Poolers say so with various SQLSTATEs. */
 export function isTransportRejected(error: Error): boolean {
-  return error instanceof DatabaseError && error.code !== '3D000' && error.code !== '28P01'
+  return isDatabaseError(error) && error.code !== '3D000' && error.code !== '28P01'
     ? /pg_hba\.conf|\b(SSL|TLS)\b|sslmode/.test(error.message)
     : isTlsUnsupported(error);
 }
@@ -30,7 +30,7 @@ export function adviceFor(error: Error, parameters: ConnectionParameters): strin
       ? `${message}. If the server requires TLS, replace sslmode=disable with sslmode=verify-full`
       : `${message}. Check that the server's access rules allow this address, user, database and sslmode`;
   }
-  if (error instanceof DatabaseError) {
+  if (isDatabaseError(error)) {
     return message.includes('client certificate')
       ? `${message}. Add sslcert=/path/to/client.crt and sslkey=/path/to/client.key`
       : undefined;

@@ -1,6 +1,6 @@
 import { isIPv6 } from 'node:net';
-import { DatabaseError } from 'pg';
 import type { ConnectionParameters } from '../../config/connection-string.ts';
+import { isDatabaseError } from '../statements/is-database-error.ts';
 import { isConnectionFailure } from '../statements/sqlstate.ts';
 import { isTlsUnsupported, isTransportRejected } from './connection-advice.ts';
 import { SessionMismatch } from './connection-requirements.ts';
@@ -116,7 +116,7 @@ function mostTelling(
     return new NoPrimaryError(parameters);
   }
   return (
-    specific.find((error) => error instanceof DatabaseError) ??
+    specific.find((error) => isDatabaseError(error)) ??
     specific[0] ??
     errors.find((error) => !isTlsUnsupported(error)) ??
     errors[0]

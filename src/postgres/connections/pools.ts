@@ -1,4 +1,5 @@
-import { DatabaseError, type Pool } from 'pg';
+import type { Pool } from 'pg';
+import { isDatabaseError } from '../statements/is-database-error.ts';
 import { isConnectionFailure } from '../statements/sqlstate.ts';
 import { PostgresPool } from './postgres-client.ts';
 import { sessionOptions, takesSessionSettings } from './session-settings.ts';
@@ -80,7 +81,7 @@ export function openPools(options: DatabaseOptions): OpenPools {
   const { connectionString, name = 'trunkline', poolSize, statementTimeoutMs } = options;
   // When the database vanishes without a word, its idle connections are dead too, and each would cost a request.
   const retireSiblings = (error: unknown): void => {
-    if (isConnectionFailure(error) && !(error instanceof DatabaseError)) {
+    if (isConnectionFailure(error) && !isDatabaseError(error)) {
       for (const pool of Object.values(pools)) {
         pool.retireIdle();
       }

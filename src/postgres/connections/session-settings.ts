@@ -1,4 +1,4 @@
-import { DatabaseError } from 'pg';
+import { isDatabaseError } from '../statements/is-database-error.ts';
 import { PostgresClient } from './postgres-client.ts';
 
 /**
@@ -50,7 +50,7 @@ export async function takesSessionSettings(connectionString: string): Promise<bo
     await client.connect();
     return true;
   } catch (error) {
-    if (error instanceof DatabaseError && poolerRejections.has(error.code ?? '')) {
+    if (isDatabaseError(error) && poolerRejections.has(error.code ?? '')) {
       return false;
     }
     throw error;

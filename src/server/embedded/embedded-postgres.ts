@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Client, DatabaseError } from 'pg';
+import { Client } from 'pg';
+import { isDatabaseError } from '../../postgres/statements/is-database-error.ts';
 import { chooseCluster } from './choose-cluster.ts';
 import { type Cluster, databaseName, openCluster, passwordFile } from './cluster.ts';
 import {
@@ -184,7 +185,7 @@ async function tryToStart(
 
 /** Explains that PostgreSQL refused the login. Somebody may have changed the password. */
 function explainLoginFailure(error: unknown, cluster: Cluster): unknown {
-  if (!(error instanceof DatabaseError)) {
+  if (!isDatabaseError(error)) {
     return error;
   }
   return new EmbeddedPostgresError(
