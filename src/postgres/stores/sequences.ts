@@ -1,4 +1,5 @@
 import type { ClientBase, Pool } from 'pg';
+import { defaultTypes } from '../connections/default-types.ts';
 
 export const sequencesNotice = 'Advanced sequences that were behind the stored rows.';
 
@@ -9,8 +10,9 @@ export const sequencesNotice = 'Advanced sequences that were behind the stored r
  * @returns whether they were behind
  */
 export async function catchUpSequences(connection: ClientBase | Pool): Promise<boolean> {
-  const { rows } = await connection.query<{ were_behind: boolean }>(
-    'select trunkline._catch_up_sequences() as were_behind',
-  );
+  const { rows } = await connection.query<{ were_behind: boolean }>({
+    text: 'select trunkline._catch_up_sequences() as were_behind',
+    types: defaultTypes,
+  });
   return rows[0]?.were_behind ?? false;
 }
