@@ -98,7 +98,7 @@ export async function setAttributes(
   );
 }
 
-export const sendCall = `trunkline._send_standard_messages(
+export const sendCall = `trunkline._send_standard_messages_returning_ids(
   trunkline._require_queue($1), $2, $3, $4, $5, null, null, null, $6, $7
 )`;
 
@@ -108,12 +108,11 @@ export function sendParameters(
   options: {
     delaysSeconds?: readonly (number | undefined)[];
     now?: Instant;
-    messageIds?: readonly string[];
   } = {},
 ): unknown[] {
   return [
     queueId,
-    options.messageIds ?? bodies.map(() => randomUUID()),
+    bodies.map(() => randomUUID()),
     bodies,
     bodies.map((body) => Buffer.byteLength(body)),
     options.delaysSeconds,
@@ -133,14 +132,13 @@ export async function send(
     now?: Instant;
   } = {},
 ): Promise<string[]> {
-  const messageIds = bodies.map(() => randomUUID());
-  await connection.query(
-    `select trunkline._send_standard_messages(
+  const { rows } = await connection.query<{ id: string }>(
+    `select string_to_table(trunkline._send_standard_messages_returning_ids(
       trunkline._require_queue($1), $2, $3, $4, $5, null, null, $8, $6, $7
-    )`,
-    [...sendParameters(queueId, bodies, { ...options, messageIds }), options.groupIds],
+    ), ',') as id`,
+    [...sendParameters(queueId, bodies, options), options.groupIds],
   );
-  return messageIds;
+  return rows.map((row) => row.id);
 }
 
 export async function receive(

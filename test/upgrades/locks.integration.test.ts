@@ -97,7 +97,7 @@ it('answers a request that waits for a migration although the function that it c
   const { rows } = await migration.query<{ signature: string; definition: string }>(
     `select oid::regprocedure::text as signature, pg_get_functiondef(oid) as definition
     from pg_proc
-    where pronamespace = 'trunkline'::regnamespace and proname = '_send_standard_messages'`,
+    where pronamespace = 'trunkline'::regnamespace and proname = '_send_standard_messages_returning_ids'`,
   );
   await migration.query(`drop function ${rows[0]?.signature}`);
   await migration.query(rows[0]?.definition ?? '');

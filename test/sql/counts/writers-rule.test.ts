@@ -169,7 +169,7 @@ it('follows the rule in keyed sends and cancellations', async () => {
 it('follows the rule in a send that waited for the upgrade from a release without it', async () => {
   const queueId = await createQueue(pool);
   const { rows } = await pool.query<{ current: string }>(
-    `select pg_get_functiondef('trunkline._send_standard_messages'::regproc) as current`,
+    `select pg_get_functiondef('trunkline._send_standard_messages_returning_ids'::regproc) as current`,
   );
   const { current } = onlyItem(rows);
   await pool.query(current.replace(/^begin$/m, 'begin p_now := public.test_clock();'));

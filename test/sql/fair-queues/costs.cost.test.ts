@@ -15,7 +15,7 @@ const { pool } = database;
 
 const receiveCall = 'trunkline._receive_messages(trunkline._require_queue($1), 10, 600, 120000)';
 const timedReceiveCall = receiveCall.replace(/\)$/, ', p_now => $2)');
-const sendCall = `trunkline._send_standard_messages(
+const sendCall = `trunkline._send_standard_messages_returning_ids(
   trunkline._require_queue($1), array[gen_random_uuid()], array['body'], array[4], null, null, null, array['quiet'],
   array['sender']
 )`;

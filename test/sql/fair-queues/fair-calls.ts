@@ -10,7 +10,7 @@ export async function sendMany(
   options: { body?: string; delaySeconds?: number; now?: Instant } = {},
 ): Promise<void> {
   await connection.query(
-    `select trunkline._send_standard_messages(
+    `select trunkline._send_standard_messages_returning_ids(
       trunkline._require_queue($1),
       array(select gen_random_uuid() from generate_series(1, $3)),
       array_fill($4::text, array[$3::integer]),
