@@ -190,6 +190,19 @@ describeOverBothProtocols('Queue attributes', (sqs) => {
     expect(attributes).not.toHaveProperty('KmsDataKeyReusePeriodSeconds');
   });
 
+  it.each([
+    { KmsMasterKeyId: '', SqsManagedSseEnabled: 'true' },
+    { SqsManagedSseEnabled: 'true', KmsMasterKeyId: '' },
+  ])('replaces a KMS key with the managed encryption, given %j', async (Attributes) => {
+    const changed = await sqs.createQueue({ KmsMasterKeyId: 'alias/key' });
+    await sqs.client.setQueueAttributes({ QueueUrl: changed, Attributes });
+    for (const url of [changed, await sqs.createQueue(Attributes)]) {
+      const attributes = await sqs.attributes(url);
+      expect(attributes).toMatchObject({ SqsManagedSseEnabled: 'true' });
+      expect(attributes).not.toHaveProperty('KmsMasterKeyId');
+    }
+  });
+
   it('accepts one kind of encryption at a time', async () => {
     expect(
       await refusal(sqs.createQueue({ KmsMasterKeyId: 'alias/key', SqsManagedSseEnabled: 'true' })),
