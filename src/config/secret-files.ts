@@ -2,11 +2,13 @@ import { describeForSetting, errorAt, requireContent } from './input/input-error
 import { readTextFile } from './input/text.ts';
 import { ConfigError } from './setting-values.ts';
 
+/** Docker Compose passes these from the shell, even if an override names their files. */
+const encryptionKeys = ['TRUNKLINE_ENCRYPTION_KEY', 'TRUNKLINE_PREVIOUS_ENCRYPTION_KEY'] as const;
+
 /** Settings that may be in a file instead, as containers get them: NAME_FILE has its path. */
 const secrets = [
   'TRUNKLINE_ROOT_SECRET_ACCESS_KEY',
-  'TRUNKLINE_ENCRYPTION_KEY',
-  'TRUNKLINE_PREVIOUS_ENCRYPTION_KEY',
+  ...encryptionKeys,
   'TRUNKLINE_PUSH_SECRET',
   'DATABASE_URL',
   'TRUNKLINE_DATABASES',
@@ -15,7 +17,7 @@ const secrets = [
 export const secretFileNames: readonly string[] = secrets.map((name) => `${name}_FILE`);
 
 /**
- * Returns the settings that are in files.
+ * Returns the settings that are in files. Only an encryption key may also be given directly, with the same value.
  *
  * @throws {ConfigError} when a setting is given twice, or its file is empty or cannot be read
  */
@@ -24,7 +26,8 @@ export function readSecretFiles(given: Record<string, string | undefined>): Reco
   for (const name of secrets) {
     const path = given[`${name}_FILE`];
     if (path !== undefined) {
-      if (given[name] !== undefined) {
+      const value = given[name];
+      if (value !== undefined && !encryptionKeys.some((key) => key === name)) {
         throw new ConfigError(`Both ${name} and ${name}_FILE are set. Set one of them.`);
       }
       try {
@@ -32,6 +35,9 @@ export function readSecretFiles(given: Record<string, string | undefined>): Reco
         fromFiles[name] = requireContent(text, path);
       } catch (error) {
         throw new ConfigError(describeForSetting(`${name}_FILE`, error));
+      }
+      if (value !== undefined && value !== fromFiles[name]) {
+        throw new ConfigError(`${name} and ${name}_FILE have different values. Set one of them.`);
       }
     }
   }

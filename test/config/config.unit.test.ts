@@ -82,13 +82,46 @@ it('reads several databases, as pairs or in YAML', () => {
   });
 });
 
-it('reads secrets from files', () => {
+function fileWith(secret: string): string {
   const directory = mkdtempSync(join(tmpdir(), 'trunkline-test-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const path = join(directory, 'key');
-  writeFileSync(path, `${encryptionKey}\n`);
-  const { access } = readConfig({ TRUNKLINE_ENCRYPTION_KEY_FILE: path });
+  writeFileSync(path, `${secret}\n`);
+  return path;
+}
+
+it('reads secrets from files', () => {
+  const { access } = readConfig({ TRUNKLINE_ENCRYPTION_KEY_FILE: fileWith(encryptionKey) });
   expect(access.encryptionKeys).toEqual([Buffer.alloc(32, 7)]);
+});
+
+it.each(['TRUNKLINE_ENCRYPTION_KEY', 'TRUNKLINE_PREVIOUS_ENCRYPTION_KEY'] as const)(
+  'accepts %s beside its file only if their values are equal',
+  (name) => {
+    const keys = {
+      TRUNKLINE_ENCRYPTION_KEY: encryptionKey,
+      TRUNKLINE_PREVIOUS_ENCRYPTION_KEY: Buffer.alloc(32, 8).toString('base64'),
+    };
+    const withFile = (key: string) => readConfig({ ...keys, [`${name}_FILE`]: fileWith(key) });
+    expect(withFile(keys[name]).access.encryptionKeys).toEqual([
+      Buffer.alloc(32, 7),
+      Buffer.alloc(32, 8),
+    ]);
+    expect(() => withFile(Buffer.alloc(32, 9).toString('base64'))).toThrow(
+      new RegExp(`^${name} and ${name}_FILE have different values\\. Set one of them\\.$`),
+    );
+  },
+);
+
+it.each([
+  'DATABASE_URL',
+  'TRUNKLINE_DATABASES',
+  'TRUNKLINE_PUSH_SECRET',
+  'TRUNKLINE_ROOT_SECRET_ACCESS_KEY',
+])('refuses %s beside its file even if their values are equal', (name) => {
+  expect(() => readConfig({ [name]: 'same', [`${name}_FILE`]: fileWith('same') })).toThrow(
+    `Both ${name} and ${name}_FILE are set.`,
+  );
 });
 
 it('names variables that are misspelled, and none that Kubernetes sets', () => {
