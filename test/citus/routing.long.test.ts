@@ -220,6 +220,60 @@ describe.runIf(citusBin)('A cluster', { timeout: 300_000 }, () => {
     await query(owner(), `select trunkline.revoke_queues('readers')`);
   });
 
+  it("keeps a superuser's refresh of a materialized view to its owner's queues", async () => {
+    await query(owner(), `create role analyst login password 'secret'`);
+    await query(owner(), `select trunkline.grant_queues('analyst', 'shown-*', '{peek}')`);
+    for (const [index, node] of [coordinator, first].entries()) {
+      const [shown, hidden] = [`shown-${index}`, `hidden-${index}`];
+      await query(
+        owner(node),
+        `select trunkline.create_queue('${shown}'), trunkline.create_queue('${hidden}')`,
+        send(shown),
+        send(hidden),
+      );
+      const rows = await query(
+        administrator(node),
+        'set citus.enable_ddl_propagation = off',
+        'create materialized view bodies as select queue_name, body from trunkline.queue_messages with no data',
+        'alter materialized view bodies owner to analyst',
+        'reset citus.enable_ddl_propagation',
+        'refresh materialized view bodies',
+        'table bodies',
+      );
+      expect(rows).toEqual([{ queue_name: shown, body: 'a' }]);
+      await query(
+        owner(node),
+        `select trunkline.delete_queue('${shown}'), trunkline.delete_queue('${hidden}')`,
+      );
+    }
+    await query(owner(), `select trunkline.revoke_queues('analyst')`);
+  });
+
+  it('joins the views of contents with distributed and reference tables', async () => {
+    await query(
+      owner(),
+      'create table spread (name text)',
+      'create table copied (name text)',
+      `select create_distributed_table('spread', 'name'), create_reference_table('copied')`,
+      `select trunkline.create_queue('joined')`,
+      send('joined'),
+    );
+    for (const table of ['spread', 'copied']) {
+      await query(owner(), `insert into ${table} values ('joined')`);
+      const counts = [];
+      for (const view of ['queue_messages', 'archived_messages', 'dead_letter_reasons']) {
+        const rows = await query(
+          owner(),
+          `with shown as materialized (select queue_name from trunkline.${view})
+          select name from ${table} join shown on queue_name = name`,
+        );
+        counts.push(rows.length);
+      }
+      expect(counts).toEqual([1, 0, 0]);
+    }
+    await query(owner(), 'drop table spread, copied', `select trunkline.delete_queue('joined')`);
+  });
+
   it("charts a worker's queue from every node", async () => {
     await createOn('node-1', 'charted');
     await query(owner(first), send('charted'), 'select trunkline._sample_statistics()');

@@ -1,0 +1,57 @@
+import { beforeAll, expect, it } from 'vitest';
+import { foldAllCountDeltas } from '../../support/background-work.ts';
+import { useDatabase } from '../../support/database.ts';
+import { explain, pagesIn } from '../../support/pages.ts';
+import { openSession, openSessionAs } from '../../support/sessions.ts';
+import { temporaryRole } from '../access/temporary-role.ts';
+
+const database = useDatabase();
+const { pool } = database;
+
+const reasons =
+  'select queue_name, reason, message_count::integer from trunkline.dead_letter_reasons';
+
+beforeAll(async () => {
+  await pool.query(`
+    select trunkline.create_queue('idle-' || number) from generate_series(1, 300) as number;
+    select trunkline.create_queue('dead');
+    select trunkline.create_queue('busy', '{"RedrivePolicy": {"deadLetterTargetArn": "dead", "maxReceiveCount": 2}}');
+    select from trunkline.send_message_batch('busy', array_fill(repeat('x', 1000), '{5000}'))`);
+});
+
+it('finds the reasons for dead letters without reading the other queues', async () => {
+  await foldAllCountDeltas(pool);
+  await pool.query('analyze');
+  const session = await openSession(database);
+  async function expectCount(count: number): Promise<void> {
+    expect((await session.query(reasons)).rows).toEqual([
+      { queue_name: 'dead', reason: 'Disk full', message_count: count },
+    ]);
+    expect(pagesIn(await explain(session, reasons))).toBeLessThan(60);
+  }
+
+  await pool.query(`select trunkline.dead_letter_message('busy', receipt_handle, 'Disk full')
+    from trunkline.receive_message('busy', 2)`);
+  await expectCount(2);
+  await foldAllCountDeltas(pool);
+  await expectCount(2);
+  await pool.query(
+    `select trunkline.delete_message('dead', receipt_handle) from trunkline.receive_message('dead')`,
+  );
+  await expectCount(1);
+});
+
+it('reads the grants of current_user once, and not at all for an ordinary reader', async () => {
+  const role = await temporaryRole(pool);
+  await pool.query(`select trunkline.grant_queues($1, 'idle-*', '{peek}')`, [role]);
+  const statement = 'select body from trunkline.queue_messages';
+  const reader = await openSessionAs(database, role);
+  expect(await explain(reader, statement)).toMatch(/ on queue_grants .*never executed/);
+
+  await pool.query(`
+    create function public.plan() returns setof text language plpgsql security definer
+      as $$ begin return query explain analyze ${statement}; end $$;
+    alter function public.plan owner to ${role}`);
+  const { rows } = await pool.query(`select string_agg(line, e'\\n') as plan from plan() as line`);
+  expect(rows[0].plan).toMatch(/ on queue_grants .*loops=1\)/);
+});
