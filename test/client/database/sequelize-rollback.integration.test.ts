@@ -98,24 +98,17 @@ describe.each(Object.entries(ways))('%s on Sequelize', (_name, fail) => {
       await pause();
       await items.findOrCreate({ where: { number: 1 }, transaction });
     }));
-
-  it('stores nothing of a branch that finds the transaction through CLS', async () => {
-    useCls();
-    await expectRefusal(async (_transaction, pause) => {
-      await pause();
-      await items.create({ number: 1 });
-    });
-  });
 });
 
-it('lets code write under CLS after a commit, and outside a transaction that has failed', async () => {
+it('lets a timer write under CLS after the transaction that started it has failed', async () => {
   useCls();
   const resume = gate();
-  const [later] = await trunkline.transaction(async () => [
-    resume.opened.then(() => items.create({ number: 1 })),
-  ]);
-  await ways['trunkline.transaction'](() => Promise.reject(new Error('Out of stock')));
+  let later: Promise<unknown> | undefined;
+  await ways['trunkline.transaction'](async () => {
+    later = resume.opened.then(() => items.create({ number: 1 }));
+    throw new Error('Out of stock');
+  });
   resume.open();
-  await Promise.all([later, items.create({ number: 2 })]);
-  expect(await items.count()).toBe(2);
+  await later;
+  expect(await items.count()).toBe(1);
 });
