@@ -27,7 +27,8 @@ it('finds the reasons for dead letters without reading the other queues', async 
     expect((await session.query(reasons)).rows).toEqual([
       { queue_name: 'dead', reason: 'Disk full', message_count: count },
     ]);
-    expect(pagesIn(await explain(session, reasons))).toBeLessThan(60);
+    // Each queue can cost a page, whereas the busy one's messages fill over 700.
+    expect(pagesIn(await explain(session, reasons))).toBeLessThan(400);
   }
 
   await pool.query(`select trunkline.dead_letter_message('busy', receipt_handle, 'Disk full')
@@ -39,6 +40,16 @@ it('finds the reasons for dead letters without reading the other queues', async 
     `select trunkline.delete_message('dead', receipt_handle) from trunkline.receive_message('dead')`,
   );
   await expectCount(1);
+});
+
+it("reports on one queue without reading the others' deltas", async () => {
+  await pool.query(
+    `select count(trunkline.send('busy', 'x')) from generate_series(1, 10000); analyze`,
+  );
+  const session = await openSession(database);
+  const statement = `${reasons} where queue_name = 'idle-1'`;
+  expect((await session.query(statement)).rows).toEqual([]);
+  expect(pagesIn(await explain(session, statement))).toBeLessThan(30);
 });
 
 it('reads the grants of current_user once, and not at all for an ordinary reader', async () => {
