@@ -5,6 +5,8 @@ import { hours, type Queue } from './queue.ts';
 import { rulesIn } from './rule.ts';
 import {
   bothTypes,
+  deadLetterings,
+  failures,
   handleUses,
   receives,
   sends,
@@ -38,11 +40,6 @@ beforeAll(async () => {
 
 afterAll(() => database.pool.query(`drop owned by ${roles} cascade; drop role ${roles}`));
 
-const deadLettering = {
-  'SQL dead letter':
-    "select true as done from unnest($2::text[]) as handle, trunkline.dead_letter_message($1, handle, 'reason')",
-};
-
 /** Each call returns whether it has had its effect. It gets the handles of messages in flight. */
 type Call = (queue: Queue, way: Way, handles: string[]) => Promise<boolean>;
 
@@ -52,7 +49,7 @@ const actions: [string, string, Ways, Call][] = [
   [
     'Using a handle',
     'receive',
-    { ...handleUses, ...deadLettering },
+    { ...handleUses, ...deadLetterings },
     (queue, way, handles) => queue.accepts(way, handles),
   ],
 ];
@@ -100,6 +97,32 @@ for (const [action, privilege, ways, call] of actions) {
       await expect(call(queue, way, handles)).rejects.toMatchObject({ code: 'TQ001' });
       await queue.session.query(`set trunkline.account_id = '111111111111'`);
       expect(await call(queue, way, handles)).toBe(true);
+    },
+  );
+}
+
+for (const [ways, exhaust] of [
+  [receives, (queue, way) => queue.bodies(way)],
+  [{ ...failures, ...deadLetterings }, (queue, way, handles) => queue.accepts(way, handles)],
+] as [Ways, (...values: Parameters<Call>) => Promise<unknown>][]) {
+  rule(
+    'A dead letter stays in its account, even if another has a queue of the same name',
+    ways,
+    bothTypes,
+    async (queue, way) => {
+      const namesake = await queue.neighbor();
+      await queue.run(`update trunkline.queues set account_id = '111111111111' where name = $1`);
+      await queue.session.query(`set trunkline.account_id = '111111111111'`);
+      await namesake.run(
+        'select trunkline.create_queue($1, $2::jsonb)',
+        queue.isFifo ? { FifoQueue: true } : {},
+      );
+      await queue.set({
+        RedrivePolicy: { deadLetterTargetArn: namesake.name, maxReceiveCount: 1 },
+      });
+      await queue.send('a');
+      await exhaust(queue, way, await queue.handles(ways === receives ? 0 : hours));
+      expect(await namesake.bodies()).toBe('a');
     },
   );
 }

@@ -1,7 +1,7 @@
 import { expect } from 'vitest';
 import { useDatabase } from '../../support/database.ts';
 import { rulesIn } from './rule.ts';
-import { deletes, sends, withoutServer } from './ways.ts';
+import { deletes, sends } from './ways.ts';
 
 const rule = rulesIn(useDatabase());
 
@@ -76,13 +76,14 @@ rule('A deduplication ID survives a change of scope', sends, ['FIFO'], async (qu
 
 rule(
   'Content-based deduplication hashes the body, unless the message has an ID',
-  withoutServer(sends),
+  sends,
   ['FIFO'],
   async (queue, way) => {
     await queue.set({ ContentBasedDeduplication: true });
     await queue.send('aab', { way, group: 'g', deduplicationId: null });
     await queue.send('ab', { way: sends['SQL batch'], group: 'g', deduplicationId: null });
-    await queue.send('a', { way, group: 'g', deduplicationId: 'id' });
-    expect(await queue.bodies()).toBe('aba');
+    await queue.send('ab', { way, group: 'g' });
+    await queue.send('cd', { way, group: 'g', deduplicationId: 'id' });
+    expect(await queue.bodies()).toBe('ababc');
   },
 );

@@ -1,15 +1,17 @@
 import { expect } from 'vitest';
 import { useDatabase } from '../../support/database.ts';
-import type { Queue } from './queue.ts';
+import { hours, type Queue } from './queue.ts';
 import { rulesIn } from './rule.ts';
 import {
   bothTypes,
+  deadLetterings,
   deletes,
   deleting,
   giveBacks,
   handleUses,
   type Kind,
   only,
+  redriven,
   visibilityChanges,
   type Way,
   type Ways,
@@ -42,6 +44,19 @@ rule(
   },
 );
 
+rule(
+  'A handle that is repeated in a batch removes one message',
+  only(/batch|exchange/, deletes),
+  deleting,
+  async (queue, way) => {
+    await queue.send('ab');
+    const handles = await queue.handles(hours, 1);
+    expect(await queue.accepts(way, [...handles, ...handles])).toBe(true);
+    expect(await queue.stored()).toMatchObject([{ body: 'b' }]);
+    expect(await queue.count()).toBe(1);
+  },
+);
+
 /** Tries one handle and then all, because several ways have a statement of their own for a single handle. */
 async function expectRefusal(
   queue: Queue,
@@ -59,6 +74,7 @@ for (const [ways, kinds] of [
   [deletes, ['plain', 'archived', 'FIFO']],
   [giveBacks, ['plain', 'FIFO']],
   [visibilityChanges, ['FIFO']],
+  [deadLetterings, redriven],
 ] as [Ways, Kind[]][]) {
   rule('A later receive ends a handle', ways, kinds, async (queue, way) => {
     await queue.send('ab');
@@ -83,6 +99,7 @@ rule(
 for (const [ways, kinds] of [
   [deletes, ['plain', 'archived', 'FIFO']],
   [{ ...visibilityChanges, ...giveBacks }, bothTypes],
+  [deadLetterings, redriven],
 ] as [Ways, Kind[]][]) {
   rule(
     'A handle works only in its queue, and cannot be forged',

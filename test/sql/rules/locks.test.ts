@@ -5,6 +5,7 @@ import { rulesIn } from './rule.ts';
 import {
   bothTypes,
   claiming,
+  deadLetterings,
   deletes,
   handleUses,
   only,
@@ -98,7 +99,7 @@ rule(
 
 rule(
   'Any other use of a handle waits for a locked message',
-  only(/^(?!server|.*heartbeat)/, handleUses),
+  only(/^(?!server|.*heartbeat)/, { ...handleUses, ...deadLetterings }),
   ['plain', 'archived', 'FIFO'],
   async (queue, way, rival) => {
     const handles = await lockedHandles(queue, rival);

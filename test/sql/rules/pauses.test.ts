@@ -11,9 +11,12 @@ rule(
   ['plain', 'prioritized', 'limited', 'FIFO'],
   async (queue, way) => {
     await queue.send('a');
-    await queue.accepts(releases['Consumer release'], await queue.handles());
+    const handles = await queue.handles();
     await queue.run('select trunkline.pause_queue($1)');
     await queue.send('b');
+    expect(await queue.bodies(way)).toBe('');
+    // This comes second, because a message that was given back keeps a receive off the short path.
+    await queue.accepts(releases['Consumer release'], handles);
     expect(await queue.bodies(way)).toBe('');
     await queue.run('select trunkline.resume_queue($1)');
     expect(await queue.bodies(way)).toBe('ab');
@@ -26,10 +29,13 @@ rule(
   claiming.filter((kind) => !kind.endsWith('paused')),
   async (queue, way) => {
     await queue.send('a');
-    await queue.accepts(releases['Consumer release'], await queue.handles());
+    const handles = await queue.handles();
     await queue.send('bc');
     await queue.run(`select trunkline.pause_group($1, 'a'), trunkline.pause_group($1, 'b')`);
     expect(await queue.bodies(way)).toBe('c');
+    await queue.accepts(releases['Consumer release'], handles);
+    await queue.send('d');
+    expect(await queue.bodies(way)).toBe('d');
     await queue.run(`select trunkline.resume_group($1, 'a')`);
     expect(await queue.bodies(way)).toBe('a');
   },

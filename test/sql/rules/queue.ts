@@ -62,6 +62,7 @@ export class Queue {
     await this.run('select trunkline.set_queue_attributes($1, $2::jsonb)', attributes);
   }
 
+  /** A batch of one message takes the path of a single send, so a rule about batches needs two. */
   send(bodies: string | string[], options: SendOptions = {}) {
     const { way = sends['SQL single'], group, deduplicationId, delay, traceHeader } = options;
     const attributes = options.attributes ?? (this.kind === 'prioritized' ? priority : null);
