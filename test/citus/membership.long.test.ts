@@ -94,7 +94,7 @@ describe.runIf(citusBin)("A cluster's nodes", { timeout: 400_000 }, () => {
     );
     expect(await command('migrate')).toMatch(/rebalancer could pick.*the table small/);
 
-    const release = await makeRelease({ version: '0.99.0' }, async (files) => {
+    const release = await makeRelease({ version: '99.0.0' }, async (files) => {
       await files.replace('functions/public/send_message.sql', [
         'message_body, delay',
         'upper(message_body), delay',

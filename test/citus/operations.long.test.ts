@@ -72,7 +72,7 @@ describe.runIf(citusBin)('A cluster in operation', { timeout: 400_000 }, () => {
       await query(administrator(node), storePassword('trunkline_owner'), handOver);
     }
     const url = coordinator.url('passed', 'trunkline_owner');
-    const release = await makeRelease({ version: '0.99.0' }, (files) =>
+    const release = await makeRelease({ version: '99.0.0' }, (files) =>
       files.replace('functions/public/send_message.sql', [
         'message_body, delay',
         'upper(message_body), delay',
