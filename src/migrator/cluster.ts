@@ -16,8 +16,9 @@ import { ddlPropagation } from './citus-settings.ts';
 import { findClonedSchema, findOwnerRisk, findRebalancerRisk } from './cluster-advice.ts';
 import { migrate } from './migrate.ts';
 import { MigrationConnection } from './migration-connection.ts';
+import { actAsTableOwner } from './owners.ts';
 import { describeMissingQueues, findMissingQueues, findStillMissing } from './restored-cluster.ts';
-import { actAsOwner, ownsSchema } from './roles.ts';
+import { ownsSchema } from './roles.ts';
 
 interface ClusterOptions {
   /** Whether to begin a cluster if there is none. */
@@ -247,7 +248,7 @@ async function change(url: string, text: string, ...values: unknown[]): Promise<
   try {
     await connection.open();
     await connection.begin();
-    await client.query(`select ${actAsOwner};
+    await client.query(`select ${actAsTableOwner};
       select pg_advisory_xact_lock(hashtext('trunkline'), hashtext('cluster'));
       set local lock_timeout = '10s';
       set local ${ddlPropagation} = on;

@@ -1,6 +1,8 @@
 import type { Client } from 'pg';
+import { missingObjects } from './defined-objects.ts';
 import { quote, runFiles } from './embedded-files.ts';
-import { snapshotPrivileges } from './roles.ts';
+import { actAsFunctionOwner, handOverStraysBlock, runAs } from './owners.ts';
+import { ownsSchema, snapshotPrivileges } from './roles.ts';
 import { listFiles, type SchemaFile, type SchemaFiles } from './schema-files.ts';
 
 /** The SQL in this module is shared with the script. Arguments that go into SQL are expressions. */
@@ -12,6 +14,47 @@ export const installSettings: Record<string, string> = {
   // Objects that a role has put into other schemas must not be found by name while functions are created.
   search_path: 'pg_catalog, pg_temp',
 };
+
+/**
+ * Selects `changed`, the files to run in order, and `removed`, the functions and views that no file defines any more.
+ *
+ * A file runs if it differs from what is installed or is incomplete, or shares a function's name with such a file or one
+ * that is gone. So all overloads of a function are created again, and any other is left over.
+ *
+ * @param files an expression for this release's files, in the form of `listFiles`
+ * @param installed likewise for the installed ones
+ * @param isTrusted an expression for whether their checksums can be believed
+ * @param objects an expression for the result of `listObjects`
+ */
+export function fileChangesQuery(
+  files: string,
+  installed: string,
+  isTrusted: string,
+  objects: string,
+): string {
+  return `with recursive
+      file as (
+        select * from rows from (jsonb_to_recordset(${files}) as (name text, checksum text, makes text[])) with ordinality
+      ),
+      installed as (select * from jsonb_to_recordset(${installed}) as file (name text, checksum text, makes text[])),
+      due (name, makes) as (
+        select name, makes
+        from file
+        where not ${isTrusted}
+          or (name, checksum) not in (select name, checksum from installed)
+          -- Another role could not restore the missing objects, and may not need them.
+          or ${ownsSchema} and name in (select missing.file from (${missingObjects(objects)}) as missing)
+          -- Before 0.8.0, this file altered the functions that it listed. Replacing a function undoes that.
+          or 'installing/planner_settings' in (select name from installed)
+        union
+        select name, makes from installed where name not in (select name from file)
+        union
+        select file.name, file.makes from due join file on file.makes && due.makes
+      )
+      select
+        array(select name from file where name in (select name from due) order by ordinality) as changed,
+        array(select unnest(makes) from installed except select unnest(makes) from file order by 1) as removed`;
+}
 
 /** The transactions that wrote the present functions. Files run in a subtransaction, whose id is not among them. */
 export const functionWriters = `array(
@@ -53,21 +96,27 @@ export function recordFilesSql(files: string): string {
     where name not in (select file ->> 'name' from jsonb_array_elements(${files}) as file);`;
 }
 
-/** Installs functions and views with their privileges, and records that. Returns what it dropped. */
+/**
+ * Installs functions and views as their owner, grants their privileges, and records that. Returns what it dropped.
+ * The files that run afterwards create no object, and may need the privileges of the administrator, as to create roles.
+ */
 export async function installFiles(
   client: Client,
   { definitions, afterwards }: SchemaFiles,
-  { changed, removed }: { changed: SchemaFile[]; removed: string[] },
+  { changed, removed, objects }: { changed: SchemaFile[]; removed: string[]; objects: string },
 ): Promise<string[]> {
   const settings = Object.entries(installSettings);
-  await client.query(settings.map(([name, value]) => `set local ${name} = ${value};`).join(''));
+  const handOver = `do $$ ${handOverStraysBlock(quote(objects))} $$;`;
+  await client.query(
+    settings.map(([name, value]) => `set local ${name} = ${value};`).join('') + handOver,
+  );
   const { rows } = await client.query<{ writers: string[] }>(
     `select ${functionWriters} as writers, ${snapshotPrivileges}`,
   );
-  await runFiles(
-    client,
-    changed.filter((file) => definitions.includes(file)),
-  );
+  const due = changed.filter((file) => definitions.includes(file));
+  if (due.length > 0) {
+    await runAs(client, actAsFunctionOwner, () => runFiles(client, due), handOver);
+  }
   const leftovers = await client.query<{ kind: string; names: string[] }>(
     leftoversQuery('$1', '$2', '$3'),
     [changed.flatMap(({ makes }) => makes), removed, rows[0]?.writers],

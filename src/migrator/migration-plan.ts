@@ -2,7 +2,9 @@ import { compareVersions } from 'compare-versions';
 import type { ClientBase } from 'pg';
 import { MigrationError, TransientMigrationError } from '../postgres/migration-error.ts';
 import { checkCompatibility } from './compatibility.ts';
+import { listObjects } from './defined-objects.ts';
 import { refuseDependents } from './dependents.ts';
+import { fileChangesQuery } from './file-installer.ts';
 import { type Format1Upgrade, format1Notice, planFormat1Upgrade } from './format-1.ts';
 import { findIndexesToBuild } from './index-builds.ts';
 import {
@@ -18,10 +20,9 @@ import {
 } from './logical-replication.ts';
 import { type IndexAhead, readMigrations } from './numbered-migrations.ts';
 import { type Release, thisRelease } from './release.ts';
-import { arePrivilegesOutdated } from './roles.ts';
+import { areRightsOutdated } from './roles.ts';
 import { describeHiddenTables, findHiddenTables } from './row-security.ts';
 import {
-  fileChangesQuery,
   listFiles,
   readSchemaFiles,
   type SchemaFile,
@@ -41,7 +42,10 @@ import { checksumOf, firstStampedVersion, readStamp, type Stamp } from './schema
 export interface MigrationPlan {
   /** Whether anything has to change. */
   isDue: boolean;
+  isFirstInstallation: boolean;
   schemaFiles: SchemaFiles;
+  /** The result of `listObjects` for the release. */
+  objects: string;
   format1: Format1Upgrade | undefined;
   /** SQL that restores the migration history and initial rows; empty when the schema has them. */
   repair: string;
@@ -193,12 +197,14 @@ export async function planMigration(
   const isRecordLost =
     applied.length > 0 && installed.files.length === 0 && !isConfirmed && !format1;
   const unrecorded = isRecordForeign || isRecordLost ? await findPrivateFunctions(client) : [];
+  const objects = listObjects(schemaFiles.definitions);
   const { rows: changes } = await client.query<{ changed: string[]; removed: string[] }>(
-    fileChangesQuery('$1', '$2', '$3'),
+    fileChangesQuery('$1', '$2', '$3', '$4'),
     [
       listFiles(files),
       listFiles([...installed.files, { name: '', checksum: '', makes: unrecorded }]),
       isConfirmed,
+      objects,
     ],
   );
   const changed = files.filter(({ name }) => changes[0]?.changed.includes(name));
@@ -208,18 +214,18 @@ export async function planMigration(
     await refuseDependents(client, changed, removed);
   }
   const areFilesDue =
-    changed.length > 0 ||
-    removed.length > 0 ||
-    (migrations.length === 0 && (await arePrivilegesOutdated(client)));
+    migrations.length + changed.length + removed.length > 0 ||
+    (await areRightsOutdated(client, objects));
   const isDue =
-    migrations.length > 0 ||
     areFilesDue ||
     repair !== '' ||
     installed.version === undefined ||
     (installed.version === release.version && present?.version !== release.version);
   return {
     isDue,
+    isFirstInstallation: applied.length === 0,
     schemaFiles,
+    objects,
     format1,
     repair,
     migrations,

@@ -1,4 +1,6 @@
 import type { Client, ClientBase, Pool } from 'pg';
+import { areStraysRepairable, withOwners } from './owners.ts';
+import { message } from './script-expressions.ts';
 
 /** Roles for programs and people that use SQL. What they may do is in migrations/installing/rights.sql. */
 export const builtInRoles: string[] = ['trunkline_messages', 'trunkline_admin', 'trunkline_report'];
@@ -12,11 +14,19 @@ export const privilegesAreOutdated = `has_function_privilege('public', 'trunklin
         select role_name, role_id from trunkline.initialized_roles
       )`;
 
-/** A revoked privilege is never due. Returns false to a role that does not own the schema and so cannot grant anything. */
-export async function arePrivilegesOutdated(client: ClientBase): Promise<boolean> {
-  const holds = async (condition: string): Promise<boolean> =>
-    (await client.query(`select where ${condition}`)).rows.length > 0;
-  return (await holds(ownsSchema)) && (await holds(privilegesAreOutdated));
+/**
+ * Returns whether privileges or owners need a repair. A revoked privilege does not. Returns false to a role that does not
+ * own the schema and so cannot repair anything.
+ *
+ * @param objects the result of `listObjects`
+ */
+export async function areRightsOutdated(client: ClientBase, objects: string): Promise<boolean> {
+  const holds = async (condition: string, ...values: string[]): Promise<boolean> =>
+    (await client.query(`select where ${condition}`, values)).rows.length > 0;
+  return (
+    (await holds(ownsSchema)) &&
+    ((await holds(areStraysRepairable('$1'), objects)) || (await holds(privilegesAreOutdated)))
+  );
 }
 
 export const privilegesSetting = 'trunkline.privileges_before';
@@ -35,15 +45,6 @@ export const snapshotPrivileges: string = `(
         ) as object (id, name, argument_types, acl, schema_id)
         where schema_id = 'trunkline'::regnamespace
       ) as snapshot
-    )`;
-
-/** New tables must belong to the owner of the existing ones, even when an administrator runs the migration. */
-export const actAsOwner = `(
-      select set_config('role', pg_get_userbyid(relowner), true)
-      from pg_class
-      where oid = to_regclass('trunkline.queues')
-        and pg_has_role(relowner, 'usage')
-        and has_schema_privilege(relowner, relnamespace, 'create')
     )`;
 
 /** Returns the names of the roles that are missing, because the migrating role may not create any. */
@@ -67,5 +68,37 @@ export async function reportMissingRoles(
         .map((name) => `  create role ${name} nologin;`)
         .join('\n')}`,
     );
+  }
+}
+
+/** An expression for the risk and its remedy if a login that expires, as Vault's do, owns the schema or its contents. */
+export const describeExpiringOwner: string = `(
+      ${withOwners}
+      select ${message("Trunkline's objects belong to the role {{oid::regrole}}, which has an expiry date. If that role is removed with `drop owned`, every queue is deleted. Run `reassign owned by {{oid::regrole}} to <permanent role>`, and let short-lived logins act as that role, as docs/operations/security.md describes.")}
+      from owners
+      join pg_roles on oid in (schema_owner, table_owner, function_owner) and isfinite(rolvaliduntil)
+      limit 1
+    )`;
+
+/** Likewise if a login is taken for the deprecated built-in role. It needs the schema of this version. */
+export const describeAppLogin: string = `(
+      select ${message("The login role trunkline_app is taken for the deprecated built-in role of that name, so it may use and manage every queue, whatever its queue grants say. Give it what it needs with trunkline.grant_queues, run `update trunkline.settings set has_app_role = false` as the schema's owner, and then run `trunkline migrate`.")}
+      from trunkline.settings
+      join pg_roles on rolname = 'trunkline_app' and rolcanlogin
+      where has_app_role
+    )`;
+
+export async function warnAboutRoles(
+  client: Client,
+  { isFirstInstallation }: { isFirstInstallation: boolean },
+  log: (message: string) => void,
+): Promise<void> {
+  const { rows } = await client.query<{ text: string }>(
+    `select text from unnest(array[${describeAppLogin}, case when $1 then ${describeExpiringOwner} end]) as text
+    where text is not null`,
+    [isFirstInstallation],
+  );
+  for (const { text } of rows) {
+    log(`Warning: ${text}`);
   }
 }

@@ -81,36 +81,3 @@ export function listFiles(files: readonly InstalledFile[]): string {
   const lines = files.map(({ name, checksum, makes }) => JSON.stringify({ name, checksum, makes }));
   return `[\n${lines.join(',\n')}\n]`;
 }
-
-/**
- * Selects `changed`, the files to run in order, and `removed`, the functions and views that no file defines any more.
- *
- * A file runs if it differs from what is installed, or shares a function's name with one that does or is gone. So all
- * overloads of a function are created again, and any other is left over.
- *
- * @param files an expression for this release's files, in the form of `listFiles`
- * @param installed likewise for the installed ones
- * @param isTrusted an expression for whether their checksums can be believed
- */
-export function fileChangesQuery(files: string, installed: string, isTrusted: string): string {
-  return `with recursive
-      file as (
-        select * from rows from (jsonb_to_recordset(${files}) as (name text, checksum text, makes text[])) with ordinality
-      ),
-      installed as (select * from jsonb_to_recordset(${installed}) as file (name text, checksum text, makes text[])),
-      due (name, makes) as (
-        select name, makes
-        from file
-        where not ${isTrusted}
-          or (name, checksum) not in (select name, checksum from installed)
-          -- Before 0.8.0, this file altered the functions that it listed. Replacing a function undoes that.
-          or 'installing/planner_settings' in (select name from installed)
-        union
-        select name, makes from installed where name not in (select name from file)
-        union
-        select file.name, file.makes from due join file on file.makes && due.makes
-      )
-      select
-        array(select name from file where name in (select name from due) order by ordinality) as changed,
-        array(select unnest(makes) from installed except select unnest(makes) from file order by 1) as removed`;
-}

@@ -9,9 +9,11 @@ import {
   onlyTablesNotice,
   routingNotice,
 } from './compatibility.ts';
+import { listObjects } from './defined-objects.ts';
 import { dependentsMessage } from './dependents.ts';
 import { embed, quote, runFilesBlock } from './embedded-files.ts';
 import {
+  fileChangesQuery,
   functionWriters,
   installSettings,
   leftoversQuery,
@@ -22,19 +24,29 @@ import { recordVersionSql } from './installed-schema.ts';
 import { longLockWait, migrationLock } from './migration-locks.ts';
 import { describeTooNew, describeUnknownMigration } from './migration-plan.ts';
 import { migrationSettings, readMigrations } from './numbered-migrations.ts';
+import {
+  actAsFunctionOwner,
+  actAsTableOwner,
+  areStraysRepairable,
+  handOverStraysBlock,
+  handOverTablesBlock,
+  requireOwnerBlock,
+  resumeRole,
+} from './owners.ts';
 import { lockRelationsBlock, namesIn, relationsNamed } from './relation-locks.ts';
 import { type Release, thisRelease } from './release.ts';
 import { findStartingPoint } from './released-files.ts';
 import {
-  actAsOwner,
   builtInRoles,
+  describeAppLogin,
+  describeExpiringOwner,
   ownsSchema,
   privilegesAreOutdated,
   privilegesSetting,
   snapshotPrivileges,
 } from './roles.ts';
 import { describeHiddenTables, hiddenTablesQuery } from './row-security.ts';
-import { fileChangesQuery, listFiles, readSchemaFiles, type Script } from './schema-files.ts';
+import { listFiles, readSchemaFiles, type Script } from './schema-files.ts';
 import { catchUpHistory, firstObjectOf } from './schema-repair.ts';
 import {
   checksumOf,
@@ -140,16 +152,19 @@ function plan(release: Release): string {
   return `v_pending := array(select name from ${eachMigration} where ordinality > v_applied order by ordinality);
   select changed, removed into v_changed, v_removed
   from (
-    ${fileChangesQuery('v_files', 'v_installed', 'v_is_confirmed')}
+    ${fileChangesQuery('v_files', 'v_installed', 'v_is_confirmed', 'v_objects')}
   ) as changes;
   v_made := array(
     select unnest(makes) from jsonb_to_recordset(v_files) as file (name text, makes text[]) where name = any (v_changed)
   );
-  v_are_files_due := v_changed <> '{}' or v_removed <> '{}' or v_is_repaired;
-  if not v_are_files_due and v_pending = '{}' and ${ownsSchema} then
-    v_are_files_due := ${privilegesAreOutdated};
+  v_are_files_due := v_pending || v_changed || v_removed <> '{}' or v_is_repaired;
+  if not v_are_files_due and ${ownsSchema} then
+    v_are_files_due := ${areStraysRepairable('v_objects')};
+    if not v_are_files_due then
+      v_are_files_due := ${privilegesAreOutdated};
+    end if;
   end if;
-  v_is_due := v_pending <> '{}' or v_are_files_due or v_version = ${version} and v_stamp[1] <> ${version};`;
+  v_is_due := v_are_files_due or v_version = ${version} and v_stamp[1] <> ${version};`;
 }
 
 /** Refuses a schema that needs a file which the script leaves out. */
@@ -166,15 +181,17 @@ function checkStartingPoint(from: string): string {
 /** Migrations skip what was built ahead, and PostgreSQL's notices about that would only confuse. */
 const quietMigrationSettings = { ...migrationSettings, client_min_messages: 'warning' };
 
+const resumeOwnRole = `perform ${resumeRole(`(v_settings ->> 'role')`)};`;
+
 /** The history table is the one that node-pg-migrate creates. */
 const runMigrations = `-- An older snapshot would hide the rows that were committed before the tables were locked.
     if v_applied > 0 and current_setting('transaction_isolation') in ('repeatable read', 'serializable') then
       ${refuse(`Upgrading the schema trunkline needs the isolation level read committed, but this transaction has {{current_setting('transaction_isolation')}}. Begin it with \`set transaction isolation level read committed\`, or run \`trunkline migrate\`. Nothing has been changed.`)}
     end if;
-    perform ${actAsOwner};
-    ${checkRowSecurity}
     v_names := v_made || array(select unnest(mentions) from ${eachMigration} where ordinality > v_applied);
     ${lockRelationsBlock(relationsNamed('v_names'))}
+    perform ${actAsTableOwner};
+    ${checkRowSecurity}
     if to_regnamespace('trunkline') is null then
       create schema trunkline;
     end if;
@@ -185,7 +202,9 @@ const runMigrations = `-- An older snapshot would hide the rows that were commit
     ${runFilesBlock('v_texts', 'v_pending')}
     perform set_config(name, v_settings ->> name, true) from unnest(${textArray(Object.keys(quietMigrationSettings))}) as name;
     perform ${catchUpHistory};
-    insert into trunkline.schema_migrations (name, run_on) select unnest(v_pending), now();`;
+    insert into trunkline.schema_migrations (name, run_on) select unnest(v_pending), now();
+    ${resumeOwnRole}
+    ${handOverTablesBlock('v_names')}`;
 
 const leftoverRoutines = `array(
       select oid
@@ -193,10 +212,16 @@ const leftoverRoutines = `array(
       where pronamespace = 'trunkline'::regnamespace and (proname = any (v_removed) or xmin::text = any (v_writers))
     )`;
 
-const installFiles = `perform ${snapshotPrivileges};
+const installFiles = `${handOverStraysBlock('v_objects')}
+    perform ${snapshotPrivileges};
     v_writers := ${functionWriters};
     v_names := array(select name from unnest(v_changed) as name where name <> all (v_afterwards));
-    ${runFilesBlock('v_texts', 'v_names')}
+    if v_names <> '{}' then
+      perform ${actAsFunctionOwner};
+      ${runFilesBlock('v_texts', 'v_names')}
+      ${resumeOwnRole}
+      ${handOverStraysBlock('v_objects')}
+    end if;
     v_text := ${dependentsMessage(leftoverRoutines, 'v_removed', 'v_made')};
     if v_text is not null then
       raise dependent_objects_still_exist using message = v_text;
@@ -215,6 +240,10 @@ const advise = `v_text := (
     );
     if v_text is not null then
       raise warning using message = ${message(`Trunkline's built-in roles are missing, and this role may not create them. The owner can use queues without them. To add them, run this as an administrator, then run this script again: {{v_text}}`)};
+    end if;
+    v_text := case when v_applied = 0 then ${describeExpiringOwner} end;
+    if v_text is not null then
+      raise warning using message = v_text;
     end if;
     if exists (select from pg_publication_tables where schemaname = 'trunkline') then
       raise warning 'The schema trunkline is published for logical replication. Each subscriber needs \`trunkline migrate\` of this version. See docs/operations/logical-replication.md.';
@@ -258,6 +287,7 @@ declare
 
   v_migrations constant jsonb := ${quote(listMigrations(migrations))};
   v_files constant jsonb := ${quote(listFiles(files))};
+  v_objects constant jsonb := ${quote(listObjects(definitions))};
   v_afterwards constant text[] := ${textArray(afterwards.map(({ name }) => name))};
   v_settings constant jsonb := (
     select pg_catalog.jsonb_object_agg(name, pg_catalog.current_setting(name, true))
@@ -304,6 +334,10 @@ begin
   ${plan(release)}
   ${from === undefined ? '' : checkStartingPoint(from)}
 
+  if v_are_files_due then
+    ${requireOwnerBlock('v_objects', `v_pending || v_changed <> '{}'`)}
+  end if;
+
   if v_pending <> '{}' then
     ${runMigrations}
   end if;
@@ -316,6 +350,11 @@ begin
     ${recordVersionSql(release)};
     ${stampSql(stamp)};
     ${advise}
+  end if;
+
+  v_text := ${describeAppLogin};
+  if v_text is not null then
+    raise warning using message = v_text;
   end if;
 
   -- Sequences are behind in a database that was once filled by logical replication.

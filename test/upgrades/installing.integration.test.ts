@@ -1,8 +1,11 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { migrate } from '../../src/migrator/migrate.ts';
 import { type Release, thisRelease } from '../../src/migrator/release.ts';
+import { describeInstallation } from '../migrator/scripted.ts';
+import { temporaryRole } from '../sql/access/temporary-role.ts';
 import { type TestDatabase, useDatabase } from '../support/database.ts';
 import { makeRelease } from './made-up-release.ts';
+import { createTeam, upgrades } from './team.ts';
 
 const fresh = useDatabase();
 
@@ -113,6 +116,49 @@ describe('An upgrade from an older release', () => {
     await migrate(database.url);
     expect(await signatures(database)).toEqual(await signatures(fresh));
   });
+});
+
+describe.each(['without', 'with'])('An upgrade %s a numbered migration', (preposition) => {
+  const database = useDatabase({ isMigrated: false });
+  const { pool } = database;
+
+  it.each(Object.entries(upgrades))(
+    'gives the owners and privileges of a new installation, whoever runs the %s',
+    async (_, upgrade) => {
+      const { owner, administrator, superuser } = await createTeam(database);
+      // Only the owner's default privileges may reach the new objects.
+      for (const { name } of [owner, administrator, superuser]) {
+        const grantee = await temporaryRole(pool);
+        await pool.query(`alter default privileges for role ${name} grant execute on functions to ${grantee};
+          alter default privileges for role ${name} grant select on tables to ${grantee}`);
+      }
+      const next = await makeRelease({ version: '99.0.0' }, async (files) => {
+        await files.write(
+          'functions/base/next.sql',
+          'create or replace function trunkline._report_next() returns name security definer return current_user;',
+        );
+        await files.write(
+          'views/next.sql',
+          'create or replace view trunkline.next as select trunkline._report_next();',
+        );
+        if (preposition === 'with') {
+          await files.write(
+            '9001_next.sql',
+            'create table trunkline.later (id serial primary key);',
+          );
+        }
+      });
+      await migrate(owner.url, () => {}, { release: next });
+      const expected = await describeInstallation(pool);
+
+      for (const runner of [owner, administrator, superuser]) {
+        await pool.query('drop schema trunkline cascade');
+        await migrate(owner.url);
+        await upgrade(runner.url, next);
+        expect(await describeInstallation(pool), runner.name).toEqual(expected);
+      }
+    },
+  );
 });
 
 describe('An upgrade that changes a signature', () => {

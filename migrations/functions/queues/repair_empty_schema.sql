@@ -27,7 +27,7 @@ begin
 
   insert into trunkline.settings (has_app_role)
   select not exists (select from trunkline.installed_files where name = 'functions/access/grant_functions')
-    and not exists (select from pg_roles where rolname = 'trunkline_app' and rolcanlogin)
+    and exists (select from pg_roles where rolname = 'trunkline_app' and not rolcanlogin)
   on conflict do nothing;
   insert into trunkline.commit_horizon
   select where not exists (select from trunkline.commit_horizon)

@@ -4,6 +4,7 @@ import { checkCitus, checkCitusOwner, checkRestoredCluster } from './citus.ts';
 import { checkDeadLetterRetention } from './dead-letters.ts';
 import type { Check, CheckedDatabase, Finding } from './finding.ts';
 import { checkLogicalReplication } from './logical-replication.ts';
+import { checkAppLogin, checkDefaultPrivileges, checkExpiringOwner } from './owners.ts';
 import { checkPolicies } from './policies.ts';
 import {
   checkAutovacuum,
@@ -44,6 +45,7 @@ const serverChecks: readonly Check[] = [
   onPrimary(checkSynchronousReplication),
   checkLogicalReplication,
   checkSchema,
+  checkExpiringOwner,
 ];
 
 /** These need the schema of this version. */
@@ -53,6 +55,8 @@ const schemaChecks: readonly Check[] = [
   checkQueues,
   checkStoredSettings,
   checkRoles,
+  checkAppLogin,
+  checkDefaultPrivileges,
   checkAccessKeys,
   checkPolicies,
   checkDeadLetterRetention,

@@ -16,6 +16,7 @@ import { typedDatabase } from '../../postgres/statements/typed-database.ts';
 import { AccessKeyStore } from '../../postgres/stores/access-key-store.ts';
 import { listNames } from '../viewer.ts';
 import type { CheckedDatabase, Finding } from './finding.ts';
+import { findDamagedObjects, findSplitOwners } from './owners.ts';
 
 /** Checks of the schema `trunkline` and what is in it. */
 
@@ -91,25 +92,33 @@ function assessRights(rights: Partial<SchemaRights>): Omit<Finding, 'about'> | u
 
 export async function checkSchema({ pool, config }: CheckedDatabase): Promise<Finding[]> {
   const about = 'schema';
+  const split = await findSplitOwners(pool);
+  if (split.some(({ level }) => level === 'problem')) {
+    return split;
+  }
   const rights = await readSchemaRights(pool);
   const lack = assessRights(rights);
   if (lack !== undefined) {
-    return [{ about, ...lack }];
+    return [{ about, ...lack }, ...split];
   }
   const hidden = await findHiddenTables(pool);
   const reason =
     hidden.length > 0
       ? describeHiddenTables(hidden)
       : await findDatabaseProblem(pool, { urlSetting: urlSettingOf(config) });
-  if (reason !== undefined) {
-    return [{ level: 'problem', about, text: reason }];
+  // A wrong owner may be what keeps the schema from being upgraded, so both are reported.
+  const problems = [reason, ...(await findDamagedObjects(pool))].filter(
+    (text) => text !== undefined,
+  );
+  if (problems.length > 0) {
+    return [...problems.map<Finding>((text) => ({ level: 'problem', about, text })), ...split];
   }
   const outdated = await checkVersion(pool);
   const state = outdated.length > 0 ? 'usable' : 'up to date';
   const text = rights.actsAsOwner
     ? `It is ${state}, and the role has the privileges it needs.`
     : `It is ${state}, and the role ${rights.role} has the grants that a server needs. Upgrades need the owner: run \`trunkline migrate\` as ${rights.owner}, then grant the new objects.`;
-  return [{ level: 'ok', about, text }, ...outdated, ...(await checkRowPolicies(pool))];
+  return [{ level: 'ok', about, text }, ...outdated, ...split, ...(await checkRowPolicies(pool))];
 }
 
 /** A release without a numbered migration also runs on the previous schema, such as that of a node that was down. */
