@@ -1,5 +1,5 @@
 import { SQS } from '@aws-sdk/client-sqs';
-import { fromIni } from '@aws-sdk/credential-providers';
+import { fromIni, fromNodeProviderChain } from '@aws-sdk/credential-providers';
 import { CommandError } from '../command-error.ts';
 import { type Address, parseAddress } from './address.ts';
 
@@ -29,7 +29,9 @@ export function openEndpoint(
     requestHandler: { connectionTimeout: silenceMs, socketTimeout: silenceMs },
     region:
       address.region ?? (process.env.AWS_REGION || process.env.AWS_DEFAULT_REGION || 'us-east-1'),
-    ...(profile !== undefined && { credentials: fromIni({ profile }) }),
+    // With its cache, the SDK would read a credentials file only once, even when asked to refresh.
+    credentials:
+      profile === undefined ? fromNodeProviderChain({ ignoreCache: true }) : fromIni({ profile }),
   });
   // Only an abort signal covers retries and the response body, and middleware cannot add one.
   const send = sqs.send.bind(sqs);

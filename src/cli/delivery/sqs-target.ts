@@ -1,9 +1,9 @@
-import type { SendMessageRequest } from '@aws-sdk/client-sqs';
+import type { SendMessageRequest, SQS } from '@aws-sdk/client-sqs';
 import { DeadLetterError, type Message } from '../../client/index.ts';
 import { abortable } from '../../client/shared/timers.ts';
 import { escapeControls } from '../../config/terminal-text.ts';
 import { CommandError } from '../command-error.ts';
-import { openEndpoint } from '../copy/endpoint.ts';
+import { isRefusal, openEndpoint } from '../copy/endpoint.ts';
 import { type Target, UnavailableError } from './target.ts';
 
 const maxReasonLength = 500;
@@ -26,7 +26,7 @@ export function openSqsTarget(sourceName: string, url: URL, timeoutSeconds: numb
     async deliver({ messages: [message], signal }) {
       try {
         // The SDK's own deadline does not cover its search for credentials.
-        await abortable(sqs.sendMessage(toRequest(message, queueUrl, isFifo)), signal);
+        await abortable(send(sqs, toRequest(message, queueUrl, isFifo), signal), signal);
       } catch (error) {
         const { message: text, cause } = Object(error);
         // After its first line, an error about a signature quotes the request with its session token.
@@ -36,6 +36,27 @@ export function openSqsTarget(sourceName: string, url: URL, timeoutSeconds: numb
       }
     },
   };
+}
+
+/** Repeats a request once with fresh credentials. A file states no expiry time, so the SDK never rereads it unasked. */
+async function send(sqs: SQS, request: SendMessageRequest, signal: AbortSignal): Promise<void> {
+  try {
+    await sqs.sendMessage(request);
+  } catch (error) {
+    if (!isFaultOfCredentials(error)) {
+      throw error;
+    }
+    await sqs.config.credentials({ forceRefresh: true }).catch(() => Promise.reject(error));
+    // After its deadline, the message may already be on its way again.
+    signal.throwIfAborted();
+    await sqs.sendMessage(request);
+  }
+}
+
+/** A revoked session, or the key of another user, is refused as `AccessDenied`. */
+function isFaultOfCredentials(error: unknown): boolean {
+  const codes = /Token|Signature|AccessKey|AccessDenied|InvalidSecurity|UnrecognizedClient/;
+  return isRefusal(error) && codes.test(Object(error.cause).name);
 }
 
 function toRequest(message: Message, queueUrl: string, isFifo: boolean): SendMessageRequest {

@@ -1,4 +1,8 @@
-import { expect, it } from 'vitest';
+import { createHash } from 'node:crypto';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { useDatabase } from '../../support/database.ts';
 import { useServer } from '../../support/server.ts';
 import { numbers, queuesOf, startEndpoint, useDeliveries } from './deliveries.ts';
@@ -80,6 +84,68 @@ it('tells the faults of a message from all other errors', async () => {
   expect((await stored('dead-refused')).map(({ body }) => body)).toEqual(ofMessage);
   expect(await stored('refused')).toMatchObject(others.map((body) => ({ body, receives: 0 })));
   expect(output()).not.toContain('hunter2');
+});
+
+describe('With a credentials file', () => {
+  /** Relays to a target that accepts only the key `valid`, and answers any other with this error. */
+  async function startRelay(
+    queueName: string,
+    key: string | undefined,
+    status: number,
+    type: string,
+  ) {
+    const directory = await mkdtemp(join(tmpdir(), 'trunkline-relay-'));
+    onTestFinished(() => rm(directory, { recursive: true }));
+    const file = join(directory, 'credentials');
+    const write = (id: string) =>
+      writeFile(file, `[default]\naws_access_key_id = ${id}\naws_secret_access_key = any\n`);
+    if (key !== undefined) {
+      await write(key);
+    }
+    const keys = { valid: 'first' };
+    const accepted: string[] = [];
+    const { url } = await startEndpoint(({ headers, body }, response) => {
+      if (!headers.authorization?.includes(`Credential=${keys.valid}/`)) {
+        return response.writeHead(status).end(JSON.stringify({ __type: type, message: 'No.' }));
+      }
+      const { MessageBody } = JSON.parse(body);
+      accepted.push(MessageBody);
+      const MD5OfMessageBody = createHash('md5').update(MessageBody).digest('hex');
+      return response.end(JSON.stringify({ MD5OfMessageBody }));
+    });
+    await fill(queueName, ['before'], { maxReceiveCount: 1 });
+    const { output } = start(['relay', queueName, '--to', `${url}/000000000000/jobs`], {
+      AWS_ACCESS_KEY_ID: '',
+      AWS_SECRET_ACCESS_KEY: '',
+      AWS_SHARED_CREDENTIALS_FILE: file,
+    });
+    return { write, keys, accepted, output };
+  }
+
+  it.each([
+    [400, 'ExpiredTokenException'],
+    [403, 'InvalidClientTokenId'],
+  ])('postpones nothing after a %i %s if the file is renewed', async (status, type) => {
+    const { write, keys, accepted, output } = await startRelay(type, 'first', status, type);
+    await emptied(type);
+    await write('second');
+    keys.valid = 'second';
+    const entries = numbers(10).map((messageBody) => ({ messageBody }));
+    await trunkline.sendMessageBatch({ queueName: type, entries });
+    await expect.poll(() => accepted.toSorted()).toEqual([...numbers(10), 'before']);
+    expect(output()).not.toContain('postponed');
+  });
+
+  it.each([
+    ['expired', 'old'],
+    ['missing', undefined],
+  ])('pauses while the credentials are %s, and then resumes', async (queueName, key) => {
+    const { write, accepted, output } = await startRelay(queueName, key, 403, 'ExpiredToken');
+    await expect.poll(output).toContain('paused');
+    await write('first');
+    await emptied(queueName);
+    expect(accepted).toEqual(['before']);
+  });
 });
 
 it.each([
