@@ -121,6 +121,54 @@ it('keeps FIFO order when an entry fails, once or for good', async () => {
   ]);
 });
 
+/** Makes the target deny that a queue exists, for as long as the function says so. */
+function hideQueues(endpoint: Endpoint, isHidden: (action: string, name: string) => boolean): void {
+  endpoint.sqs.middlewareStack.add(
+    (next, { commandName = '' }) =>
+      (call) => {
+        const { QueueUrl } = call.input as { QueueUrl?: string };
+        const isMissing = QueueUrl && isHidden(commandName, QueueUrl.split('/').at(-1) ?? '');
+        return next(
+          isMissing ? { input: { ...call.input, QueueUrl: `${QueueUrl}-hidden` } } : call,
+        );
+      },
+    { step: 'initialize' },
+  );
+}
+
+it('waits for new queues, and for a dead-letter queue before it refers to it', async () => {
+  await source.createQueue({ queueName: 'new-dead' });
+  const deadLetterTargetArn = 'arn:aws:sqs:us-east-1:000000000000:new-dead';
+  const attributes = { RedrivePolicy: { deadLetterTargetArn, maxReceiveCount: 3 } };
+  await source.createQueue({ queueName: 'new', attributes });
+  await source.tagQueue({ queueName: 'new', tags: { team: 'a' } });
+  const slow = open(to.url);
+  const calls: string[] = [];
+  const hidden = new Set([
+    'GetQueueAttributesCommand new-dead',
+    'TagQueueCommand new',
+    'SetQueueAttributesCommand new-dead',
+  ]);
+  hideQueues(slow, (action, name) => {
+    calls.push(`${action} ${name}`);
+    return hidden.delete(`${action} ${name}`);
+  });
+  expect(await copy(open(from.url), slow, 'new*')).toEqual([]);
+  expect(hidden.size).toBe(0);
+  expect(calls.slice(0, 3)).toEqual(Array(3).fill(expect.stringMatching(/^GetQueueAttributes/)));
+  expect(await target.getQueueAttributes({ queueName: 'new' })).toHaveProperty('RedrivePolicy');
+  expect(await target.listQueueTags({ queueName: 'new' })).toEqual({ team: 'a' });
+});
+
+it('gives up on a new queue that never appears', async () => {
+  await source.createQueue({ queueName: 'never' });
+  const broken = open(to.url);
+  const isHidden = vi.fn(() => true);
+  hideQueues(broken, isHidden);
+  await expect(copy(open(from.url), broken, 'never')).rejects.toThrow('does not exist');
+  expect(isHidden).toHaveBeenCalledTimes(6);
+});
+
 it.each(['headers', 'body'])('stops waiting for the %s of a response', async (part) => {
   const server = createServer((_request, response) => part === 'body' && response.write('{'));
   await once(server.listen(0, '127.0.0.1'), 'listening');

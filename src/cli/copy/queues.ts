@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { QueueAttributeName } from '@aws-sdk/client-sqs';
 import { decide } from '../../access/policy/decide.ts';
 import type { Statement } from '../../access/policy/model.ts';
@@ -5,7 +6,7 @@ import { compilePattern } from '../../access/policy/pattern.ts';
 import { compilePolicy } from '../../access/policy/policy.ts';
 import { CommandError } from '../command-error.ts';
 import { forEachConcurrently } from './concurrency.ts';
-import { type Endpoint, isRefusal } from './endpoint.ts';
+import { type Endpoint, isMissingQueue, isRefusal } from './endpoint.ts';
 import { describeMissingQueue, ensureQueue, findQueueUrl, listQueueUrls } from './queue-urls.ts';
 
 /** A queue at the source, and the name that it has or gets at the target. */
@@ -68,6 +69,22 @@ const attributeGroups: readonly QueueAttributeName[][] = [
 ];
 
 const queuesAtOnce = 8;
+const newQueuePauseMs = 1_000;
+const maxNewQueuePauses = 5;
+
+/** Repeats a call that does not find its queue, because AWS may not know a new one for a second. */
+async function onceQueueExists<Result>(call: () => Promise<Result>): Promise<Result> {
+  for (let pauses = 0; ; pauses += 1) {
+    try {
+      return await call();
+    } catch (error) {
+      if (!isMissingQueue(error) || pauses === maxNewQueuePauses) {
+        throw error;
+      }
+    }
+    await sleep(newQueuePauseMs);
+  }
+}
 
 /** Creates and changes queues at the target. Returns what was not copied, and why. */
 export async function copyQueues(
@@ -80,18 +97,23 @@ export async function copyQueues(
   await forEachConcurrently(queuesAtOnce, queues, async (queue) => {
     urls.set(queue, await ensureQueue(to, queue.targetName));
   });
+  // Likewise, the target must know all of them before it gets a policy.
+  const arns = new Map<CopiedQueue, string | undefined>();
+  await forEachConcurrently(queuesAtOnce, urls, async ([queue, QueueUrl]) => {
+    const { Attributes } = await onceQueueExists(() =>
+      to.sqs.getQueueAttributes({ QueueUrl, AttributeNames: ['QueueArn'] }),
+    );
+    arns.set(queue, Attributes?.QueueArn);
+  });
   const refused: string[] = [];
   await forEachConcurrently(queuesAtOnce, urls, async ([queue, targetUrl]) => {
     const { Attributes = {} } = await from.sqs.getQueueAttributes({
       QueueUrl: queue.url,
       AttributeNames: ['All'],
     });
-    const target = await to.sqs.getQueueAttributes({
-      QueueUrl: targetUrl,
-      AttributeNames: ['QueueArn'],
-    });
-    const rewritten = rewriteArns(Attributes, Attributes.QueueArn, target.Attributes?.QueueArn);
-    if (to.url.startsWith('http:') && requiresTls(rewritten.Policy, target.Attributes?.QueueArn)) {
+    const targetArn = arns.get(queue);
+    const rewritten = rewriteArns(Attributes, Attributes.QueueArn, targetArn);
+    if (to.url.startsWith('http:') && requiresTls(rewritten.Policy, targetArn)) {
       refused.push(
         `${queue.targetName}, Policy: it denies requests without TLS (aws:SecureTransport), which would lock clients out of ${to.url}. Copy to an https:// URL, or set a policy without that statement.`,
       );
@@ -100,7 +122,7 @@ export async function copyQueues(
     // Before the policy, which may deny tagging.
     const { Tags = {} } = await from.sqs.listQueueTags({ QueueUrl: queue.url });
     if (Object.keys(Tags).length > 0) {
-      await to.sqs.tagQueue({ QueueUrl: targetUrl, Tags });
+      await onceQueueExists(() => to.sqs.tagQueue({ QueueUrl: targetUrl, Tags }));
     }
     for (const names of attributeGroups) {
       const group = names.filter((name) => rewritten[name]);
@@ -123,7 +145,7 @@ async function setAttributes(
   }
   try {
     const Attributes = Object.fromEntries(names.map((name) => [name, values[name]]));
-    await to.sqs.setQueueAttributes({ QueueUrl: url, Attributes });
+    await onceQueueExists(() => to.sqs.setQueueAttributes({ QueueUrl: url, Attributes }));
     return [];
   } catch (error) {
     if (!isRefusal(error)) {
