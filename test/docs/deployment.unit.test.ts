@@ -185,3 +185,21 @@ it('The examples of push and relay use options that exist, and outlast a request
     expect(Number.parseInt(grace, 10)).toBeGreaterThanOrEqual(timeoutOption.default + 5);
   }
 });
+
+it.runIf(hasHelm).each([
+  ['1.2.3+0a1b2c3d4e5f', 'trunkline-1.2.3_0a1b2c3d4e5f'],
+  [`1.2.3+${'a'.repeat(64)}`, `trunkline-1.2.3_${'a'.repeat(47)}`],
+  [`1.2.3+${'a'.repeat(45)}-.1`, `trunkline-1.2.3_${'a'.repeat(45)}`],
+])('The Helm chart has a valid label with the version %s', (version, label) => {
+  const copy = mkdtempSync(join(tmpdir(), 'trunkline-chart-'));
+  onTestFinished(() => rmSync(copy, { recursive: true }));
+  cpSync(chart, copy, { recursive: true });
+  const file = join(copy, 'Chart.yaml');
+  writeFileSync(file, JSON.stringify({ ...parse(readFileSync(file, 'utf8')), version }));
+  const values = ['--set', 'image.repository=trunkline,secretName=trunkline'];
+  const rendered = execFileSync('helm', ['template', 'shop', copy, ...values], {
+    encoding: 'utf8',
+  });
+  const labels = parseAllDocuments(rendered).map((document) => document.toJS().metadata.labels);
+  expect(new Set(labels.map((each) => each['helm.sh/chart']))).toEqual(new Set([label]));
+});
