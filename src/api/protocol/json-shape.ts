@@ -90,6 +90,9 @@ function read(schema: TSchema, value: unknown): unknown {
     const known = Type.RecordValue(schema);
     const entries = Object.entries(requireMembers(value));
     rejectTooMany(entries);
+    if ('refusesNull' in known && entries.some(([, member]) => member === null)) {
+      throw new SqsError('InvalidParameterValue', "the parameter 'value' may not be null");
+    }
     return Object.fromEntries(
       entries
         .filter(([, member]) => member !== null)
@@ -106,7 +109,8 @@ function read(schema: TSchema, value: unknown): unknown {
  * Reads parsed JSON as a shape, as leniently as AWS: it ignores unknown members and nulls, accepts numbers and booleans
  * as texts, and cuts fractions off.
  *
- * @throws {SqsError} MalformedInput for a value of the wrong kind
+ * @throws {SqsError} MalformedInput for a value of the wrong kind, and InvalidParameterValue for a null that the shape
+ * refuses
  */
 export function readJsonShape<Shape extends TSchema>(schema: Shape, value: unknown): Static<Shape> {
   // read() builds what the schema says member by member; the compiler cannot follow that.

@@ -1,4 +1,4 @@
-import { integer, list, map, structure, text } from './schema.ts';
+import { integer, list, map, nonNullText, structure, text } from './schema.ts';
 
 const queueAttributes = map('Attribute', text());
 const tagNames = { key: 'Key', value: 'Value' };
@@ -50,7 +50,7 @@ export const purgeQueue = {
 export const tagQueue = {
   input: structure({
     QueueUrl: text(),
-    Tags: map('Tag', text(), tagNames),
+    Tags: map('Tag', nonNullText(), tagNames),
   }),
   output: structure({}),
 };

@@ -49,6 +49,9 @@ export function map<Value extends TSchema>(
   return Type.Record(Type.String(), value, { queryNames: { element, ...names } });
 }
 
+/** A value of a map that JSON may not give as null. In other maps, such an entry is ignored. */
+export const nonNullText = () => Type.String({ refusesNull: true });
+
 export function wrappedList<Item extends TSchema>(item: Item) {
   return Type.Array(item, {
     queryNames: { element: 'member', key: '', value: '', isWrapped: true },

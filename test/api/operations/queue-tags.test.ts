@@ -151,4 +151,19 @@ describe('Tags on the wire', () => {
       jsonError(await sendJson(server.url, 'TagQueue', { QueueUrl, Tags: ['a'] })),
     ).toMatchObject({ status: 400, queryError: 'MalformedInput;Sender' });
   });
+
+  it('may not be null in TagQueue, although CreateQueue ignores those that are', async () => {
+    const created = await sendJson(server.url, 'CreateQueue', {
+      QueueName: 'nulls',
+      tags: { a: '1', b: null },
+    });
+    const { QueueUrl } = JSON.parse(created.body);
+    const Tags = { c: '3', a: null };
+    expect(jsonError(await sendJson(server.url, 'TagQueue', { QueueUrl, Tags }))).toMatchObject({
+      status: 400,
+      queryError: 'InvalidParameterValue;Sender',
+    });
+    const listed = await sendJson(server.url, 'ListQueueTags', { QueueUrl });
+    expect(JSON.parse(listed.body)).toEqual({ Tags: { a: '1' } });
+  });
 });
