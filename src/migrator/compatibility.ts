@@ -1,5 +1,6 @@
 import { sql } from 'kysely';
 import type { ClientBase, Pool } from 'pg';
+import { readOnlyCauses } from '../postgres/statements/database-fault.ts';
 import { typedDatabase } from '../postgres/statements/typed-database.ts';
 import { format1Notice } from './format-1.ts';
 import { isTooNewFor } from './installed-schema.ts';
@@ -85,8 +86,7 @@ export async function checkCompatibility(connection: ClientBase | Pool): Promise
     obstacle = routingNotice;
   } else if (isReadOnly) {
     isTransient = true;
-    obstacle =
-      'The database is read-only: it is a standby, or is configured to reject writes. Set its URL to the primary.';
+    obstacle = `The database is read-only: ${readOnlyCauses}. Set its URL to the primary.`;
   } else if (rows[0]?.has_only_tables) {
     obstacle = onlyTablesNotice;
   }
@@ -148,7 +148,7 @@ export async function findDatabaseProblem(
     ])
     .executeTakeFirst();
   if (found?.is_read_only && !onlyReads) {
-    return `The database is read-only: it is a standby, or is configured to reject writes. Set ${urlSetting} to the primary.`;
+    return `The database is read-only: ${readOnlyCauses}. Set ${urlSetting} to the primary.`;
   }
   if (!found?.has_rows) {
     const restricted = await findRestrictedTables(pool);

@@ -57,7 +57,7 @@ itWithOneDatabase('answers 503 with the reason when the database takes no change
   expect(await response.json()).toEqual({
     status: 'unavailable',
     reason:
-      'The database is read-only: it is a standby, or is configured to reject writes. Set DATABASE_URL to the primary.',
+      'The database is read-only: it is a standby, is configured to reject writes, or is behind a pooler that sends reads to a standby. Set DATABASE_URL to the primary.',
   });
   expect((await fetch(`${server.url}/health`)).status).toBe(200);
 });

@@ -16,7 +16,7 @@ it.each([
   ['22P02, a type that a later version has changed', /later version/, /schema version/],
   ['3F000, a schema that is not there', /currently missing/, /schema trunkline/],
   ['3D000, a database that is not there', /currently missing/, /no schema/],
-  ['25006, a database that has become a standby', /read-only/, /standby/],
+  ['25006, a database that has become a standby', /read-only/, /standby.*pooler/],
   ['28000, a role that may not connect', /denying access/, /password/],
   ['28P01, a password that was changed', /denying access/, /password/],
   ['55000, a database that accepts no connections', /denying access/, /accepts connections/],
