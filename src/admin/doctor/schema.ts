@@ -1,6 +1,7 @@
 import { compareVersions } from 'compare-versions';
 import type { Pool } from 'pg';
 import { SecretCipher } from '../../access/secret-cipher.ts';
+import { describeUndecryptable, findUndecryptable } from '../../access/undecryptable-keys.ts';
 import { urlSettingOf } from '../../config/database-settings.ts';
 import { findDatabaseProblem } from '../../migrator/compatibility.ts';
 import { thisRelease } from '../../migrator/release.ts';
@@ -169,22 +170,19 @@ export async function checkAccessKeys({
     const text = `The database has access keys (${keys.length}), but TRUNKLINE_ENCRYPTION_KEY is not set here. Without it, a server refuses their requests.`;
     return [{ level: 'problem', about, text }];
   }
-  const cipher = new SecretCipher(encryptionKeys);
-  const unreadable = keys.filter(
-    ({ accessKeyId, encryptedSecret }) =>
-      cipher.decrypt(accessKeyId, encryptedSecret) === undefined,
-  );
+  const unreadable = findUndecryptable(keys, new SecretCipher(encryptionKeys));
   // A viewer's own key is not among them, since it has signed in.
-  const ids = viewer
-    ? listNames([], unreadable.length)
-    : unreadable.map(({ accessKeyId }) => accessKeyId).join(', ');
+  const ids = viewer ? listNames([], unreadable.length) : unreadable.join(', ');
   return [
     unreadable.length === 0
       ? { level: 'ok', about, text: `There are ${keys.length}, and all can be used.` }
       : {
           level: 'problem',
           about,
-          text: `These access keys cannot be decrypted with this TRUNKLINE_ENCRYPTION_KEY, so their requests are refused: ${ids}. Correct that setting, set the key that encrypted them as TRUNKLINE_PREVIOUS_ENCRYPTION_KEY, or delete them.`,
+          text: describeUndecryptable(ids, {
+            current: 'TRUNKLINE_ENCRYPTION_KEY',
+            previous: 'TRUNKLINE_PREVIOUS_ENCRYPTION_KEY',
+          }),
         },
   ];
 }
