@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { type AddressInfo, createServer } from 'node:net';
+import { type AddressInfo, createServer, Socket } from 'node:net';
 import { SQSClient } from '@aws-sdk/client-sqs';
 import { Pool } from 'pg';
 import { expect, it, onTestFinished, vi } from 'vitest';
@@ -12,21 +12,26 @@ it.each([
 ])('frees the pool slot of a hung login after $timeoutMs ms', async ({ options, timeoutMs }) => {
   const silent = createServer((socket) => socket.on('error', () => {}).resume());
   await once(silent.listen(0, '127.0.0.1'), 'listening');
-  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'Date'], now: 0 });
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
   onTestFinished(() => {
     vi.useRealTimers();
     silent.close();
   });
   const { port } = silent.address() as AddressInfo;
-  const pool = new Pool({ host: '127.0.0.1', port, user: 'app', password: 'secret', ...options });
+  const socket = new Socket();
+  const login = { host: '127.0.0.1', port, user: 'app', password: 'secret' };
+  const pool = new Pool({ ...login, ...options, stream: () => socket });
 
   const outcome = new PgConnections(pool)
     .transaction(async () => {}, new AbortController())
     .catch(String);
   await once(silent, 'connection');
-  vi.advanceTimersToNextTimer();
+  // The next timer need not be the pool's, because the files of a worker share the global timers.
+  vi.advanceTimersByTime(timeoutMs - 1);
+  expect(socket.destroyed).toBe(false);
+  vi.advanceTimersByTime(1);
 
-  expect(Date.now()).toBe(timeoutMs);
+  expect(socket.destroyed).toBe(true);
   expect(await outcome).toContain('timeout');
   expect(pool.totalCount).toBe(0);
   await pool.end();

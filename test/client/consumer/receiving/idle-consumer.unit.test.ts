@@ -14,10 +14,11 @@ const report = JSON.stringify({
 
 beforeEach(() => {
   vi.useFakeTimers();
-  return () => {
+  // Unlike a returned function, this runs after the consumer has stopped.
+  onTestFinished(() => {
     vi.useRealTimers();
     vi.restoreAllMocks();
-  };
+  });
 });
 
 /** A consumer of a queue that stays empty, in a database that answers at once until it hangs. */
@@ -39,7 +40,10 @@ function openConsumer(tracing?: Tracing) {
   const [onEmpty, onError] = [vi.fn(), vi.fn()];
   const consumer = new Consumer(options).on('empty', onEmpty).on('error', onError);
   const polls = vi.spyOn(Waiters.prototype, 'join');
-  onTestFinished(() => void consumer.stop());
+  // On real timers, a stop that waits for a hanging database would go on during the tests of other files.
+  onTestFinished(async () => {
+    await Promise.all([consumer.stop(), vi.advanceTimersByTimeAsync(60_000)]);
+  });
   return { database, trunkline, source, consumer, onEmpty, onError, polls };
 }
 
