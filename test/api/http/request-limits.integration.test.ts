@@ -31,6 +31,12 @@ async function openLimited(
   return server.url;
 }
 
+/** Keeps all requests in one window of the limit, because on a busy machine they can take more than a second. */
+function stopClock(): void {
+  const clock = vi.spyOn(Date, 'now').mockReturnValue(Date.now());
+  onTestFinished(() => clock.mockRestore());
+}
+
 const guarded = { access: { rootKey, encryptionKeys: undefined, isOpenWithoutKeys: false } };
 
 const throttled = { status: 403, message: 'Request is throttled.' };
@@ -42,6 +48,7 @@ function times<Result>(count: number, call: () => Promise<Result>): Promise<Resu
 describe('Requests of an address', () => {
   it('are refused beyond so many a second, before signatures are looked at', async () => {
     const url = await openLimited({ address: { requestsPerSecond: 3 } }, guarded);
+    stopClock();
     const answers = await times(8, () => sendJson(url, 'ListQueues'));
     const codes = answers.map((answer) => jsonError(answer).queryError);
     expect(codes.filter((code) => code === 'MissingAuthenticationToken;Sender')).toHaveLength(3);
@@ -58,9 +65,7 @@ describe('Requests of an address', () => {
       { address: { requestsPerSecond: 1 } },
       { trustedProxies: ['127.0.0.1'] },
     );
-    // On a busy machine, the first requests can outlast the limit's window of a second.
-    const clock = vi.spyOn(Date, 'now').mockReturnValue(Date.now());
-    onTestFinished(() => clock.mockRestore());
+    stopClock();
     const sendFrom = async (address: string) =>
       (await sendJson(url, 'ListQueues', {}, { 'x-forwarded-for': address })).status;
     expect(
@@ -139,6 +144,7 @@ describe('Requests of an access key', () => {
           client.destroy();
         }
       });
+      stopClock();
       for (const client of clients) {
         const answers = await times(5, () =>
           client.listQueues({}).then(
