@@ -9,7 +9,8 @@ import {
 import { inMainDatabase } from '../../support/other-databases.ts';
 import { runLength } from '../../support/run-length.ts';
 
-const quota = runLength({ quick: 1_000, full: defaults.inFlightLimits.standard });
+// Above 20,000, room appears only with the next sample.
+const quota = runLength({ quick: 1_000, full: 20_000 });
 
 describeOverBothProtocols(
   'A standard queue',
