@@ -636,6 +636,7 @@ CREATE TABLE trunkline.queue_statistics (
   first_message_id bigint,
   oldest_ids bigint[],
   unpaused_from timestamp with time zone,
+  oldest_in_flight_age interval,
   CONSTRAINT queue_statistics_pkey PRIMARY KEY (account_id, queue_name, sampled_at)
 ) WITH (
   autovacuum_vacuum_scale_factor=0.05,

@@ -4,7 +4,7 @@ import { useDatabase } from '../../support/database.ts';
 import { explain, pagesIn } from '../../support/pages.ts';
 import { openSession } from '../../support/sessions.ts';
 import { createQueue } from '../../support/sql-api-calls.ts';
-import { storeMany } from './reports.ts';
+import { sample, storeMany } from './reports.ts';
 
 const database = useDatabase();
 const { pool } = database;
@@ -70,5 +70,20 @@ it('reads the messages in flight once for busy consumers, and twice for slow one
 it('reads no delayed message if the sample has none in flight', async () => {
   const name = await createSampledQueue(30_000, `visible_at = now() + interval '15 minutes'`);
   const pagesFor = await measureAfter(1, name);
+  expect(await pagesFor('*')).toBeLessThan(150);
+});
+
+it.each([
+  ['retrying', 'true'],
+  ['delayed, but for one in flight', 'id % 30000 = 0'],
+])('reads no hidden message for the age if they are %s', async (_, isInFlight) => {
+  const name = await createSampledQueue(
+    30_000,
+    `received_at = case when ${isInFlight} then now() end, visible_at = now() + interval '15 minutes'`,
+  );
+  // There is only one sample a minute.
+  await pool.query('delete from trunkline.queue_statistics');
+  await sample(pool, new Date());
+  const pagesFor = await measureAfter(60, name);
   expect(await pagesFor('*')).toBeLessThan(150);
 });
