@@ -9,10 +9,9 @@ import { bothTypes, deletes, receives, type Way } from './ways.ts';
 
 const rule = rulesIn(useDatabase());
 
-const quota = 20_001;
-
 /** So many hidden messages make the sampling interval 1,000 seconds, which a busy machine does not outlast. */
 const hidden = 99_900_000;
+const quota = hidden - 10;
 
 /** Sends the messages long before any sample. */
 async function prepare(queue: Queue, bodies: string): Promise<void> {
@@ -78,7 +77,7 @@ rule(
     await prepare(queue, 'a');
     await setQuota(queue, 20_000);
     await sample(queue, 20_000);
-    // A count that cannot reach all hidden messages would fall back on the sample.
+    // With more hidden messages than a count examines, a fresh sample would be used at any quota.
     await queue.session.query(
       `update trunkline.queue_progress set hidden_sample = 20000, sampled_at = clock_timestamp()`,
     );
