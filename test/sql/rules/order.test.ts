@@ -16,7 +16,7 @@ import {
 const rule = rulesIn(useDatabase());
 
 /** A Consumer of single messages takes only the first message of each group. */
-const batchReceives = only(/^(?!Consumer poll)/, receives);
+const batchReceives = only(/^(?!Consumer (poll|oldest))/, receives);
 
 rule(
   "A group's messages are stored in the order of their sends",
@@ -62,7 +62,7 @@ rule(
 
 rule(
   'A Consumer of single messages takes one message of each group',
-  only(/poll/, receives),
+  only(/poll|oldest/, receives),
   claimingFifo,
   async (queue, way) => {
     await queue.send('ab', { group: 'g' });

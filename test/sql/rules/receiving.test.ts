@@ -1,8 +1,16 @@
 import { expect } from 'vitest';
 import { useDatabase } from '../../support/database.ts';
-import { hours, priority } from './queue.ts';
+import { hours, priority, type Queue } from './queue.ts';
 import { rulesIn } from './rule.ts';
-import { bothTypes, claiming, delivering, receives, releases, withoutServer } from './ways.ts';
+import {
+  bothTypes,
+  claiming,
+  delivering,
+  only,
+  receives,
+  releases,
+  withoutServer,
+} from './ways.ts';
 
 const rule = rulesIn(useDatabase());
 
@@ -98,3 +106,38 @@ rule(
     expect(await queue.bodies(way, hours, 1)).toBe('b');
   },
 );
+
+const oldestTurn = only(/oldest/, receives);
+
+/** Sends "a" in group "g", and a minute later "b" with a priority. */
+async function overtake(queue: Queue): Promise<void> {
+  await queue.send('a', { group: 'g' });
+  await queue.pass(60);
+  await queue.send('b', { attributes: priority });
+}
+
+rule(
+  'The oldest turn takes a message that has waited for ten seconds before one with a priority',
+  oldestTurn,
+  ['plain', 'job', 'limited', 'limited per group'],
+  async (queue, way) => {
+    await overtake(queue);
+    expect(await queue.bodies(way, hours, 1)).toBe('a');
+  },
+);
+
+for (const [state, holdBack] of Object.entries<(queue: Queue) => Promise<unknown>>({
+  paused: (queue) => queue.run(`select trunkline.pause_group($1, 'g')`),
+  expired: (queue) => queue.set({ MessageRetentionPeriod: 60 }),
+})) {
+  rule(
+    `The oldest turn skips a message that is ${state}`,
+    oldestTurn,
+    ['plain'],
+    async (queue, way) => {
+      await overtake(queue);
+      await holdBack(queue);
+      expect(await queue.bodies(way)).toBe('b');
+    },
+  );
+}

@@ -65,3 +65,19 @@ rule('An attempt ID holds only in its queue', repeatableReceives, ['FIFO'], asyn
   await queue.send('a');
   expect(await queue.bodies(way)).toBe('a');
 });
+
+rule('A repeat can shorten the timeout', repeatableReceives, ['FIFO'], async (queue, way) => {
+  await queue.send('a');
+  await queue.receive(way, 600);
+  await queue.receive(way, 60);
+  await queue.pass(60);
+  expect(await queue.bodies()).toBe('a');
+});
+
+rule('An expired attempt ID can be reused', repeatableReceives, ['FIFO'], async (queue, way) => {
+  await queue.send('a');
+  await queue.receive(way);
+  await queue.pass(301);
+  await queue.send('b');
+  expect([await queue.bodies(way), await queue.bodies(way)]).toEqual(['b', 'b']);
+});
