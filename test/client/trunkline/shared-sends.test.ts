@@ -97,6 +97,30 @@ it.each(['read\\ committed', 'serializable'])(
   },
 );
 
+it('stores each send in its own queue, and fails only those to a missing one', async () => {
+  const { send, whileFull } = open();
+  const queueNames = ['q', 'missing', 'other', 'q', 'missing', 'other'];
+
+  const results = await whileFull(() =>
+    queueNames.map((queueName, index) => send(`${index}`, { queueName }).catch(({ code }) => code)),
+  );
+
+  expect(await commits()).toEqual([
+    ['0', '3'],
+    ['2', '5'],
+  ]);
+  const { rows } = await database.pool.query('select * from trunkline.queue_messages');
+  const stored = new Map(rows.map((row) => [row.message_id, `${row.queue_name} ${row.body}`]));
+  expect(results.map((result) => stored.get(result.messageId) ?? result)).toEqual([
+    'q 0',
+    'QueueDoesNotExist',
+    'other 2',
+    'q 3',
+    'QueueDoesNotExist',
+    'other 5',
+  ]);
+});
+
 it("shares a job's sends with their own times, on a consumer's pool", async () => {
   const { trunkline, whileFull } = open();
   await startConsumer({
