@@ -36,3 +36,40 @@ it.each([
     expect([ran, sizes]).toEqual([names, expected]);
   },
 );
+
+it('batches only calls of one statement, each with its own parameters and result', async () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const sizes: number[] = [];
+  const functionIn = (text: string) => /trunkline\.\w*(fail|release)\w*/.exec(text)?.[0];
+  const executor = {
+    async query(text: string, values: unknown[]) {
+      const calls: unknown[][] = values.length > 1 ? [values] : JSON.parse(String(values[0]));
+      sizes.push(calls.length);
+      await new Promise((resolve) => setTimeout(resolve, 300));
+      return { rows: calls.map((call) => ({ result: [functionIn(text), ...call] })) };
+    },
+  };
+  let line = Promise.resolve();
+  function take(work: () => Promise<void>) {
+    line = line.then(work);
+    return line;
+  }
+  const batches = new OutcomeBatches({ take, executor: () => executor });
+  const { query } = batches.wrap(executor, new AbortController().signal);
+  const texts = [
+    statements.failMessage,
+    statements.releaseForConsumer,
+    statements.failWithoutError,
+  ];
+  const calls = [...texts, ...texts, ...texts].map((text, index) => ({
+    text: text.trim(),
+    values: [`handle ${index}`, index],
+  }));
+  const responses = Promise.all(calls.map(({ text, values }) => query(text, values)));
+  await vi.runAllTimersAsync();
+  expect(await responses).toEqual(
+    calls.map(({ text, values }) => ({ rows: [{ result: [functionIn(text), ...values] }] })),
+  );
+  expect(sizes).toEqual([1, 3, 3, 2]);
+});
