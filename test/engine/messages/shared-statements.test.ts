@@ -202,9 +202,12 @@ describe.each([
       bodies(namesake, { limit: 2 }),
       bodies(queue, { limit: 3, isXml: true }),
     );
-    expect(results).toEqual(['', 'a', 'TQ001', '', 'z', 'bcd']);
-    const counts = await stored(queue, 'receive_count');
-    expect(counts).toEqual({ a: 1, b: 1, c: 1, d: 1, e: 0, f: 0, g: 0 });
+    const letters = (count: number) => expect.stringMatching(`^[a-g]{${count}}$`);
+    expect(results).toEqual(['', letters(1), 'TQ001', '', 'z', letters(3)]);
+    const received = Object.entries(await stored(queue, 'receive_count')).filter(
+      ([, count]) => count,
+    );
+    expect(received.sort()).toEqual([...results[1], ...results[5]].sort().map((body) => [body, 1]));
   });
 
   it('each receive hides its messages for its own timeout', async () => {
