@@ -15,6 +15,11 @@ export const rootKey = {
   secretAccessKey: 'secret-of-the-root-key',
 };
 export const encryptionKey = randomBytes(32);
+export const guardedAccess = {
+  rootKey,
+  encryptionKeys: [encryptionKey],
+  isOpenWithoutKeys: false,
+} as const;
 
 export const ownAccount = '000000000000';
 export const otherAccount = '111111111111';
@@ -65,9 +70,7 @@ export interface GuardedServer extends TestServer {
 /** A server that asks for signatures. */
 export function useGuardedServer(): GuardedServer {
   const database = useDatabase();
-  const server = useServer(database, {
-    access: { rootKey, encryptionKeys: [encryptionKey], isOpenWithoutKeys: false },
-  });
+  const server = useServer(database, { access: guardedAccess });
   const clients: SqsClient[] = [];
   afterAll(() => {
     for (const client of clients) {

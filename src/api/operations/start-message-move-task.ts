@@ -1,8 +1,9 @@
-import type { LocatedQueue, QueueDatabase } from '../../engine/queue-database.ts';
-import { addressFromArn, queueArn } from '../../sqs/queue-address.ts';
+import type { QueueDatabase } from '../../engine/queue-database.ts';
+import { addressFromArn } from '../../sqs/queue-address.ts';
 import { startMessageMoveTask as shapes } from '../../sqs/shapes/message-move-tasks.ts';
-import { defineOperation, type RequestContext } from './operation.ts';
+import { defineOperation } from './operation.ts';
 import { requireOnArn } from './require-on-arn.ts';
+import { requireSendToSources } from './require-send-to-sources.ts';
 
 /** As on AWS, who starts a task needs the permissions for what it does. */
 const neededOnSource = ['ReceiveMessage', 'DeleteMessage', 'GetQueueAttributes'];
@@ -18,9 +19,10 @@ export const startMessageMoveTask = defineOperation({
       'StartMessageMoveTask',
       ...neededOnSource,
     );
-    const sourceArns = await sourceArnsOf(context, source);
-    for (const arn of DestinationArn === undefined ? sourceArns : [DestinationArn]) {
-      await requireOnArn(context, arn, 'SendMessage');
+    if (DestinationArn !== undefined) {
+      await requireOnArn(context, DestinationArn, 'SendMessage');
+    } else if (source !== undefined) {
+      await requireSendToSources(context, source);
     }
     const start = async ({ moveTasks }: QueueDatabase) => ({
       TaskHandle: await moveTasks.start(
@@ -43,18 +45,3 @@ export const startMessageMoveTask = defineOperation({
     });
   },
 });
-
-const maxSources = 1_000;
-
-/** Returns where the messages of a dead-letter queue go without a destination: the queues that name it. */
-async function sourceArnsOf(
-  context: RequestContext,
-  queue: LocatedQueue | undefined,
-): Promise<string[]> {
-  if (queue === undefined) {
-    return [];
-  }
-  const page = { after: undefined, limit: maxSources };
-  const names = await context.databases.listDeadLetterSourceNames(queue, page);
-  return names.map((name) => queueArn({ accountId: queue.accountId, name }, context.region));
-}

@@ -3,6 +3,7 @@ import { inAwsPartition } from '../../sqs/queue-address.ts';
 import type { StatementRunner } from '../statements/statement.ts';
 import type { Actor } from './actor.ts';
 import { QueueChanges } from './queue-changes.ts';
+import type { QueueId } from './queue-lookups.ts';
 
 export interface MessageMoveTask extends QueryResultRow {
   /** Null when the task has ended. */
@@ -51,6 +52,19 @@ export class MessageMoveTasks {
         actor,
       ),
     );
+  }
+
+  /** Returns the names of the queues that have dead letters in a queue or its detour. It reads only their counts. */
+  async listOrigins(queueId: QueueId): Promise<string[]> {
+    const rows = await this.#statements.run<{ name: string }>(
+      `select origin.name
+      from
+        unnest(array[$1::bigint, (select detour_id from trunkline.queues where id = $1)]) as queue (id),
+        json_object_keys(trunkline._dead_letters_by_source(queue.id)) as origin (name)
+      where queue.id is not null`,
+      [queueId],
+    );
+    return rows.map(({ name }) => name);
   }
 
   /** Returns the latest tasks, the newest first. */
