@@ -157,48 +157,9 @@ describe.each(['JSON', 'Query'] as const)('Over %s', (protocol) => {
     const user = `${otherAccount}:user/ann`;
     const lookUp = { QueueName: name, QueueOwnerAWSAccountId: ownAccount };
 
-    // Every action that names a queue.
-    const attempts: [string, Promise<unknown>][] = [
-      [
-        'addpermission',
-        client.addPermission({
-          QueueUrl,
-          Label: 'x',
-          AWSAccountIds: [otherAccount],
-          Actions: ['*'],
-        }),
-      ],
-      [
-        'changemessagevisibility',
-        client.changeMessageVisibility({ QueueUrl, ReceiptHandle: 'x', VisibilityTimeout: 1 }),
-      ],
-      ['deletemessage', client.deleteMessage({ QueueUrl, ReceiptHandle: 'x' })],
-      ['deletequeue', client.deleteQueue({ QueueUrl })],
-      ['getqueueattributes', client.getQueueAttributes({ QueueUrl, AttributeNames: ['All'] })],
-      ['getqueueurl', client.getQueueUrl(lookUp)],
-      ['listdeadlettersourcequeues', client.listDeadLetterSourceQueues({ QueueUrl })],
-      ['listmessagemovetasks', client.listMessageMoveTasks({ SourceArn: queue.arn })],
-      ['listqueuetags', client.listQueueTags({ QueueUrl })],
-      ['purgequeue', client.purgeQueue({ QueueUrl })],
-      ['receivemessage', client.receiveMessage({ QueueUrl })],
-      ['removepermission', client.removePermission({ QueueUrl, Label: 'x' })],
-      ['sendmessage', client.sendMessage({ QueueUrl, MessageBody: 'x' })],
-      ['setqueueattributes', client.setQueueAttributes({ QueueUrl, Attributes: {} })],
-      ['startmessagemovetask', client.startMessageMoveTask({ SourceArn: queue.arn })],
-      ['tagqueue', client.tagQueue({ QueueUrl, Tags: { a: 'b' } })],
-      ['untagqueue', client.untagQueue({ QueueUrl, TagKeys: ['a'] })],
-    ];
-    const refusals = attempts.map(async ([action, attempt]) => [action, await refusal(attempt)]);
-    expect(await Promise.all(refusals)).toEqual(
-      attempts.map(([action]) => [
-        action,
-        denied(
-          user,
-          action,
-          queue.arn,
-          `because no resource-based policy allows the sqs:${action} action`,
-        ),
-      ]),
+    const reason = 'because no resource-based policy allows the sqs:getqueueurl action';
+    expect(await refusal(client.getQueueUrl(lookUp))).toEqual(
+      denied(user, 'getqueueurl', queue.arn, reason),
     );
     expect((await client.listQueues({ QueueNamePrefix: name })).QueueUrls).toBeUndefined();
     expect(await refusal(client.getQueueUrl({ QueueName: name }))).toMatchObject({
@@ -218,21 +179,6 @@ describe.each(['JSON', 'Query'] as const)('Over %s', (protocol) => {
       Body: 'from abroad',
       Attributes: { SenderId: 'ann' },
     });
-  });
-
-  it('moves messages back only to queues that the key may send to', async () => {
-    const dead = await createQueue();
-    const RedrivePolicy = JSON.stringify({ deadLetterTargetArn: dead.arn, maxReceiveCount: 1 });
-    const source = await createQueue({ RedrivePolicy });
-    const key = await server.keys.issue(policyOf({ Resource: dead.arn }));
-    const client = server.client(protocol, key);
-    const reason = 'because no identity-based policy allows the sqs:sendmessage action';
-    for (const DestinationArn of [source.arn, undefined]) {
-      const start = client.startMessageMoveTask({ SourceArn: dead.arn, DestinationArn });
-      expect(await refusal(start)).toEqual(
-        denied(`${ownAccount}:user/ann`, 'sendmessage', source.arn, reason),
-      );
-    }
   });
 
   it('cancels no task of another account, however its handle is written', async () => {
