@@ -87,6 +87,21 @@ it('stays closed during an outage, and accepts only the keys that it knows', asy
   await expect(cold.hasAny()).rejects.toThrow('down');
 });
 
+it('notices a disabled key even if the database answers late', async () => {
+  const { accessKeyId, stored, store, cache } = await cacheOfOneKey();
+  let answer = (): void => {};
+  store.find.mockReturnValue(
+    new Promise((resolve) => {
+      answer = () => resolve({ ...stored, isEnabled: false });
+    }),
+  );
+  await sleep(promisedMs);
+  expect(await cache.find(accessKeyId)).toMatchObject({ accessKeyId });
+  answer();
+  await sleep(0);
+  expect(await cache.find(accessKeyId)).toBeUndefined();
+});
+
 it("writes each change of a key to PostgreSQL's log", async () => {
   const pool = new Pool({ connectionString: database.url, options: '-c client_min_messages=log' });
   onTestFinished(() => pool.end());
