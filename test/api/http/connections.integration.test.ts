@@ -99,6 +99,15 @@ it('reads no body that is too long for any message', async () => {
   expect(await statusBeforeBody(url, { ...form, 'Content-Length': 8 * 1024 * 1024 })).toBe(413);
 });
 
+it('stops reading a chunked body once it is too long for any message', async () => {
+  const socket = connectTo((await open()).url);
+  const chunk = 'x'.repeat(8 * 1024 * 1024);
+  socket.write(`POST / HTTP/1.1\r\nHost: here\r\nContent-Type: ${form['Content-Type']}\r\n`);
+  socket.write(`Transfer-Encoding: chunked\r\n\r\n${chunk.length.toString(16)}\r\n`);
+  socket.write(`${chunk}\r\n0\r\n\r\n`);
+  expect(String(await once(socket, 'data'))).toMatch(/^HTTP\/1.1 413 /);
+});
+
 it.each([{ 'Content-Length': 64 * 1024 + 1 }, { 'Transfer-Encoding': 'chunked' }])(
   'reads no body with %j from a client without a known key',
   async (length) => {

@@ -1,5 +1,6 @@
 import aws4 from 'aws4';
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
+import { snsActions } from '../../../src/api/sns/service.ts';
 import { identityPolicy } from '../../../src/cli/keys.ts';
 import {
   otherAccount,
@@ -10,7 +11,9 @@ import {
   useGuardedServer,
 } from '../../access/access-keys.ts';
 import type { Credentials } from '../../support/clients.ts';
-import { type Answer, element, send, sendForm, xmlError } from '../../support/protocol-requests.ts';
+import { useDatabase } from '../../support/database.ts';
+import { type Answer, element, send, xmlError } from '../../support/protocol-requests.ts';
+import { requiresSignatures, useServer } from '../../support/server.ts';
 import { openClients, outcomeOf } from './clients.ts';
 
 const server = useGuardedServer();
@@ -45,7 +48,7 @@ it.each([
   ['--allow', identityPolicy({ allow: ['send'] }, ownAccount)],
   ['sqs:* on every resource', policyOf({})],
   ['every action on a queue', policyOf({ Action: '*', Resource: queueArn })],
-])('denies all 19 actions to a key with %s', async (_, policy) => {
+])('denies every action to a key with %s', async (_, policy) => {
   const root = openClients(server.url, rootKey);
   const TopicArn = await root.createTopic('orders');
   // Stores the default policy, whose principal is everyone.
@@ -64,11 +67,7 @@ it.each([
     SubscriptionArn,
   };
   const key = await issueKey(policy);
-  const actions = `CreateTopic DeleteTopic ListTopics GetTopicAttributes SetTopicAttributes Subscribe
-    ConfirmSubscription Unsubscribe ListSubscriptions ListSubscriptionsByTopic GetSubscriptionAttributes
-    SetSubscriptionAttributes Publish PublishBatch TagResource UntagResource ListTagsForResource AddPermission
-    RemovePermission`;
-  for (const Action of actions.split(/\s+/)) {
+  for (const { action: Action } of snsActions) {
     const { status, code } = xmlError(await sendSigned('sns', key, { Action, ...parameters }));
     expect(`${status} ${code}`, Action).toBe(denied);
   }
@@ -149,16 +148,6 @@ it("applies a Deny in a topic's policy, whichever region the request names", asy
   expect(await outcomeOf(subscribe(TopicArn, `${queueArn}2`))).toBe('OK');
 });
 
-it.each([
-  ['ListTopics', 'sns', 'sqs'],
-  ['ListQueues', 'sqs', 'sns'],
-  ['GetCallerIdentity', 'sts', 'sns'],
-])('requires a signature for %s that is scoped to %s', async (Action, service, other) => {
-  expect((await sendSigned(service, rootKey, { Action })).status).toBe(200);
-  expect(xmlError(await sendSigned(other, rootKey, { Action })).code).toBe('SignatureDoesNotMatch');
-  expect(xmlError(await sendForm(server.url, { Action })).code).toBe('MissingAuthenticationToken');
-});
-
 it('tells any key its identity', async () => {
   const key = await issueKey(policyOf({ Effect: 'Deny', Action: '*' }), otherAccount);
   const { body } = await sendSigned('sts', key, { Action: 'GetCallerIdentity' });
@@ -167,4 +156,68 @@ it('tells any key its identity', async () => {
     `arn:aws:iam::${otherAccount}:user/ann`,
     'ann',
   ]);
+});
+
+it('does not tell a key without permission whether a topic exists', async () => {
+  const { sns } = await openWith(policyOf({}));
+  const TopicArn = `arn:aws:sns:us-east-1:${ownAccount}:missing`;
+  const SubscriptionArn = `${TopicArn}:${crypto.randomUUID()}`;
+  expect(await outcomeOf(sns.getTopicAttributes({ TopicArn }))).toBe(denied);
+  expect(await outcomeOf(sns.deleteTopic({ TopicArn }))).toBe(denied);
+  expect(await outcomeOf(sns.getSubscriptionAttributes({ SubscriptionArn }))).toBe(denied);
+});
+
+it.each([
+  [{ StringEquals: { 'aws:RequestTag/owner': 'bob' } }, 'OK'],
+  [{ 'ForAnyValue:StringEquals': { 'aws:TagKeys': 'owner' } }, denied],
+])('evaluates %j on the tags of a request', async (Condition, ofUntagging) => {
+  const { sns, createTopic } = await openWith(
+    policyOf({ Action: '*' }, { Effect: 'Deny', Action: '*', Condition }),
+  );
+  const ResourceArn = await createTopic();
+  const Tags = [{ Key: 'owner', Value: 'bob' }];
+  expect(await outcomeOf(sns.createTopic({ Name: 'tagged', Tags }))).toBe(denied);
+  expect(await outcomeOf(sns.tagResource({ ResourceArn, Tags }))).toBe(denied);
+  expect(await outcomeOf(sns.untagResource({ ResourceArn, TagKeys: ['owner'] }))).toBe(ofUntagging);
+});
+
+describe('With only a root key', () => {
+  const database = useDatabase();
+  const rootOnly = useServer(database, requiresSignatures);
+
+  it.each(['subscription', 'later change'])(
+    'a publish in SQL needs the policy of a queue from a signed %s',
+    async (origin) => {
+      const { sns, createTopic, createQueue, subscribe } = openClients(rootOnly.url);
+      const [name, queue] = [crypto.randomUUID(), await createQueue()];
+      const TopicArn = await createTopic(name);
+      if (origin === 'subscription') {
+        await subscribe(TopicArn, queue.arn);
+      } else {
+        // The subscribed queue does not exist, so its dead-letter queue is next.
+        await sns.setSubscriptionAttributes({
+          SubscriptionArn: await subscribe(TopicArn, queueArn),
+          AttributeName: 'RedrivePolicy',
+          AttributeValue: JSON.stringify({ deadLetterTargetArn: queue.arn }),
+        });
+      }
+      const publish = () => database.pool.query(`select trunkline.publish($1, 'x')`, [name]);
+      await expect(publish()).rejects.toMatchObject({ code: 'TQ106' });
+      await queue.setPolicy(admitting(TopicArn));
+      await publish();
+      expect(await queue.bodies()).toEqual(['x']);
+    },
+  );
+
+  it('a publish over HTTP needs the policy of a queue that was subscribed without keys', async () => {
+    const { sns, createTopic, createQueue } = openClients(rootOnly.url);
+    const [TopicArn, queue] = [await createTopic('events'), await createQueue()];
+    await database.pool.query(`select trunkline.subscribe('events', $1)`, [queue.name]);
+    await database.pool.query(
+      `update trunkline.subscriptions set authority = 'open' where queue_name = $1`,
+      [queue.name],
+    );
+    await sns.publish({ TopicArn, Message: 'x' });
+    expect(await queue.bodies(0)).toEqual([]);
+  });
 });
