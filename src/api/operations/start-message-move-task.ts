@@ -1,9 +1,9 @@
 import type { QueueDatabase } from '../../engine/queue-database.ts';
 import { addressFromArn } from '../../sqs/queue-address.ts';
 import { startMessageMoveTask as shapes } from '../../sqs/shapes/message-move-tasks.ts';
+import { requireSendToSources } from './move-task-sources.ts';
 import { defineOperation } from './operation.ts';
 import { requireOnArn } from './require-on-arn.ts';
-import { requireSendToSources } from './require-send-to-sources.ts';
 
 /** As on AWS, who starts a task needs the permissions for what it does. */
 const neededOnSource = ['ReceiveMessage', 'DeleteMessage', 'GetQueueAttributes'];
