@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Pool } from 'pg';
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { AccessKeys } from '../../src/access/access-keys.ts';
 import { SecretCipher } from '../../src/access/secret-cipher.ts';
 import { readConfig } from '../../src/config/config.ts';
@@ -11,7 +11,14 @@ import { useDatabase } from '../support/database.ts';
 import { sendJson } from '../support/protocol-requests.ts';
 import { openServer } from '../support/server.ts';
 import { requireDefined } from '../support/values.ts';
-import { encryptionKey, ownAccount, policyOf, TestKeys } from './access-keys.ts';
+import {
+  encryptionKey,
+  guardedAccess,
+  ownAccount,
+  policyOf,
+  rootKey,
+  TestKeys,
+} from './access-keys.ts';
 
 const database = useDatabase();
 const keys = new TestKeys(database);
@@ -39,6 +46,24 @@ it('admits nobody beyond loopback until a key exists, and notes when the key is 
   onTestFinished(() => client.destroy());
   await client.listQueues({});
   await expect.poll(lastUse).toBeInstanceOf(Date);
+});
+
+describe('A server that is open without keys', () => {
+  const own = useDatabase();
+
+  async function statusOfStranger(root?: typeof rootKey): Promise<number> {
+    const access = { ...guardedAccess, rootKey: root, isOpenWithoutKeys: true };
+    const { url, close } = await openServer(own.url, { access });
+    return (await sendJson(url, 'ListQueues').finally(close)).status;
+  }
+
+  it('is closed by a root key, and even by a disabled access key', async () => {
+    expect(await statusOfStranger()).toBe(200);
+    expect(await statusOfStranger(rootKey)).toBe(403);
+    const ownKeys = new TestKeys(own);
+    await ownKeys.store.change((await ownKeys.issue()).accessKeyId, { isEnabled: false });
+    expect(await statusOfStranger()).toBe(403);
+  });
 });
 
 it('issues secrets of 160 random bits', async () => {

@@ -1,4 +1,5 @@
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { WaitingPolls } from '../../src/engine/polling/waiting-polls.ts';
 import { limits } from '../../src/sqs/limits.ts';
 import type { Credentials } from '../support/clients.ts';
 import { useDatabase } from '../support/database.ts';
@@ -124,12 +125,17 @@ it.each([byKey, byQueue, foreign, unsigned])('%s keeps an access that remains', 
 });
 
 it('refuses a new poll at a queue that is known to be empty', async () => {
-  const { queue, waiting } = await startPoll(byKey, 'header');
+  const queue = await createQueue(pool);
+  const allowed = poller(server.url, queue, await server.keys.issue());
+  await allowed(0);
+  // A real wait can be woken at any time, and would then take the ordinary path.
+  const staysEmpty = vi.spyOn(WaitingPolls.prototype, 'staysEmpty').mockResolvedValue(true);
+  onTestFinished(() => staysEmpty.mockRestore());
   for (const key of [await server.keys.issue(sendOnly), undefined]) {
-    expect((await poller(server.url, queue, key)(5)).status).toBe(403);
+    expect((await poller(server.url, queue, key)(20)).status).toBe(403);
   }
-  await send(pool, queue, 'welcome');
-  await waiting;
+  expect((await allowed(20)).status).toBe(200);
+  expect(staysEmpty).toHaveBeenCalledOnce();
 });
 
 describe('When the first key is created', () => {

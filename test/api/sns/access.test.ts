@@ -158,6 +158,14 @@ it('tells any key its identity', async () => {
   ]);
 });
 
+it('lists no topic or subscription of another account', async () => {
+  const root = openClients(server.url, rootKey);
+  await root.subscribe(await root.createTopic(), queueArn);
+  const { sns } = await openWith(policyOf({ Action: '*' }), '222222222222');
+  expect((await sns.listTopics({})).Topics).toEqual([]);
+  expect((await sns.listSubscriptions({})).Subscriptions).toEqual([]);
+});
+
 it('does not tell a key without permission whether a topic exists', async () => {
   const { sns } = await openWith(policyOf({}));
   const TopicArn = `arn:aws:sns:us-east-1:${ownAccount}:missing`;
