@@ -26,8 +26,8 @@ export const otherAccount = '111111111111';
 
 export interface PolicyStatement {
   Effect?: 'Allow' | 'Deny';
-  Action?: string | string[];
-  Resource?: string | string[];
+  Action?: string | string[] | undefined;
+  Resource?: string | string[] | undefined;
   [member: string]: unknown;
 }
 

@@ -307,14 +307,13 @@ it("looks up a name in the path in the caller's account, under the caller's poli
   expect(await ask('SendMessage', rootKey)).toContain('NonExistentQueue');
 });
 
-it("looks up a queue URL without an account in each caller's own account", async () => {
+it("looks up a bare queue name in each caller's own account", async () => {
   const QueueName = randomUUID();
   for (const accountId of [ownAccount, otherAccount]) {
     const client = server.client('JSON', await server.keys.issue(undefined, { accountId }));
     await client.createQueue({ QueueName });
-    const QueueUrl = `${server.url}/${QueueName}`;
     const { Attributes } = await client.getQueueAttributes({
-      QueueUrl,
+      QueueUrl: QueueName,
       AttributeNames: ['QueueArn'],
     });
     expect(Attributes).toEqual({ QueueArn: arnOf(QueueName, accountId) });
