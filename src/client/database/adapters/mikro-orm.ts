@@ -2,6 +2,7 @@ import type { Connection, Executor } from '../../shared/executor.ts';
 import { pooledBy } from '../pools.ts';
 import type { Driver } from './driver.ts';
 import { questionMarkExecutor } from './knex.ts';
+import { refuseFromRollback } from './mikro-orm-rollback.ts';
 
 /** A MikroORM `EntityManager` for PostgreSQL. */
 interface EntityManager<Self> {
@@ -27,6 +28,11 @@ function poolSizeOf(manager: object): unknown {
     : undefined;
 }
 
+/** Returns the transaction of Knex or Kysely that a manager is in. */
+function contextOf(manager: object): unknown {
+  return Object(manager).getTransactionContext?.();
+}
+
 export function fromMikroOrm<Manager extends EntityManager<Manager>>(
   manager: Manager,
 ): Connection<Manager> {
@@ -37,11 +43,18 @@ export function fromMikroOrm<Manager extends EntityManager<Manager>>(
     ...executor(manager),
     // The ORM itself runs no statements, but its manager does.
     executorOf: (given: Manager) => executor(Object(given).em ?? given),
-    // Without the fork, concurrent handlers would share entities through the manager's identity map.
-    transaction: (work) =>
-      manager
-        .fork({ keepTransactionContext: true })
-        .transactional((inner) => work(inner, executor(inner))),
+    transaction(work) {
+      // Without the fork, concurrent handlers would share entities through the manager's identity map.
+      const fork = manager.fork({ keepTransactionContext: true });
+      const surrounding = contextOf(fork);
+      return fork.transactional((inner) => {
+        // MikroORM opens no transaction where the application has disabled them.
+        if (contextOf(inner) !== surrounding) {
+          refuseFromRollback(contextOf(inner));
+        }
+        return work(inner, executor(inner));
+      });
+    },
   };
 }
 
@@ -56,5 +69,5 @@ export const mikroOrmDriver: Driver = {
     const connection = Object(given).getUnitOfWork && Object(given).getConnection('write');
     return connection?.getKnex?.() ?? connection?.getClient?.();
   },
-  carrierOf: (transaction) => Object(transaction).getTransactionContext?.(),
+  carrierOf: contextOf,
 };

@@ -1,0 +1,85 @@
+import { failureReason, has } from './driver.ts';
+import { isRepaired } from './kysely.ts';
+
+type Method = (...values: unknown[]) => unknown;
+
+/** The transaction that Trunkline has opened, which may itself be a savepoint. */
+interface Root {
+  readonly context: unknown;
+  hasEnded: boolean;
+}
+
+const commands = ['savepoint', 'releaseSavepoint', 'rollbackToSavepoint', 'rollback'];
+const copiers = [
+  'withPlugin',
+  'withoutPlugins',
+  'withSchema',
+  'withTables',
+  '$extendTables',
+  '$omitTables',
+  '$pickTables',
+];
+
+/**
+ * Makes a transaction of MikroORM 7, and those derived from it, refuse statements once its rollback begins.
+ *
+ * Before 7.2.16, MikroORM pins a Kysely that accepts statements during a rollback, and those of a nested transaction
+ * even after it. They would commit on their own, or join the next transaction on that connection. MikroORM ends the
+ * object that it has opened, so a copy cannot take its place. It stays unchanged on later versions, and if its
+ * internals are not as expected.
+ */
+export function refuseFromRollback(
+  context: unknown,
+  root: Root = { context, hasEnded: false },
+): void {
+  const transaction = Object(context);
+  const executor = Object(transaction.getExecutor?.());
+  const isKnown =
+    has(transaction, ...commands) && has(executor, 'executeQuery', 'provideConnection');
+  if (!isKnown || isRepaired(executor) || ![transaction, executor].every(Object.isExtensible)) {
+    return;
+  }
+  const requireOpen = (): void => {
+    if (root.hasEnded) {
+      throw new Error(failureReason);
+    }
+  };
+  const guarded = (derived: unknown): unknown => {
+    refuseFromRollback(derived, root);
+    return derived;
+  };
+  intercept(executor, ['executeQuery', 'stream'], (original) => {
+    requireOpen();
+    return original();
+  });
+  intercept(transaction, copiers, (original) => guarded(original()));
+  intercept(transaction, commands, (original, name, savepoint) => ({
+    async execute(): Promise<unknown> {
+      const isOwn = context === root.context && savepoint === transaction.savepointName;
+      if (isOwn && name.startsWith('rollback')) {
+        root.hasEnded = true;
+        // The rollback would overtake the statements that are queued.
+        await executor.provideConnection(async () => {});
+      } else {
+        requireOpen();
+      }
+      return guarded(await Object(original()).execute());
+    },
+  }));
+}
+
+/** Replaces those of the named methods that the object has. */
+function intercept(
+  target: Record<string, Method | undefined>,
+  names: readonly string[],
+  replacement: (original: () => unknown, name: string, firstValue: unknown) => unknown,
+): void {
+  for (const name of names) {
+    const method = target[name];
+    if (typeof method === 'function') {
+      const replaced: Method = (...values) =>
+        replacement(() => method.apply(target, values), name, values[0]);
+      Reflect.set(target, name, replaced);
+    }
+  }
+}
