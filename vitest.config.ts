@@ -46,6 +46,9 @@ const preparedTests = [
   'test/client/watcher/watcher.integration.test.ts',
 ];
 
+/** These run again on the clients in `.ci/clients`, which need Node.js 24. */
+const clientTests = testsContaining(/\blistedClients\b/);
+
 const costTests = testFiles.filter((file) => file.endsWith('.cost.test.ts'));
 const longCostTests = costTests.filter(
   (file) => file.includes('.long.') || scalingTests.includes(file),
@@ -67,7 +70,7 @@ export default defineConfig({
           ...gated,
           name: 'suite',
           include: ['test/**/*.test.ts'],
-          exclude: ['test/**/*.{unit,integration,cost,long}.test.ts'],
+          exclude: ['test/**/*.{unit,integration,clients,cost,long}.test.ts'],
           env: { TEST_PROTOCOL: 'JSON' },
         },
       },
@@ -82,6 +85,15 @@ export default defineConfig({
         },
       },
       { test: { ...withDatabase, ...gated, name: 'prepared', include: preparedTests } },
+      {
+        test: {
+          ...withDatabase,
+          ...gated,
+          name: 'clients',
+          include: ['test/**/*.clients.test.ts', ...clientTests],
+          env: { TEST_SEPARATE_CLIENTS: 'true' },
+        },
+      },
       {
         test: {
           ...withDatabase,

@@ -80,6 +80,13 @@ jobs:
           persist-credentials: false
           # The upgrade tests build earlier releases.
           fetch-depth: 0
+      # Several database clients need a newer Node.js, which .ci/run would otherwise install with micromamba.
+      - if: matrix.node < 24
+        uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
+        with:
+          node-version: 24
+      - if: matrix.node < 24
+        run: echo "RECENT_NODE=$(command -v node)" >>"$GITHUB_ENV"
       - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
         with:
           node-version: ${{ matrix.node }}

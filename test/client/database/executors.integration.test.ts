@@ -1,225 +1,42 @@
-import { MikroORM } from '@mikro-orm/postgresql';
-import { sql } from 'drizzle-orm';
-import { drizzle as drizzleOnPg } from 'drizzle-orm/node-postgres';
-import { drizzle as drizzleOnPostgresJs } from 'drizzle-orm/postgres-js';
-import createKnex from 'knex';
-import { CamelCasePlugin, Kysely, ParseJSONResultsPlugin, PostgresDialect } from 'kysely';
-import type { PoolClient } from 'pg';
-import postgres from 'postgres';
-import postgres4 from 'postgres-4';
-import { QueryTypes, Sequelize } from 'sequelize';
-import { DataSource } from 'typeorm';
-import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { QueryTypes } from 'sequelize';
+import { beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { databaseOf } from '../../../src/client/database/database.ts';
 import { nativeTransactionOf } from '../../../src/client/database/pools.ts';
-import {
-  type DatabaseLike,
-  fromDrizzle,
-  fromKnex,
-  fromMikroOrm,
-  fromPostgresJs,
-  fromPrisma,
-  fromSequelize,
-  fromTypeOrm,
-  type TransactionLike,
-  Trunkline,
-} from '../../../src/client/index.ts';
+import { fromPrisma, type TransactionLike, Trunkline } from '../../../src/client/index.ts';
 import { describeError } from '../../../src/client/shared/errors/describe-error.ts';
 import { waitersOf } from '../../../src/client/watcher/waiters.ts';
 import { useDatabase } from '../../support/database.ts';
-import { createPrismaClient } from './prisma-client.ts';
+import { useCurrentClients } from './client-versions.ts';
 
 const database = useDatabase();
-const kysely = new Kysely<{ effects: { name: string } }>({
-  // The pool is the test database's to end.
-  dialect: new PostgresDialect({ pool: database.pool }),
-  plugins: [new CamelCasePlugin(), new ParseJSONResultsPlugin()],
-});
-const postgresJs = postgres(database.url, {
-  max: 3,
-  transform: postgres.pascal,
-  onnotice: () => {},
-});
-const postgresJs4 = postgres4(database.url, { max: 3, onnotice: () => {} });
-const drizzlePg = drizzleOnPg(database.pool);
-const drizzlePostgresJs = drizzleOnPostgresJs(postgresJs);
-const knex = createKnex({ client: 'pg', connection: database.url });
-const prisma = createPrismaClient(database.url);
-const sequelize = new Sequelize(database.url, { logging: false });
-const typeOrm = new DataSource({ type: 'postgres', url: database.url });
-const mikroOrm = MikroORM.initSync({
-  clientUrl: database.url,
-  discovery: { warnWhenNoEntities: false },
-});
+const clients = useCurrentClients(database);
+const { native: drizzlePg } = clients.Drizzle;
+const { native: postgresJs } = clients['postgres.js'];
+const { native: knex } = clients.Knex;
+const { native: prisma } = clients.Prisma;
+const { native: sequelize } = clients.Sequelize;
+const { native: typeOrm } = clients.TypeORM;
+const { native: mikroOrm } = clients.MikroORM;
 
-beforeAll(async () => {
-  await typeOrm.initialize();
-});
+type Work = (
+  transaction: TransactionLike,
+  insert: (name: string) => Promise<unknown>,
+) => Promise<void>;
 
-afterAll(async () => {
-  await Promise.all([
-    postgresJs.end(),
-    postgresJs4.end(),
-    knex.destroy(),
-    prisma.$disconnect(),
-    sequelize.close(),
-    typeOrm.destroy(),
-    mikroOrm.close(),
-  ]);
-});
-
-/** One way to a database: the library on it, and a transaction of it that writes a row and sends a message. */
-interface TestExecutor {
-  name: string;
-  trunkline: Trunkline<DatabaseLike>;
-  /** Wraps a transaction of this client for the library. */
-  adapt(transaction: never): TransactionLike;
-  /** Runs both in the caller's own transaction, and rolls it back if the work rejects. */
-  inTransaction(
-    work: (
-      transaction: TransactionLike,
-      insert: (name: string) => Promise<unknown>,
-    ) => Promise<void>,
-  ): Promise<unknown>;
-}
-
-const executors: TestExecutor[] = [
-  {
-    name: 'pg',
-    trunkline: new Trunkline<DatabaseLike>(database.pool),
-    adapt: (transaction) => transaction,
-    async inTransaction(work) {
-      const client: PoolClient = await database.pool.connect();
-      try {
-        await client.query('begin');
-        await work(client, (name) => client.query('insert into effects values ($1)', [name]));
-        await client.query('commit');
-      } catch (error) {
-        await client.query('rollback');
-        throw error;
-      } finally {
-        client.release();
-      }
-    },
-  },
-  {
-    name: 'Kysely',
-    trunkline: new Trunkline<DatabaseLike>(kysely),
-    adapt: (transaction) => transaction,
-    inTransaction: (work) =>
-      kysely
-        .transaction()
-        .execute((transaction) =>
-          work(transaction, (name) => transaction.insertInto('effects').values({ name }).execute()),
-        ),
-  },
-  {
-    name: 'Drizzle on pg',
-    trunkline: new Trunkline<DatabaseLike>(fromDrizzle(drizzlePg, sql)),
-    adapt: (transaction) => fromDrizzle(transaction, sql),
-    inTransaction: (work) =>
-      drizzlePg.transaction((transaction) =>
-        work(fromDrizzle(transaction, sql), (name) =>
-          transaction.execute(sql`insert into effects values (${name})`),
-        ),
-      ),
-  },
-  {
-    name: 'Drizzle on postgres.js',
-    trunkline: new Trunkline<DatabaseLike>(fromDrizzle(drizzlePostgresJs, sql)),
-    adapt: (transaction) => fromDrizzle(transaction, sql),
-    inTransaction: (work) =>
-      drizzlePostgresJs.transaction((transaction) =>
-        work(fromDrizzle(transaction, sql), (name) =>
-          transaction.execute(sql`insert into effects values (${name})`),
-        ),
-      ),
-  },
-  {
-    name: 'postgres.js',
-    trunkline: new Trunkline<DatabaseLike>(fromPostgresJs(postgresJs)),
-    adapt: fromPostgresJs,
-    inTransaction: (work) =>
-      postgresJs.begin((transaction) =>
-        work(
-          fromPostgresJs(transaction),
-          async (name) => await transaction`insert into effects values (${name})`,
-        ),
-      ),
-  },
-  {
-    name: 'postgres.js 4',
-    trunkline: new Trunkline<DatabaseLike>(fromPostgresJs(postgresJs4)),
-    adapt: fromPostgresJs,
-    inTransaction: (work) =>
-      postgresJs4.begin((transaction) =>
-        work(
-          fromPostgresJs(transaction),
-          async (name) => await transaction`insert into effects values (${name})`,
-        ),
-      ),
-  },
-  {
-    name: 'Knex',
-    trunkline: new Trunkline<DatabaseLike>(fromKnex(knex)),
-    adapt: fromKnex,
-    inTransaction: (work) =>
-      knex.transaction((transaction) =>
-        work(fromKnex(transaction), (name) => transaction('effects').insert({ name })),
-      ),
-  },
-  {
-    name: 'Prisma',
-    trunkline: new Trunkline<DatabaseLike>(fromPrisma(prisma)),
-    adapt: fromPrisma,
-    inTransaction: (work) =>
-      prisma.$transaction(
-        (transaction) =>
-          work(fromPrisma(transaction), (name) =>
-            transaction.$queryRawUnsafe('insert into effects values ($1)', name),
-          ),
-        { timeout: 60_000, maxWait: 60_000 },
-      ),
-  },
-  {
-    name: 'Sequelize',
-    trunkline: new Trunkline<DatabaseLike>(fromSequelize(sequelize)),
-    adapt: (transaction) => fromSequelize(sequelize, transaction),
-    inTransaction: (work) =>
-      sequelize.transaction((transaction) =>
-        work(fromSequelize(sequelize, transaction), (name) =>
-          sequelize.query('insert into effects values ($1)', { bind: [name], transaction }),
-        ),
-      ),
-  },
-  {
-    name: 'TypeORM',
-    trunkline: new Trunkline<DatabaseLike>(fromTypeOrm(typeOrm)),
-    adapt: fromTypeOrm,
-    inTransaction: (work) =>
-      typeOrm.transaction((manager) =>
-        work(fromTypeOrm(manager), (name) =>
-          manager.query('insert into effects values ($1)', [name]),
-        ),
-      ),
-  },
-  {
-    name: 'MikroORM',
-    trunkline: new Trunkline<DatabaseLike>(fromMikroOrm(mikroOrm.em)),
-    adapt: fromMikroOrm,
-    inTransaction: (work) =>
-      mikroOrm.em.transactional((manager) =>
-        work(fromMikroOrm(manager), (name) =>
-          manager.execute('insert into effects values (?)', [name]),
-        ),
-      ),
-  },
-];
+const executors = Object.entries(clients).map(([name, { trunkline, adapt, begin, query }]) => ({
+  name,
+  trunkline,
+  adapt,
+  inTransaction: (work: Work) =>
+    begin((own) =>
+      work(adapt(own), (value) => query(own, 'insert into effects values ($1)', [value])),
+    ),
+}));
 
 beforeAll(async () => {
   await database.pool.query(
     `create table effects (
-      name text primary key deferrable initially deferred,
+      name text,
       constraint is_short check (length(name) < 1000)
     );
     create unique index one_address on effects (name) where name like '%@%'`,
@@ -230,11 +47,6 @@ beforeAll(async () => {
     attributes: { FifoQueue: true },
   });
 });
-
-async function hasEffect(name: string): Promise<boolean> {
-  const { rows } = await database.pool.query('select from effects where name = $1', [name]);
-  return rows.length > 0;
-}
 
 describe.each(executors)('The executor $name', ({ name, trunkline, adapt, inTransaction }) => {
   const queueName = 'standard';
@@ -435,30 +247,6 @@ describe.each(executors)('The executor $name', ({ name, trunkline, adapt, inTran
     expect(await trunkline.deleteMessageOrIgnore(request)).toBe(false);
   });
 
-  it('sends in the transaction of the caller, and sends nothing when it rolls back', async () => {
-    await inTransaction(async (transaction, insert) => {
-      await insert(`${name} committed`);
-      await trunkline.sendMessage({ queueName, messageBody: 'committed' }, transaction);
-      // Nobody else sees it before the commit.
-      expect(await new Trunkline(database.pool).receiveMessages({ queueName })).toEqual([]);
-    });
-    const rolledBack = inTransaction(async (transaction, insert) => {
-      await insert(`${name} rolled back`);
-      await trunkline.sendMessage({ queueName, messageBody: 'rolled back' }, transaction);
-      throw new Error('no');
-    });
-    await expect(rolledBack).rejects.toThrow('no');
-
-    expect(await hasEffect(`${name} committed`)).toBe(true);
-    expect(await hasEffect(`${name} rolled back`)).toBe(false);
-    const received = await trunkline.receiveMessages({ queueName, maxNumberOfMessages: 10 });
-    expect(received.map(({ body }) => body)).toEqual(['committed']);
-    await trunkline.deleteMessageBatch({
-      queueName,
-      receiptHandles: received.map(({ receiptHandle }) => receiptHandle),
-    });
-  });
-
   it('sends, replaces and cancels keyed messages in the transaction of the caller', async () => {
     const key = { queueName, messageKey: `${name} $1 :a ? 😀` };
     const { messageId } = await trunkline.sendKeyedMessage({ ...key, messageBody: 'first' });
@@ -486,69 +274,6 @@ describe.each(executors)('The executor $name', ({ name, trunkline, adapt, inTran
     expect(message).toMatchObject({ messageId, body: 'second', ...fields });
     expect(await trunkline.cancelKeyedMessage(key)).toBe(false);
     await trunkline.deleteMessage({ queueName, receiptHandle: String(message?.receiptHandle) });
-  });
-
-  it('commits no effect with the deletion of a message that another receive has', async () => {
-    await trunkline.sendMessage({ queueName, messageBody: 'mine?' });
-    const receive = async () =>
-      (await trunkline.receiveMessages({ queueName, visibilityTimeout: 30 }))[0]?.receiptHandle ??
-      '';
-    const staleHandle = await receive();
-    await trunkline.changeMessageVisibility({
-      queueName,
-      receiptHandle: staleHandle,
-      visibilityTimeout: 0,
-    });
-    const newHandle = await receive();
-
-    const late = inTransaction(async (transaction, insert) => {
-      await insert(`${name} late`);
-      await trunkline.deleteMessage({ queueName, receiptHandle: staleHandle }, transaction);
-    });
-    await expect(late).rejects.toMatchObject({
-      name: 'ReceiptHandleExpiredError',
-      code: 'ReceiptHandleExpired',
-      sqlState: 'TQ008',
-    });
-    expect(await hasEffect(`${name} late`)).toBe(false);
-    await inTransaction(async (transaction, insert) => {
-      await insert(`${name} in time`);
-      await trunkline.deleteMessage({ queueName, receiptHandle: newHandle }, transaction);
-    });
-    expect(await hasEffect(`${name} in time`)).toBe(true);
-  });
-
-  it('opens transactions that commit with the result of the work, and roll back when it fails', async () => {
-    const sendAndFail = trunkline.transaction(async (_transaction, executor) => {
-      await trunkline.sendMessage({ queueName, messageBody: 'never' }, executor);
-      throw new Error('no');
-    });
-    await expect(sendAndFail).rejects.toThrow('no');
-    expect(
-      await trunkline.transaction(async (_transaction, executor) => {
-        await trunkline.sendMessage({ queueName, messageBody: 'sent' }, executor);
-        return ['result'];
-      }),
-    ).toEqual(['result']);
-    const [message] = await trunkline.receiveMessages({ queueName });
-    expect(message?.body).toBe('sent');
-    await trunkline.deleteMessage({ queueName, receiptHandle: String(message?.receiptHandle) });
-  });
-
-  it('rejects a transaction in which a statement failed, though the work ignored that', async () => {
-    const work = trunkline.transaction(async (_transaction, executor) => {
-      await trunkline.sendMessage({ queueName, messageBody: 'lost' }, executor);
-      await executor.query('select 1 / 0', []).catch(() => {});
-    });
-    await expect(work).rejects.toThrow();
-    expect(await trunkline.receiveMessages({ queueName })).toEqual([]);
-  });
-
-  it('rejects a transaction whose commit fails', async () => {
-    const work = trunkline.transaction(async (_transaction, executor) => {
-      await executor.query(`insert into effects values ('twice'), ('twice')`, []);
-    });
-    await expect(work).rejects.toThrow();
   });
 
   it('rejects a refusal with its SQS code and its text', async () => {

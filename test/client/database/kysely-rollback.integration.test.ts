@@ -1,18 +1,16 @@
 import { createRequire } from 'node:module';
 import * as current from 'kysely';
 import { afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
-import { DatabaseSource, Trunkline } from '../../../src/client/index.ts';
-import { startConsumer } from '../../support/consuming.ts';
+import { Trunkline } from '../../../src/client/index.ts';
 import { useDatabase } from '../../support/database.ts';
 import { findOlderPackage } from '../../support/separate-packages.ts';
+import { waysToFail } from './failing-work.ts';
 
 type Tables = { items: { itemId: number } };
 type Transaction = current.Transaction<Tables>;
-type Work = (transaction: Transaction) => Promise<unknown>;
 
 const older: typeof current = createRequire(import.meta.url)(findOlderPackage('kysely'));
 const { pool } = useDatabase();
-let lastQueue = 0;
 
 beforeAll(async () => {
   await pool.query(`create table items (item_id integer); select trunkline.create_queue('out')`);
@@ -50,25 +48,10 @@ describe.each([
   ['the current Kysely', current],
 ])('With %s', (_name, kysely) => {
   const trunkline = new Trunkline(connect(kysely));
-  const ways = {
-    'trunkline.transaction': (work: Work) =>
-      expect(trunkline.transaction(work)).rejects.toThrow('Out of stock'),
-    async 'a transactional handler'(work: Work) {
-      lastQueue += 1;
-      const queueName = `orders-${lastQueue}`;
-      await trunkline.createQueue({ queueName });
-      await trunkline.sendMessage({ queueName, messageBody: 'order' });
-      await startConsumer({
-        source: new DatabaseSource(trunkline, queueName, { poolSize: 5 }),
-        backoff: () => 3_600,
-        transactionalHandler: (_message, transaction) => work(transaction),
-      }).saw('failed order');
-    },
-  };
 
-  it.each(Object.entries(ways))('%s stores no queued statement of a failure', async (_, fail) => {
+  it.each(waysToFail(trunkline))('%s stores no queued statement of a failure', async (_, fail) => {
     let branches: Promise<unknown>[] = [];
-    await fail((transaction) => {
+    await fail((transaction: Transaction) => {
       const builder = insert(transaction);
       branches = [
         builder.execute().then(() => Promise.reject(new Error('Out of stock'))),

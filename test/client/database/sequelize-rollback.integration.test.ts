@@ -1,18 +1,16 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { DataTypes, Sequelize, type Transaction } from 'sequelize';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { DatabaseSource, fromSequelize, Trunkline } from '../../../src/client/index.ts';
-import { gate, startConsumer } from '../../support/consuming.ts';
+import { fromSequelize, Trunkline } from '../../../src/client/index.ts';
+import { gate } from '../../support/consuming.ts';
 import { useDatabase } from '../../support/database.ts';
-
-type Work = (transaction: Transaction) => Promise<unknown>;
+import { waysToFail } from './failing-work.ts';
 
 const database = useDatabase();
 const statements: string[] = [];
 const sequelize = new Sequelize(database.url, { logging: (text) => statements.push(text) });
 const items = sequelize.define('item', { number: DataTypes.INTEGER }, { timestamps: false });
 const trunkline = new Trunkline(fromSequelize(sequelize));
-let lastQueue = 0;
 
 beforeAll(async () => {
   await items.sync();
@@ -36,30 +34,14 @@ function useCls(): void {
   });
 }
 
-const ways = {
-  'trunkline.transaction': (work: Work) =>
-    expect(trunkline.transaction(work)).rejects.toThrow('Out of stock'),
-  async 'A transactional handler'(work: Work) {
-    lastQueue += 1;
-    const queueName = `orders-${lastQueue}`;
-    await trunkline.createQueue({ queueName });
-    await trunkline.sendMessage({ queueName, messageBody: 'order' });
-    await startConsumer({
-      source: new DatabaseSource(trunkline, queueName, { poolSize: 5 }),
-      backoff: () => 3_600,
-      transactionalHandler: (_message, transaction) => work(transaction),
-    }).saw('failed order');
-  },
-};
-
-describe.each(Object.entries(ways))('%s on Sequelize', (_name, fail) => {
+describe.each(waysToFail(trunkline))('%s on Sequelize', (_name, fail) => {
   /** Fails the transaction when the branch calls `pause`, which resolves after the rollback. */
   async function expectRefusal(
     branch: (transaction: Transaction, pause: () => Promise<unknown>) => Promise<unknown>,
   ) {
     const [paused, resume] = [gate(), gate()];
     let running: Promise<unknown> | undefined;
-    await fail(async (transaction) => {
+    await fail(async (transaction: Transaction) => {
       running = branch(transaction, () => {
         paused.open();
         return resume.opened;
@@ -104,10 +86,11 @@ it('lets a timer write under CLS after the transaction that started it has faile
   useCls();
   const resume = gate();
   let later: Promise<unknown> | undefined;
-  await ways['trunkline.transaction'](async () => {
+  const failed = trunkline.transaction(async () => {
     later = resume.opened.then(() => items.create({ number: 1 }));
     throw new Error('Out of stock');
   });
+  await expect(failed).rejects.toThrow('Out of stock');
   resume.open();
   await later;
   expect(await items.count()).toBe(1);
