@@ -200,8 +200,8 @@ describe.each(listedClients)('On $title', ({ library, title, use }) => {
       });
       const isOnPostgresJs3 = /postgres\.js( 3|$)/.test(title);
       const looksLikeOutage = isOnPostgresJs3 || /^(Kysely|Prisma|MikroORM 7)/.test(title);
-      // pg-native does not report the reason, and may or may not have noticed the closed connection.
-      expect(library === 'pg-native' ? [1, 3] : [looksLikeOutage ? 3 : 1]).toContain(runs);
+      // Each time, pg-native may or may not have noticed the closed connection.
+      expect(library === 'pg-native' ? [1, 2, 3] : [looksLikeOutage ? 3 : 1]).toContain(runs);
       if (isOnPostgresJs3) {
         // It may notice the closed connection only after the handler has thrown.
         expect(lastError).toMatch(/CONNECTION_CLOSED|^Declined$/);
