@@ -115,7 +115,7 @@ export async function installFiles(
   );
   const due = changed.filter((file) => definitions.includes(file));
   if (due.length > 0) {
-    await runAs(client, actAsFunctionOwner, () => runFiles(client, due), handOver);
+    await runAs(client, actAsFunctionOwner, () => runFiles(client, due));
   }
   const leftovers = await client.query<{ kind: string; names: string[] }>(
     leftoversQuery('$1', '$2', '$3'),
@@ -125,6 +125,8 @@ export async function installFiles(
     // One statement drops them all, since they may need each other.
     await client.query(`drop ${kind} ${names.join(', ')}`);
   }
+  // This comes after the leftovers, because it gives a function an xmin that may be among the writers.
+  await client.query(handOver);
   await runFiles(client, afterwards);
   await client.query(recordFilesSql(quote(listFiles([...definitions, ...afterwards]))));
   return leftovers.rows.flatMap(({ names }) => names);

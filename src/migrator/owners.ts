@@ -1,5 +1,5 @@
 import { type ClientBase, escapeLiteral } from 'pg';
-import { definedObjects, presentObjects } from './defined-objects.ts';
+import { definedObjects, missingObjects, presentObjects } from './defined-objects.ts';
 import { message } from './script-expressions.ts';
 
 /**
@@ -50,29 +50,23 @@ export function resumeRole(role: string): string {
   return `(select set_config('role', ${role}, true) where current_setting('role') <> ${role})`;
 }
 
-/**
- * Does some work of the current transaction as an owner.
- *
- * @param actAsOwner `actAsTableOwner` or `actAsFunctionOwner`
- * @param afterwards statements to send with the return to the former role, which saves a round trip under the locks
- */
+/** Does some work of the current transaction after `actAsTableOwner` or `actAsFunctionOwner`. */
 export async function runAs<Result>(
   client: ClientBase,
   actAsOwner: string,
   work: () => Promise<Result>,
-  afterwards = '',
 ): Promise<Result> {
   const { rows } = await client.query<{ role: string }>(
     `with former as materialized (select current_setting('role') as role) select role, ${actAsOwner} from former`,
   );
   const result = await work();
-  await client.query(`select ${resumeRole(escapeLiteral(rows[0]?.role ?? 'none'))}; ${afterwards}`);
+  await client.query(`select ${resumeRole(escapeLiteral(rows[0]?.role ?? 'none'))}`);
   return result;
 }
 
 /**
- * Selects Trunkline's functions and views that belong to someone who installed them instead of the owner. Those of the
- * tables' owner are left out, because a script has moved them on purpose. `case` postpones reading `objects` until
+ * Selects Trunkline's functions and views that belong to someone who installed them instead of the owner. Views of the
+ * tables' owner are left out, because a script has moved them with the tables. `case` postpones reading `objects` until
  * there is a candidate.
  */
 export function strayObjects(objects: string): string {
@@ -82,7 +76,7 @@ export function strayObjects(objects: string): string {
         pg_has_role(owner_id, 'usage') and ${maySetRole('current_user', 'function_owner')}
           and (${isSuperuser} or has_schema_privilege(function_owner, schema_id, 'create')) as is_movable
       from owners, (${presentObjects}) as present
-      where case when owner_id not in (function_owner, table_owner)
+      where case when owner_id <> function_owner and (kind = 'routine' or owner_id <> table_owner)
         then signature in (select signature from (${definedObjects(objects)}) as defined)
       end`;
 }
@@ -151,7 +145,8 @@ export function requireOwnerBlock(objects: string, createsObjects: string): stri
             when ${createsObjects} and pg_get_userbyid(function_owner) <> current_user
               and not ${maySetRole('session_user', 'function_owner')}
               then ${message(`Trunkline's functions must be installed as their owner, and the role {{quote_ident(session_user)}} may not SET ROLE to it. Connect as ${owner} or as a superuser, or run as an administrator: grant ${owner} to {{quote_ident(session_user)}} with set true;`)}
-            when ${createsObjects} and not (${isSuperuser} or has_schema_privilege(function_owner, schema_id, 'create'))
+            when not (${isSuperuser} or has_schema_privilege(function_owner, schema_id, 'create'))
+              and exists (${missingObjects(objects)})
               then ${message(`Trunkline's functions must be installed as their owner, which may not create any. Connect as a superuser, or run as an administrator: grant create on schema trunkline to ${owner};`)}
             when exists (select from (${strayObjects(objects)}) as stray where not is_movable)
               then ${describeStrays(objects)}

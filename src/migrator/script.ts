@@ -220,7 +220,6 @@ const installFiles = `${handOverStraysBlock('v_objects')}
       perform ${actAsFunctionOwner};
       ${runFilesBlock('v_texts', 'v_names')}
       ${resumeOwnRole}
-      ${handOverStraysBlock('v_objects')}
     end if;
     v_text := ${dependentsMessage(leftoverRoutines, 'v_removed', 'v_made')};
     if v_text is not null then
@@ -230,6 +229,7 @@ const installFiles = `${handOverStraysBlock('v_objects')}
     loop
       execute concat('drop ', v_kind, ' ', array_to_string(v_names, ', '));
     end loop;
+    ${handOverStraysBlock('v_objects')}
     ${runFilesBlock('v_texts', 'v_afterwards')}
     ${recordFilesSql('v_files')}`;
 

@@ -1,3 +1,4 @@
+import { readFile } from 'node:fs/promises';
 import { describe, expect, it } from 'vitest';
 import { migrate } from '../../src/migrator/migrate.ts';
 import { describeInstallation, listWriters, urlAs } from '../migrator/scripted.ts';
@@ -113,9 +114,10 @@ describe.each(Object.entries(upgrades))('The %s', (_, upgrade) => {
   it.each(['usage', 'usage, create'])(
     'survives a script that has given the tables and views to a role with %s on the schema',
     async (privileges) => {
-      const { owner, superuser } = await install();
-      const application = await temporaryRole(pool);
-      await pool.query(`grant ${privileges} on schema trunkline to ${application};
+      const { owner, administrator, superuser } = await install();
+      const application = administrator.name;
+      await pool.query(`${privileges === 'usage' ? `revoke ${owner.name} from ${application};` : ''}
+        grant ${privileges} on schema trunkline to ${application};
         do $$ begin
           execute (
             select string_agg(format('alter table %s owner to ${application}', oid::regclass), ';')
@@ -128,11 +130,16 @@ describe.each(Object.entries(upgrades))('The %s', (_, upgrade) => {
         grant all on all sequences in schema trunkline to ${owner.name}`);
       expect(await askDoctor(owner.url)).toEqual([expect.stringMatching(`^notice: .*${split}`)]);
 
-      await leaveStraysWith(superuser.name);
+      // Without CREATE on the schema, the tables' owner cannot upgrade.
+      const runner = privileges === 'usage' ? superuser : administrator;
+      await leaveStraysWith(runner.name);
       await pool.query(`alter view trunkline.workers owner to ${application}`);
-      await upgrade(superuser.url, await makeNext());
+      await upgrade(runner.url, await makeNext());
       expect(await listOwnedBy(superuser.name)).toEqual([]);
       expect(await listOwnedBy(application)).toEqual(expect.arrayContaining(['later', 'workers']));
+      expect(await listOwnedBy(owner.name)).toEqual(
+        expect.arrayContaining(['_next', '_report_states']),
+      );
       expect(await useQueue(owner.url)).toEqual([[1]]);
     },
   );
@@ -190,6 +197,31 @@ describe.each(Object.entries(upgrades))('The %s', (_, upgrade) => {
     await pool.query(`alter role ${owner.name} valid until 'infinity'`);
     expect(await askDoctor(owner.url)).toEqual([]);
   });
+});
+
+it('needs no CREATE of the owner for an upgrade that only replaces functions', async () => {
+  const { owner, administrator } = await install();
+  await pool.query(`alter schema trunkline owner to ${administrator.name};
+    grant usage on schema trunkline to ${owner.name};
+    update trunkline.installed_files set checksum = '' where name = 'functions/public/send_message'`);
+  await migrate(administrator.url);
+  expect(await listOwnedBy(administrator.name)).toEqual([]);
+  expect(await useQueue(owner.url)).toEqual([[1]]);
+});
+
+it("changes the owner with the manual's statement, after a superuser has installed into a prepared schema", async () => {
+  const { owner, superuser } = await createTeam(database);
+  await pool.query(`create schema trunkline authorization ${owner.name}`);
+  await migrate(superuser.url);
+  expect(await askDoctor(superuser.url)).toEqual([expect.stringContaining('Changing the owner')]);
+  const page = await readFile(
+    new URL('../../docs/operations/postgresql.md', import.meta.url),
+    'utf8',
+  );
+  const [statement = ''] = /^do \$\$.+?^\$\$;/ms.exec(page) ?? [];
+  await pool.query(statement.replace('owner to trunkline', `owner to ${owner.name}`));
+  expect(await listOwnedBy(superuser.name)).toEqual([]);
+  expect(await askDoctor(owner.url)).toEqual([]);
 });
 
 it('lets a role that cannot restore a dropped view start all the same', async () => {

@@ -71,7 +71,7 @@ export async function findSplitOwners(pool: Pool): Promise<Finding[]> {
   return rows.map(({ schema, tables, functions, works }) => ({
     level: works ? 'notice' : 'problem',
     about: 'owners',
-    text: `The schema trunkline belongs to ${schema}, its tables to ${tables}, and its functions to ${functions}. ${works ? 'Upgrades can fail unless a superuser runs them' : 'The functions run as their owner, which cannot read the tables'}. As a superuser, give the schema and each table and sequence to ${functions} with \`alter … owner to\`, and then run \`trunkline migrate\`. To move all of them to another role, use \`reassign owned\`.`,
+    text: `The schema trunkline belongs to ${schema}, its tables to ${tables}, and its functions to ${functions}. ${works ? 'Upgrades can fail unless a superuser runs them' : 'The functions run as their owner, which cannot read the tables'}. Give all of them to one role, as "Changing the owner" in docs/operations/postgresql.md describes.`,
   }));
 }
 
