@@ -88,6 +88,29 @@ describe.runIf(citusBin)('A cluster in operation', { timeout: 400_000 }, () => {
     expect(await count(application(second), `trunkline.receive_message('work')`)).toBe(1);
   });
 
+  it("returns an administrator's functions to the owner on every node", async () => {
+    const { owner, administrator } = await create('strays');
+    const nodes = [coordinator, ...workers];
+    for (const node of nodes) {
+      await query(
+        administrator(node),
+        'set citus.enable_ddl_propagation = off',
+        'alter function trunkline._has_own_collation owner to current_user',
+      );
+    }
+    await migrate(administrator());
+    const strays = `pg_proc where pronamespace = 'trunkline'::regnamespace and proowner = current_user::regrole`;
+    for (const node of nodes) {
+      expect(await count(administrator(node), strays)).toBe(0);
+    }
+    await query(
+      owner(),
+      `select trunkline.create_queue('work', '{}', '{"trunkline:database": "node-1"}')`,
+      `select trunkline.send('work', 'a')`,
+    );
+    expect(await count(administrator(first), 'trunkline.messages')).toBe(1);
+  });
+
   it('deploys jobs while a worker is down, unless they need a new queue', async () => {
     const { owner, command } = await create('deployed');
     const trunkline = openLibrary(owner());
