@@ -26,6 +26,9 @@ begin
     or v_known > p_after
     -- As in _queue_counts, very many hidden messages are left to the samples.
     or v_progress.hidden_sample > trunkline._max_counted_hidden()
+    -- So are many in flight, while the samples are fresh and go on. A receive that commits late is in the next one.
+    or v_progress.in_flight_sample > 20000 and v_progress.watched_until > p_now and p_now - v_progress.sampled_at
+      between interval '0' and trunkline._sample_lifetime(v_progress.hidden_sample) * 2
   then
     return v_known;
   end if;
@@ -36,7 +39,7 @@ begin
 end
 $$;
 
--- Returns the latest receive, to within two seconds. Inlined.
+-- Returns the latest receive, to within a few seconds. Inlined.
 create or replace function trunkline._last_received_at(p_queue_id bigint, p_now timestamptz)
 returns timestamptz
 language sql

@@ -3,7 +3,7 @@ import { foldAllCountDeltas } from '../../support/background-work.ts';
 import { useDatabase } from '../../support/database.ts';
 import { explain, pagesIn } from '../../support/pages.ts';
 import { openSession } from '../../support/sessions.ts';
-import { createQueue } from '../../support/sql-api-calls.ts';
+import { createQueue, receiveOne } from '../../support/sql-api-calls.ts';
 import { sample, storeMany } from './reports.ts';
 
 const database = useDatabase();
@@ -65,6 +65,41 @@ it('reads the messages in flight once for busy consumers, and twice for slow one
   expect(await slow('*')).toBeLessThan(2 * pass + 150);
   expect(await slow('unattended_for')).toBeLessThan(40);
   expect(await slow('*', 'queue_problems')).toBeLessThan(150);
+});
+
+it('leaves the last receive to the samples while consumers hang, and misses none when they end', async () => {
+  const name = await createSampledQueue(
+    21_000,
+    `receive_count = 1, receipt_nonce = 'held', received_at = now() - interval '5 minutes',
+    visible_at = now() + case when id % 1000 = 0 then interval '-10 minutes' else '1 hour' end`,
+  );
+  /** Places the last sample and the end of the sampling, in seconds after the old receives. */
+  const setProgress = (sampled: number, watched: number) =>
+    pool.query(
+      `update trunkline.queue_progress
+      set sampled_at = last_received_at + make_interval(secs => $2), watched_until = last_received_at + make_interval(secs => $3)
+      where queue_id = (select id from trunkline.queues where name = $1)`,
+      [name, sampled, watched],
+    );
+  await setProgress(300, 310);
+  const hung = await measureAfter(301, name);
+  const pass = await hung('in_flight');
+  expect(await hung('*')).toBeLessThan(pass + 150);
+  expect(await hung('*', 'queue_problems')).toBeLessThan(150);
+
+  // The queue is being sampled, so this receive leaves no delta.
+  const { first_received_at } = await receiveOne(pool, name);
+  for (const [sampled, watched] of [
+    [300, 300.5],
+    [290, 310],
+  ] as const) {
+    await setProgress(sampled, watched);
+    const { rows } = await pool.query(
+      'select last_received_at from trunkline.queue_backlog where queue_name = $1',
+      [name],
+    );
+    expect(rows).toEqual([{ last_received_at: first_received_at }]);
+  }
 });
 
 it('reads no delayed message if the sample has none in flight', async () => {

@@ -1,6 +1,7 @@
 import { beforeAll, beforeEach, expect, it } from 'vitest';
 import { useDatabase } from '../../support/database.ts';
 import { createQueue, send } from '../../support/sql-api-calls.ts';
+import { temporaryRole } from '../access/temporary-role.ts';
 import { sample } from './reports.ts';
 
 const { pool } = useDatabase();
@@ -91,4 +92,20 @@ it('has no age without a message in flight, and zero for one that came after the
   await receivedBefore(name, now, -5);
   await sampleCounts(name, now, 10);
   expect(await ageAfter(name, now, 20)).toBe(0);
+});
+
+it("is left out by a server's role that lacks the reporting functions", async () => {
+  const [name, now, server] = [await createHidden(3), new Date(), await temporaryRole(pool)];
+  await receivedBefore(name, now, 100);
+  await pool.query(`grant usage on schema trunkline to ${server};
+    grant all on all tables in schema trunkline to ${server};
+    grant all on all routines in schema trunkline to ${server};
+    revoke all on function trunkline._report_oldest_in_flight_age from ${server};
+    set local role ${server};
+    select trunkline._sample_statistics()`);
+  const { rows } = await pool.query(
+    `select in_flight::integer, oldest_in_flight_age from trunkline.queue_statistics where ${ofQueue}`,
+    [name],
+  );
+  expect(rows).toEqual([{ in_flight: 1, oldest_in_flight_age: null }]);
 });
