@@ -4,7 +4,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { AccessKeys } from '../../src/access/access-keys.ts';
 import { SecretCipher } from '../../src/access/secret-cipher.ts';
 import { readConfig } from '../../src/config/config.ts';
-import type { AccessKeyStore } from '../../src/postgres/stores/access-key-store.ts';
+import { AccessKeyStore } from '../../src/postgres/stores/access-key-store.ts';
 import { refusal } from '../support/both-protocols.ts';
 import { jsonClient } from '../support/clients.ts';
 import { useDatabase } from '../support/database.ts';
@@ -41,6 +41,13 @@ it('admits nobody beyond loopback until a key exists, and notes when the key is 
 
   const key = await keys.issue();
   const lastUse = async () => (await keys.store.find(key.accessKeyId))?.lastUsedAt;
+  // The server does not wait for this write, so only a spy can show that there is none.
+  const noteUse = vi.spyOn(AccessKeyStore.prototype, 'noteUse');
+  onTestFinished(() => noteUse.mockRestore());
+  const guesser = jsonClient(server.url, { ...key, secretAccessKey: 'guessed' });
+  onTestFinished(() => guesser.destroy());
+  expect((await refusal(guesser.listQueues({}))).code).toBe('SignatureDoesNotMatch');
+  expect(noteUse).not.toHaveBeenCalled();
   expect(await lastUse()).toBeUndefined();
   const client = jsonClient(server.url, key);
   onTestFinished(() => client.destroy());

@@ -71,6 +71,14 @@ describe('A former source', () => {
     expect(await start(dead, rootKey)).toBe('started');
   });
 
+  it('refuses the task by a Deny that names one of its tags', async () => {
+    const { dead, former } = await createQueues();
+    await call(pool, 'tag_queue', { queue_name: former, tags: { stage: 'live' } });
+    const Condition = { StringEquals: { 'aws:ResourceTag/stage': 'live' } };
+    const key = await server.keys.issue(policyOf({}, { Effect: 'Deny', Condition }));
+    expect(await start(dead, key)).toContain(`${arnOf(former)} with an explicit deny`);
+  });
+
   it('needs no Allow to get its dead letters back', async () => {
     const { dead, current, former } = await createQueues();
     const key = await server.keys.issue(policyOf({ Resource: [dead, current].map(arnOf) }));

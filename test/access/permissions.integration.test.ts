@@ -160,6 +160,13 @@ describe.each([
         const Condition = { StringEquals: { 'aws:ResourceTag/stage': 'live' } };
         keys[`with a Deny by tag of ${what}`] = await issue([everything, { ...denial, Condition }]);
       }
+      for (const key of row.sets ?? []) {
+        const Condition = { Null: { [key]: false } };
+        keys[`with a Deny by ${key} of ${what}`] = await issue([
+          everything,
+          { ...denial, Condition },
+        ]);
+      }
     }
 
     const before = await read();

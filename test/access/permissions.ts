@@ -22,6 +22,8 @@ export interface Row {
   /** The input of an action, or the body of a route. */
   input?: object;
   query?: string;
+  /** Condition keys that the input sets, for each of the permissions. */
+  sets?: string[];
   /** Policies can open it to other accounts and, in SQS, to unsigned requests. */
   isShared?: true;
   /** A read-only console allows it, although it is a POST. */
@@ -40,6 +42,7 @@ const SubscriptionArn = '<subscriptionArn>';
 const ReceiptHandle = '<receiptHandle>';
 const tags = { stage: 'live' };
 const Tags = [{ Key: 'stage', Value: 'live' }];
+const tagging = (key: string) => ['aws:TagKeys', `aws:RequestTag/${key}`];
 const moving = 'StartMessageMoveTask ReceiveMessage DeleteMessage GetQueueAttributes';
 
 const onQueue = (queue: string, input = {}) => ({
@@ -88,6 +91,7 @@ export const sqsActions: Record<string, Row> = {
   'CreateQueue, with tags': {
     needs: { newQueue: 'CreateQueue TagQueue' },
     input: { QueueName: '<newQueue>', tags },
+    sets: tagging('stage'),
   },
   ListQueues: { needs: { account: 'ListQueues' }, changesNothing },
   DeleteQueue: onQueue('DeleteQueue'),
@@ -98,8 +102,8 @@ export const sqsActions: Record<string, Row> = {
     Actions: ['SendMessage'],
   }),
   RemovePermission: onQueue('RemovePermission', { Label: 'partner' }),
-  TagQueue: onQueue('TagQueue', { Tags: { team: 'shop' } }),
-  UntagQueue: onQueue('UntagQueue', { TagKeys: ['stage'] }),
+  TagQueue: { ...onQueue('TagQueue', { Tags: { team: 'shop' } }), sets: tagging('team') },
+  UntagQueue: { ...onQueue('UntagQueue', { TagKeys: ['stage'] }), sets: ['aws:TagKeys'] },
   ListQueueTags: { ...onQueue('ListQueueTags'), changesNothing },
 
   StartMessageMoveTask: { needs: { queue: moving, source: 'SendMessage' }, input: { SourceArn } },
@@ -131,6 +135,7 @@ export const snsActions: Record<string, Row> = {
   },
   Subscribe: {
     ...onTopic('sns:Subscribe', { Protocol: 'sqs', Endpoint: '<callersQueueArn>' }),
+    sets: ['sns:Protocol', 'sns:Endpoint'],
     isShared,
   },
   ConfirmSubscription: { ...onTopic('sns:ConfirmSubscription'), isShared, status: 400 },
@@ -160,16 +165,19 @@ export const snsActions: Record<string, Row> = {
   'CreateTopic, with tags': {
     needs: { newTopic: 'sns:CreateTopic sns:TagResource' },
     input: { Name: '<newTopic>', Tags },
+    sets: tagging('stage'),
   },
   ListTopics: { needs: { account: 'sns:ListTopics' } },
   ListSubscriptions: { needs: { account: 'sns:ListSubscriptions' } },
   TagResource: {
     needs: { topic: 'sns:TagResource' },
     input: { ResourceArn: TopicArn, Tags: [{ Key: 'team', Value: 'shop' }] },
+    sets: tagging('team'),
   },
   UntagResource: {
     needs: { topic: 'sns:UntagResource' },
     input: { ResourceArn: TopicArn, TagKeys: ['stage'] },
+    sets: ['aws:TagKeys'],
   },
   Unsubscribe: { needs: { subscription: 'sns:Unsubscribe' }, input: { SubscriptionArn } },
   GetSubscriptionAttributes: {

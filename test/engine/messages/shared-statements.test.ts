@@ -296,14 +296,18 @@ describe.each([
         ),
     ],
   ])('a locked message delays only its own %s', async (_, done, use) => {
-    const handle = await inFlight(queue, 'abc');
+    const handle = await inFlight(queue, 'abcd');
     const rival = await openSession(database);
     await rival.query('begin');
     await rival.query('select trunkline.delete_message($1, $2)', [queue.name, handle('a')]);
-    const delayed = use(['nonsense', handle('a'), handle('b')]);
+    await rival.query('select trunkline.change_message_visibility($1, $2, 600)', [
+      queue.name,
+      handle('d'),
+    ]);
+    const delayed = use(['nonsense', handle('a'), handle('b'), handle('d')]);
     expect(await use([handle('c')])).toEqual([done]);
     await rival.query('commit');
-    expect(await delayed).toEqual(['invalid', 'missing', done]);
+    expect(await delayed).toEqual(['invalid', 'missing', done, done]);
   });
 
   if (!isFifo) {

@@ -206,6 +206,16 @@ describe.each(ways)('A policy given to %s', (way, give) => {
     await call(database.pool, 'delete_queue', { queue_name: 'named' });
   });
 
+  it('is refused by a target that allows only a namesake in another account', async () => {
+    const [name, QueueName] = [nextName(), nextName()];
+    const sourceQueueArns = [arnOf(name).replace('123456789012', '111111111111')];
+    const RedriveAllowPolicy = JSON.stringify({ redrivePermission: 'byQueue', sourceQueueArns });
+    await sqs.createQueue({ QueueName, Attributes: { RedriveAllowPolicy } });
+    await expect(give(name, { RedrivePolicy: policy(arnOf(QueueName)) })).rejects.toThrow(
+      notAllowed,
+    );
+  });
+
   it.each(wrongAllowPolicies)('is refused as an allow policy: %j', async (value, message) => {
     await expect(
       give(nextName(), { RedriveAllowPolicy: JSON.stringify(value) }),

@@ -12,7 +12,10 @@ const { pool } = useDatabase();
 
 const [account, otherAccount] = ['000000000000', '111111111111'];
 
-/** Creates a job's queue, its dead-letter queue and a FIFO queue. `scale` multiplies their messages and their ages. */
+/**
+ * Creates a job's queue, its dead-letter queue with a move task, a FIFO queue and a topic. `scale` multiplies their
+ * messages and their ages.
+ */
 async function fill(accountId: string, name: string, scale: number): Promise<void> {
   const run = (statement: string) =>
     pool.query(`set local trunkline.account_id = '${accountId}'; ${statement}`);
@@ -52,6 +55,13 @@ async function fill(accountId: string, name: string, scale: number): Promise<voi
   await send(fifo, 'waiting', 2, 'h');
   await send(fifo, 'expired', 1, 'i');
   await run(`select trunkline.pause_group('${fifo}', 'h', ${scale * hours})`);
+
+  await run(`
+    select trunkline.start_message_move_task('${name}-dead');
+    select trunkline.create_topic('${name}'), trunkline.create_queue('${name}-gone'), trunkline.create_queue('${name}-lost');
+    select trunkline.subscribe('${name}', '${name}-gone', '{"RedrivePolicy": {"deadLetterTargetArn": "${name}-lost"}}');
+    select trunkline.delete_queue('${name}-gone');
+    select trunkline.publish('${name}', 'lost') from generate_series(1, ${2 * scale})`);
 
   const earlier = (...columns: string[]) =>
     columns.map((column) => `${column} = ${column} - interval '${scale} hours'`);
@@ -93,6 +103,18 @@ const figures: Record<string, [query: string, ...rows: string[]]> = {
   'queue_backlog counts a FIFO queue': [
     `select queue_type, visible, in_flight, delayed, dead_letters is null ${of('queue_backlog', 'orders.fifo')}`,
     'fifo 5 1 0 true',
+  ],
+  'queue_backlog has its own move task': [
+    `select left_to_move ${of('queue_backlog', 'orders-dead')}`,
+    '3',
+  ],
+  'topic_overview counts its own subscriptions and failures': [
+    `select subscriptions, failed_deliveries ${of('topic_overview', 'orders', 'topic_name')}`,
+    '1 2',
+  ],
+  'topic_subscriptions has its own subscriptions': [
+    `select queue_name, status ${of('topic_subscriptions', 'orders', 'topic_name')}`,
+    'orders-gone queue_missing',
   ],
   'queue_messages has the unexpired messages': [
     `select body, state, receive_count, retry_at is not null, reason, count(*) ${of('queue_messages')}
