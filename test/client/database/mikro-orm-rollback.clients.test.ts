@@ -45,21 +45,28 @@ describe('On a MikroORM 7 with an older Kysely', () => {
     await expect(late()).rejects.toThrow('accepts no more statements');
     expect(await countItems()).toBe(0);
   });
+});
 
+describe.each([
+  ['an older', () => older],
+  ['a repaired', () => repaired],
+])('With %s Kysely', (_name, orm) => {
   it("a failure inside the application's transaction ends only the savepoint", async () => {
-    await older.em.fork().transactional(async (outer) => {
-      const resume = gate();
-      let late: Promise<unknown> | undefined;
-      const failed = transact(outer, async (inner) => {
-        await inner.execute(insert);
-        late = resume.opened.then(() => inner.execute(insert));
-        throw new Error('Out of stock');
+    await orm()
+      .em.fork()
+      .transactional(async (outer) => {
+        const resume = gate();
+        let late: Promise<unknown> | undefined;
+        const failed = transact(outer, async (inner) => {
+          await inner.execute(insert);
+          late = resume.opened.then(() => inner.execute(insert));
+          throw new Error('Out of stock');
+        });
+        await expect(failed).rejects.toThrow('Out of stock');
+        resume.open();
+        await expect(late).rejects.toThrow('accepts no more statements');
+        await outer.execute(insert);
       });
-      await expect(failed).rejects.toThrow('Out of stock');
-      resume.open();
-      await expect(late).rejects.toThrow('accepts no more statements');
-      await outer.execute(insert);
-    });
     expect(await countItems()).toBe(1);
   });
 });

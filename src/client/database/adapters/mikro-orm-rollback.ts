@@ -24,9 +24,9 @@ const copiers = [
  * Makes a transaction of MikroORM 7, and those derived from it, refuse statements once its rollback begins.
  *
  * Before 7.2.16, MikroORM pins a Kysely that accepts statements during a rollback, and those of a nested transaction
- * even after it. They would commit on their own, or join the next transaction on that connection. MikroORM ends the
- * object that it has opened, so a copy cannot take its place. It stays unchanged on later versions, and if its
- * internals are not as expected.
+ * even after it. They would commit on their own, or join the next transaction on that connection. Later versions
+ * still accept them after a rollback to a savepoint. MikroORM ends the object that it has opened, so a copy cannot take
+ * its place. It stays unchanged if it needs no repair, or if its internals are not as expected.
  */
 export function refuseFromRollback(
   context: unknown,
@@ -36,7 +36,8 @@ export function refuseFromRollback(
   const executor = Object(transaction.getExecutor?.());
   const isKnown =
     has(transaction, ...commands) && has(executor, 'executeQuery', 'provideConnection');
-  if (!isKnown || isRepaired(executor) || ![transaction, executor].every(Object.isExtensible)) {
+  const isSafe = isRepaired(executor) && !('savepointName' in Object(root.context));
+  if (!isKnown || isSafe || ![transaction, executor].every(Object.isExtensible)) {
     return;
   }
   const requireOpen = (): void => {
