@@ -1,10 +1,7 @@
 import { open, readFile } from 'node:fs/promises';
 import { constants } from 'node:os';
-import { archive } from './archive.ts';
 import { backlog } from './backlog.ts';
-import { batches } from './batches.ts';
 import { bell } from './bell/benchmark.ts';
-import { budget } from './budget.ts';
 import { cluster } from './cluster/benchmark.ts';
 import { enqueue } from './enqueue/benchmark.ts';
 import { fair } from './fair.ts';
@@ -17,28 +14,18 @@ import { describeOtherLoad, observePause } from './harness/other-load.ts';
 import { openPostgres } from './harness/postgres.ts';
 import { createProgress } from './harness/progress.ts';
 import { formatTable } from './harness/table.ts';
-import { horizon } from './horizon/benchmark.ts';
 import { http } from './http/benchmark.ts';
-import { idle } from './idle.ts';
 import { instructions } from './instructions/benchmark.ts';
 import { latency } from './latency.ts';
 import { library } from './library/benchmark.ts';
 import { limits } from './limits.ts';
 import { manyQueues } from './many-queues.ts';
 import { jobOptions } from './options/benchmark.ts';
-import { push } from './push.ts';
 import { quiet } from './quiet/benchmark.ts';
-import { scale } from './scale.ts';
-import { schedules } from './schedules.ts';
-import { search } from './search.ts';
 import { soak } from './soak/benchmark.ts';
 import { sql } from './sql/benchmark.ts';
 import { fifo } from './sql/fifo.ts';
 import { fifoCycle } from './sql/fifo-cycle.ts';
-import { startup } from './startup.ts';
-import { topics } from './topics.ts';
-import { views } from './views.ts';
-import { wal } from './wal.ts';
 
 /** Runs one benchmark or all: database, measurements, tables; and everything closed in reverse at the end. */
 
@@ -48,36 +35,23 @@ const benchmarks: Record<string, Benchmark> = {
   enqueue,
   fifo,
   'fifo-cycle': fifoCycle,
-  wal,
   instructions,
   library,
-  batches,
-  budget,
   options: jobOptions,
-  push,
-  topics,
-  schedules,
   latency,
-  idle,
   quiet,
   bell,
-  startup,
   growth,
-  horizon,
-  views,
   backlog,
-  search,
   fair,
   limits,
-  archive,
   'many-queues': manyQueues,
-  scale,
   cluster,
   soak,
 };
 
-/** `cluster` needs Citus, `scale` opens fifteen databases, and `soak` shows nothing in less than 35 minutes. */
-const notInAll = ['cluster', 'scale', 'soak'];
+/** `cluster` needs Citus, and `soak` takes over half an hour by default. */
+const notInAll = ['cluster', 'soak'];
 
 const names = [...Object.keys(benchmarks), 'all'];
 

@@ -118,26 +118,3 @@ async function databaseCounters(
   const { rows } = await client.query('select pg_snapshot_xmax(pg_current_snapshot()) as xid');
   return { writes: Number(rows[0].xid), postgres: await postgresProcessorSeconds(client) };
 }
-
-/** Samples the other sessions: how many are active on average, and the longest statement of a watcher. */
-export async function sampleSessions(
-  client: Client,
-  seconds: number,
-): Promise<{ active: number; longestMs: number }> {
-  const untilMs = performance.now() + seconds * 1_000;
-  let [samples, active, longestMs] = [0, 0, 0];
-  do {
-    await sleep(5 + Math.random() * 10);
-    const { rows } = await client.query(
-      `select
-        count(*) as active,
-        max(extract(epoch from clock_timestamp() - query_start) * 1000) filter (where query like '%commits(%') as ms
-      from pg_stat_activity
-      where datname = current_database() and state = 'active' and pid <> pg_backend_pid()`,
-    );
-    samples += 1;
-    active += Number(rows[0].active);
-    longestMs = Math.max(longestMs, Number(rows[0].ms));
-  } while (performance.now() < untilMs);
-  return { active: active / samples, longestMs };
-}

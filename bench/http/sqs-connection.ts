@@ -47,18 +47,6 @@ export class SqsConnection {
     return QueueUrl;
   }
 
-  async findQueue(name: string): Promise<void> {
-    await this.#call('GetQueueUrl', JSON.stringify({ QueueName: name }));
-  }
-
-  /** Returns the token of the next page, if there is one. */
-  async listQueues(limit: number, nextToken: string | undefined): Promise<string | undefined> {
-    const input = { MaxResults: limit, NextToken: nextToken };
-    const body = await this.#call('ListQueues', JSON.stringify(input));
-    const { NextToken }: { NextToken?: string } = JSON.parse(body);
-    return NextToken;
-  }
-
   async purgeQueue(queueUrl: string): Promise<void> {
     await this.#call('PurgeQueue', JSON.stringify({ QueueUrl: queueUrl }));
   }
