@@ -11,17 +11,25 @@ interface Prepared {
   client: Client;
   queueName: string;
   sendMs: number[];
+  /** Each time includes the delete. */
   receiveMs: number[];
   attributesMs: number[];
+  backlogMs: number[];
 }
 
-/** Whether a send and a receive cost the same, however much is stored, hidden or blocked. */
+const backlogRow = 'select * from trunkline.queue_backlog where queue_name = $1';
+
+/** How the costs of a send, a receive and a report grow with the number of messages and queues. */
 export const growth: Benchmark = {
   seconds: 0.5,
   quickSeconds: 0.1,
+  cells: Object.keys(situations(false)),
   async run(run) {
+    const chosen = Object.entries(situations(run.isQuick)).flatMap(([cell, ofCell]) =>
+      run.only === undefined || run.only.includes(cell) ? ofCell : [],
+    );
     const all: Prepared[] = [];
-    for (const [index, situation] of situations(run.isQuick).entries()) {
+    for (const [index, situation] of chosen.entries()) {
       run.progress(`Filling a queue: ${situation.name}`);
       all.push(await prepare(run, situation, `growth_${index}`));
     }
@@ -33,7 +41,7 @@ export const growth: Benchmark = {
     }
     const rows = [];
     for (const prepared of all) {
-      const { situation, client, queueName, sendMs, receiveMs, attributesMs } = prepared;
+      const { situation, client, queueName, sendMs, receiveMs, attributesMs, backlogMs } = prepared;
       await wakeUp(prepared);
       rows.push([
         situation.name,
@@ -47,7 +55,13 @@ export const growth: Benchmark = {
         ]),
         percentile(receiveMs, 0.5),
         percentile(receiveMs, 0.99),
-        await buffersOf(client, 'select * from trunkline.receive_message($1)', [queueName]),
+        await buffersOf(
+          client,
+          'select trunkline.delete_message($1, receipt_handle) from trunkline.receive_message($1)',
+          [queueName],
+        ),
+        percentile(backlogMs, 0.5),
+        await buffersOf(client, backlogRow, [queueName]),
         percentile(attributesMs, 0.5),
       ]);
     }
@@ -60,8 +74,10 @@ export const growth: Benchmark = {
             'send p50',
             'p99',
             'pages',
-            'receive p50',
+            'receive and delete p50',
             'p99',
+            'pages',
+            'queue_backlog p50',
             'pages',
             'GetQueueAttributes p50',
           ],
@@ -81,7 +97,15 @@ async function prepare(run: Run, situation: Situation, purpose: string): Promise
   const queueName = await situation.prepare(client);
   await foldAll(client);
   await client.query('vacuum analyze');
-  return { situation, client, queueName, sendMs: [], receiveMs: [], attributesMs: [] };
+  return {
+    situation,
+    client,
+    queueName,
+    sendMs: [],
+    receiveMs: [],
+    attributesMs: [],
+    backlogMs: [],
+  };
 }
 
 function sendOf(queueName: string): string {
@@ -92,7 +116,7 @@ function sendOf(queueName: string): string {
 
 /** Sends, receives and deletes one message after the other, so that as many stay as there were. */
 async function measure(prepared: Prepared, seconds: number): Promise<void> {
-  const { client, queueName, sendMs, receiveMs, attributesMs } = prepared;
+  const { client, queueName, sendMs, receiveMs, attributesMs, backlogMs } = prepared;
   await wakeUp(prepared);
   const deadlineMs = performance.now() + seconds * 1000;
   while (performance.now() < deadlineMs) {
@@ -102,6 +126,7 @@ async function measure(prepared: Prepared, seconds: number): Promise<void> {
     await timed(attributesMs, () =>
       client.query('select trunkline.get_queue_attributes($1)', [queueName]),
     );
+    await timed(backlogMs, () => client.query(backlogRow, [queueName]));
   }
 }
 
@@ -109,6 +134,8 @@ async function measure(prepared: Prepared, seconds: number): Promise<void> {
 async function wakeUp(prepared: Prepared): Promise<void> {
   await cycle(prepared, [], []);
   await foldAll(prepared.client);
+  // A report starts from the samples that maintenance takes.
+  await prepared.client.query('call trunkline.run_maintenance()');
 }
 
 async function cycle(
@@ -123,13 +150,15 @@ async function cycle(
       values: [queueName, messageBody, String(Math.floor(Math.random() * 100)), nextAttributes()],
     }),
   );
-  const { rows } = await timed(receiveMs, () =>
-    client.query<{ receipt_handle: string }>({
-      name: 'receive',
-      text: 'select * from trunkline.receive_message($1)',
-      values: [queueName],
-    }),
-  );
+  await timed(receiveMs, () => receiveAndDelete(client, queueName));
+}
+
+async function receiveAndDelete(client: Client, queueName: string): Promise<void> {
+  const { rows } = await client.query<{ receipt_handle: string }>({
+    name: 'receive',
+    text: 'select * from trunkline.receive_message($1)',
+    values: [queueName],
+  });
   for (const row of rows) {
     await client.query({
       name: 'delete',

@@ -24,6 +24,23 @@ function stored(count: number): Situation {
   };
 }
 
+/** The other queues hold a message each, so that they have rows in the same tables and indexes. */
+function amongQueues(queues: number, count: number): Situation {
+  const alone = stored(count);
+  return {
+    name: `${alone.name}, ${short.format(queues)} queues`,
+    async prepare(client) {
+      // This comes first, because it fills every queue that exists.
+      const queueName = await alone.prepare(client);
+      for (let number = 2; number <= queues; number += 1) {
+        await client.query('select trunkline.create_queue($1)', [`other-${number}`]);
+        await client.query(`select trunkline.send_message($1, 'waiting')`, [`other-${number}`]);
+      }
+      return queueName;
+    },
+  };
+}
+
 function inFlight(count: number): Situation {
   return {
     name: `${short.format(count)} in flight`,
@@ -76,21 +93,15 @@ function blockedGroup(count: number): Situation {
   };
 }
 
-/** In a quick run without the largest, and with smaller ones in place of those that take long to fill. */
-export function situations(isQuick: boolean): Situation[] {
+/** Returns the situations by the names that `--only` accepts. A quick run has fewer and smaller ones. */
+export function situations(isQuick: boolean): Record<string, Situation[]> {
   const hidden = isQuick ? 5_000 : 1_000_000;
   const many = isQuick ? 5_000 : 100_000;
-  return [
-    stored(1_000),
-    stored(many),
-    ...(isQuick ? [] : [stored(1_000_000), stored(10_000_000)]),
-    inFlight(1_000),
-    inFlight(many),
-    ...(isQuick ? [] : [inFlight(hidden)]),
-    delayed(hidden),
-    groups(1),
-    groups(1_000),
-    groups(many),
-    blockedGroup(hidden),
-  ];
+  const few = isQuick ? 1_000 : 10_000;
+  return {
+    stored: [few, many, ...(isQuick ? [] : [1_000_000, 10_000_000])].map(stored),
+    queues: (isQuick ? [100] : [100, 10_000]).map((queues) => amongQueues(queues, few)),
+    hidden: [...[1_000, many, ...(isQuick ? [] : [hidden])].map(inFlight), delayed(hidden)],
+    fifo: [groups(1), groups(1_000), groups(many), blockedGroup(hidden)],
+  };
 }
