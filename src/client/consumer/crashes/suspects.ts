@@ -7,11 +7,34 @@ import type { Heartbeat } from '../running/heartbeat.ts';
 import type { Scope } from '../scope.ts';
 import { type RunRecords, suspectFrom } from './run-records.ts';
 
+/**
+ * A message that crashes the process interrupts every message that runs beside it. If they were simply retried, they
+ * could crash together until all of them had used up their attempts. But running every interrupted message alone would
+ * stall the queues after each outage. So a message becomes a *suspect* only after two interruptions in a row, and is
+ * kept apart from the *last attempts*, the messages that have no retry left. Only on its own last attempt does it run
+ * alone. These rules span all the consumers that share a connection pool, since they would crash together.
+ *
+ * A suspect that has been received is in one of four states:
+ *
+ * - *Yielding.* A suspect that runs alone *pauses* the receives of the whole pool. So it first gives the other queues a
+ *   *turn* to catch up, or a series of suspects would starve them. The turn lasts at most as long as the previous
+ *   pause, or two seconds if that is longer.
+ * - *Waiting.* Receives now leave last attempts in their queues. The suspect waits for the receives that began earlier,
+ *   and for the last attempts that the pool holds. If it has to run alone, it waits for every message.
+ * - *Standing aside.* A suspect with attempts left does not hold up other work for a slow last attempt. It frees its
+ *   place for other messages, and is given back to its queue once that attempt has ended. Its *patience*, the age at
+ *   which an attempt counts as slow, grows while it waits.
+ * - *Started.* Last attempts stay in their queues, or the pause goes on, until the suspect has an outcome. Its handler
+ *   may hang, so this ends after five minutes in any case.
+ *
+ * See "Interruptions" in docs/internals/consumer.md.
+ */
+
 /** How long a message can hold up others, since its handler may hang. */
 const holdUpLimitMs = 300_000;
 /** How soon a waiting consumer looks again, since another may have taken the last attempt that it has left. */
 const recheckMs = 1_000;
-/** A suspect holds up other work for last attempts up to this age, or a fifth of its own wait. */
+/** A suspect stands aside for a last attempt that is older than this, and older than a fifth of the suspect's wait. */
 const patienceMs = 2_000;
 /** The least time that other queues get to catch up before a suspect runs alone. */
 const minTurnMs = 2_000;
@@ -32,7 +55,7 @@ class Group {
   /** The suspects among them. One that stands aside is in neither map. */
   readonly suspects = new Map<Delivery, 'waiting' | 'started'>();
   isPaused = false;
-  /** After a pause, the queues may take as long again to catch up. */
+  /** When the turn ends that the queues get after a pause, to catch up before the next one. */
   turnEndsAtMs = Number.NEGATIVE_INFINITY;
   /** When the first of the pauses began that have followed each other. */
   pausesSinceMs = 0;

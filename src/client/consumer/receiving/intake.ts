@@ -19,6 +19,26 @@ import { isSerial, type Plan, Planner, type Result } from './planner.ts';
 import { Prefetch } from './prefetch.ts';
 import { receive } from './receiver.ts';
 
+/**
+ * A loop that receives, handles and deletes would leave its handlers idle during every round trip. Receiving far ahead
+ * is no better, because the waiting messages are hidden from other consumers, and a crash can cost each an attempt. So
+ * after every change, the intake works out how many messages can start or are worth prefetching, and `Planner` turns
+ * that into receives. With a database, a receive is normally an *exchange*: one statement that deletes the finished
+ * messages, receives the next ones and returns a *report* on the queue. The intake first reserves *tickets*, each the
+ * right to run one handler, for the messages that must not wait.
+ *
+ * An idle intake waits in a long poll, and one with a backlog makes short polls. It starts no receive while it is:
+ *
+ * - *on hold*, as after a failed receive, or until messages have been given back to the queue;
+ * - *paused*, because a message that is suspected of crashing the process runs alone (see `Suspects`);
+ * - *behind*, because its deletes do not keep up with its handlers;
+ * - *catching up*, because outcomes from an outage have yet to reach the source.
+ *
+ * Four flags remember what the reports have shown: that they arrive at all, that the source has fallen back to
+ * ordinary receives, that the queue limits its messages in flight, and that the oldest message has missed its turn to
+ * pass those with a priority. See "The exchange" in docs/internals/consumer.md.
+ */
+
 /** How long a deletion waits for a receive to take it along, beyond a round trip. */
 const deleteLingerMs = 10;
 const maxExtraSeconds = 60;
