@@ -34,7 +34,9 @@ begin
   end if;
   return (
     select last_received_at
-    from trunkline._count_hidden_messages(p_queue_id, p_now, v_known, v_progress.sampled_at, 100, false)
+    from trunkline._count_hidden_messages(
+      p_queue_id, p_now, v_known, case when v_progress.in_flight_sample <= 20000 then v_progress.sampled_at end, 100, false
+    )
   );
 end
 $$;

@@ -102,6 +102,31 @@ it('leaves the last receive to the samples while consumers hang, and misses none
   }
 });
 
+it('finds a receive whose message was visible again long before it committed', async () => {
+  const name = await createSampledQueue(
+    21_000,
+    `receive_count = 1, receipt_nonce = 'held', received_at = now() - interval '5 minutes',
+    visible_at = now() + interval '1 hour'`,
+  );
+  const ofQueue = 'queue_id = (select id from trunkline.queues where name = $1)';
+  const find =
+    'select trunkline._last_received_at(id, $2) as at from trunkline.queues where name = $1';
+  const { rows } = await pool.query(
+    `update trunkline.messages set received_at = now() - interval '1 minute', visible_at = now() - interval '59 seconds'
+    where ${ofQueue} and id = (select min(id) from trunkline.messages where ${ofQueue})
+    returning received_at as at`,
+    [name],
+  );
+  const stale = new Date(Date.now() + 5_000);
+  expect((await pool.query(find, [name, stale])).rows).toEqual(rows);
+  await pool.query(
+    `update trunkline.queue_progress set watched_until = $2::timestamptz + interval '10 seconds' where ${ofQueue}`,
+    [name, stale],
+  );
+  await pool.query('select trunkline._sample_in_flight($1)', [stale]);
+  expect((await pool.query(find, [name, stale])).rows).toEqual(rows);
+});
+
 it('reads no delayed message if the sample has none in flight', async () => {
   const name = await createSampledQueue(30_000, `visible_at = now() + interval '15 minutes'`);
   const pagesFor = await measureAfter(1, name);
