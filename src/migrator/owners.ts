@@ -88,7 +88,7 @@ export function areStraysRepairable(objects: string): string {
 
 /** Returns an expression that describes the strays and their remedy, or is null. */
 export function describeStrays(objects: string): string {
-  const text = `An upgrade by an administrator has left {{count(*)}} of Trunkline's functions and views with {{string_agg(distinct holder, ' and ')}}, such as {{min(name)}}. Their owner should be {{owner}}, which cannot replace them and may be unable to call them. Run \`trunkline migrate\` or the SQL script once as a superuser, or as a member of all these roles.`;
+  const text = `An upgrade by an administrator has left {{count(*)}} of Trunkline's functions and views with {{string_agg(distinct holder, ' and ')}}, such as {{min(name)}}. Their owner should be {{owner}}, which cannot replace them and may be unable to call them. Run \`trunkline migrate\` or the SQL script once as a superuser, or as a member of all these roles if {{owner}} has CREATE on the schema.`;
   return `(select ${message(text)} from (${strayObjects(objects)}) as stray group by owner)`;
 }
 
@@ -146,8 +146,12 @@ export function requireOwnerBlock(objects: string, createsObjects: string): stri
               and not ${maySetRole('session_user', 'function_owner')}
               then ${message(`Trunkline's functions must be installed as their owner, and the role {{quote_ident(session_user)}} may not SET ROLE to it. Connect as ${owner} or as a superuser, or run as an administrator: grant ${owner} to {{quote_ident(session_user)}} with set true;`)}
             when not (${isSuperuser} or has_schema_privilege(function_owner, schema_id, 'create'))
-              and exists (${missingObjects(objects)})
-              then ${message(`Trunkline's functions must be installed as their owner, which may not create any. Connect as a superuser, or run as an administrator: grant create on schema trunkline to ${owner};`)}
+              and (
+                ${createsObjects} and not has_schema_privilege(schema_id, 'create')
+                or exists (${missingObjects(objects)})
+                or exists (${strayObjects(objects)})
+              )
+              then ${message(`The owner of Trunkline's functions lacks CREATE on the schema. Connect as a superuser, or run as an administrator: grant create on schema trunkline to ${owner};`)}
             when exists (select from (${strayObjects(objects)}) as stray where not is_movable)
               then ${describeStrays(objects)}
           end

@@ -204,9 +204,17 @@ it('needs no CREATE of the owner for an upgrade that only replaces functions', a
   await pool.query(`alter schema trunkline owner to ${administrator.name};
     grant usage on schema trunkline to ${owner.name};
     update trunkline.installed_files set checksum = '' where name = 'functions/public/send_message'`);
+  await expect(migrate(owner.url)).rejects.toThrow('grant create on schema');
   await migrate(administrator.url);
   expect(await listOwnedBy(administrator.name)).toEqual([]);
   expect(await useQueue(owner.url)).toEqual([[1]]);
+
+  // Taking functions back does need it.
+  await leaveStraysWith(administrator.name);
+  await pool.query(
+    `update trunkline.installed_files set checksum = '' where name = 'views/workers'`,
+  );
+  await expect(migrate(administrator.url)).rejects.toThrow('grant create on schema');
 });
 
 it("changes the owner with the manual's statement, after a superuser has installed into a prepared schema", async () => {
