@@ -6,8 +6,9 @@ import { UsageError } from '../harness/options.ts';
 import { repository } from '../harness/paths.ts';
 import { openClient } from '../harness/postgres.ts';
 import { median } from '../harness/statistics.ts';
+import { pgmqMissingNote } from '../sql/pgmq.ts';
 import { type Cluster, hasValgrind, startCluster, valgrindMissingNote } from './callgrind.ts';
-import { cells, cyclesOf, install } from './cycles.ts';
+import { cells, cyclesOf, install, installPeer } from './cycles.ts';
 
 /** PostgreSQL keeps a generic plan from the sixth call on. */
 const warmUpRounds = 7;
@@ -32,7 +33,11 @@ export const instructions: Benchmark = {
       for (const [index, checkout] of checkouts.entries()) {
         await administration.query(`create database checkout${index}`);
         const url = cluster.urlOf(`checkout${index}`);
-        await install(checkout, url, await openClient(url, closeAfter));
+        const client = await openClient(url, closeAfter);
+        await install(checkout, url, client);
+        if (run.pgmq !== undefined) {
+          await installPeer(client, run.pgmq);
+        }
       }
     });
     await cluster.startCounting();
@@ -47,7 +52,7 @@ export const instructions: Benchmark = {
         return [call, count, ...(theirs === undefined ? [] : [theirs, count / theirs])];
       }),
     };
-    return { tables: [table] };
+    return { tables: [table], notes: run.pgmq === undefined ? [pgmqMissingNote] : [] };
   },
 };
 
@@ -61,7 +66,8 @@ async function countCalls(
   const cycles = await cyclesOf(checkout, client);
   const count = await cluster.counterFor(client);
   const counts = new Map<string, number[]>();
-  for (const cell of run.only ?? (run.isQuick ? ['job'] : cells)) {
+  const chosen = run.only ?? (run.isQuick ? ['job'] : cells);
+  for (const cell of chosen.filter((name) => name !== 'pgmq' || run.pgmq !== undefined)) {
     run.progress(`Counting the instructions of ${cell}`);
     for (let round = -warmUpRounds; round < run.rounds; round += 1) {
       for (const [name, call] of Object.entries(cycles[cell] ?? {})) {
