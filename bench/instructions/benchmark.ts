@@ -8,7 +8,7 @@ import { openClient } from '../harness/postgres.ts';
 import { median } from '../harness/statistics.ts';
 import { pgmqMissingNote } from '../sql/pgmq.ts';
 import { type Cluster, hasValgrind, startCluster, valgrindMissingNote } from './callgrind.ts';
-import { cells, cyclesOf, install, installPeer } from './cycles.ts';
+import { cells, cyclesOf, install, installPeer, pgmqCells } from './cycles.ts';
 
 /** PostgreSQL keeps a generic plan from the sixth call on. */
 const warmUpRounds = 7;
@@ -17,7 +17,7 @@ const warmUpRounds = 7;
 export const instructions: Benchmark = {
   seconds: 0,
   quickSeconds: 0,
-  cells,
+  cells: [...cells, ...pgmqCells],
   async run(run) {
     if (!(await hasValgrind())) {
       return { tables: [], notes: [valgrindMissingNote] };
@@ -38,6 +38,7 @@ export const instructions: Benchmark = {
         if (run.pgmq !== undefined) {
           await installPeer(client, run.pgmq);
         }
+        await client.query('analyze');
       }
     });
     await cluster.startCounting();
@@ -66,8 +67,9 @@ async function countCalls(
   const cycles = await cyclesOf(checkout, client);
   const count = await cluster.counterFor(client);
   const counts = new Map<string, number[]>();
-  const chosen = run.only ?? (run.isQuick ? ['job'] : cells);
-  for (const cell of chosen.filter((name) => name !== 'pgmq' || run.pgmq !== undefined)) {
+  const available = run.pgmq === undefined ? cells : [...cells, ...pgmqCells];
+  const chosen = run.only ?? (run.isQuick ? ['job'] : available);
+  for (const cell of chosen.filter((name) => available.includes(name))) {
     run.progress(`Counting the instructions of ${cell}`);
     for (let round = -warmUpRounds; round < run.rounds; round += 1) {
       for (const [name, call] of Object.entries(cycles[cell] ?? {})) {
