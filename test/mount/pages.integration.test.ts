@@ -34,8 +34,8 @@ it.runIf(hasBrowser)('works in a browser under its path, until the login ends', 
   expect(requests).toContainEqual(expect.stringMatching(/\.woff2$/));
   expect(requests.filter((line) => !line.match(`^(200|304) ${path}`))).toEqual([]);
 
+  // The page's next refresh finds that the login has ended, and removes every link.
   user = undefined;
-  await page.getByRole('link', { name: 'Topics' }).click();
   await page.getByText('Sign in as a user who may see the console').first().waitFor();
   await button('Reload').waitFor();
   // A refused session must not make the page ask for it again at once. These requests would let it do so many times.
@@ -48,7 +48,7 @@ it.runIf(hasBrowser)('works in a browser under its path, until the login ends', 
   await page.getByRole('heading', { name: 'You are not signed in' }).waitFor();
   user = admin;
   await page.getByRole('link', { name: 'Reload' }).click();
-  await page.getByText('No topics yet').waitFor();
+  await button('Resume').waitFor();
 });
 
 describe.runIf(hasBrowser && hasNginx)('Behind nginx', () => {
