@@ -34,7 +34,7 @@ it.runIf(hasBrowser)('works in a browser under its path, until the login ends', 
   expect(requests).toContainEqual(expect.stringMatching(/\.woff2$/));
   expect(requests.filter((line) => !line.match(`^(200|304) ${path}`))).toEqual([]);
 
-  // The page's next refresh finds that the login has ended, and removes every link.
+  // The page's next refresh finds that the login has ended. A click here would race with it.
   user = undefined;
   await page.getByText('Sign in as a user who may see the console').first().waitFor();
   await button('Reload').waitFor();

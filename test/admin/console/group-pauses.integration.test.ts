@@ -125,7 +125,7 @@ describe.skipIf(!hasBrowser)('The console in a browser', () => {
     await warning.waitFor({ state: 'detached' });
     await form.getByLabel('Duration').selectOption('1 day');
     await form.getByRole('button', { name: 'Pause in 2 jobs' }).click();
-    // The largest backlogs will have a row for this tenant too.
+    // The table of largest backlogs will list this tenant too.
     const row = page.getByRole('row', { name }).filter({ hasText: 'Resume' });
     await row.getByRole('link', { name: serial.name }).waitFor();
     await row.getByText(`can expire held messages in ${limited.name} (2 h).`).waitFor();

@@ -349,7 +349,7 @@ describe.skipIf(!hasBrowser)('The console for someone with jobs', () => {
     const state = page.getByRole('article').locator('.state');
     const match = page.getByRole('link', { name: 'parcel 4711' });
     await page.getByRole('button', { name: 'Find a queue or message' }).click();
-    await page.getByRole('combobox').fill('4711');
+    await page.getByRole('combobox').fill('parcel 4711');
     await page.keyboard.press('Enter');
     await match.click();
     await page.getByRole('heading', { level: 1, name: job.name }).waitFor();
