@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { defineConfig } from 'vitest/config';
 import Sequencer from './test/support/sequencer.ts';
 
-// The suffix of a test file selects its project. CONTRIBUTING.md describes them.
+// The suffix of a test file selects its project. docs/internals/testing.md describes them.
 
 const common = {
   // The files of a worker share the modules that they import, which saves a fifth of the time.

@@ -74,7 +74,7 @@ function row(library: string, project: string, dependency: string, use: Use, rem
       // Node.js would otherwise fall back on the version in a directory above.
       if (!existsSync(join(packageDirectory, project, 'node_modules', dependency))) {
         throw new Error(
-          `This test needs ${dependency} in ${project}. CONTRIBUTING.md says how to install it.`,
+          `This test needs ${dependency} in ${project}. docs/internals/testing.md says how to install it.`,
         );
       }
       return use(url, () => require(dependency), require);
