@@ -242,3 +242,43 @@ it.for(['', '.fifo'])(
     expect(await noticesOf(job)).toEqual([]);
   },
 );
+
+it('runs only the hook with onFailedOnly, and is no worker of the job itself', async () => {
+  const job = trunkline.declareJob('remote', { attempts: 1, hasOnFailed: true });
+  await applyQueues(database.url, { jobs: [job] });
+  const failed = await job.send('a');
+  await failNext(job, 'Down');
+  const waiting = await job.send('b');
+  const worker = work([job.withHandler({ onFailed, onFailedOnly: true })]);
+  await expect.poll(() => marksOf(failed)).toEqual([{ value: 'a', error: 'Down' }]);
+  expect([...worker.consumers.keys()]).toEqual(['remote-on-failed']);
+  expect(await job.status(waiting)).toMatchObject({ phase: 'queued' });
+  await expect
+    .poll(() =>
+      pool.query(`select queue_name from trunkline.worker_jobs where queue_name ^@ 'remote'`),
+    )
+    .toMatchObject({ rows: [{ queue_name: 'remote-on-failed' }] });
+});
+
+it('lets a worker with a concurrency wait for a job of which it runs only the hook', async () => {
+  const job = trunkline.declareJob('awaited', { hasOnFailed: true });
+  await applyQueues(database.url, { jobs: [job] });
+  const awaited = await job.send('a');
+  const { receiptHandle } = await start(job);
+  await trunkline.deleteMessage({ queueName: job, receiptHandle });
+  const waiter = await deploy({ handler: () => job.wait(awaited) });
+  work([waiter, job.withHandler({ onFailed, onFailedOnly: true })], { concurrency: 2 });
+  await expect(waiter.wait(await waiter.send('b'))).resolves.toBeUndefined();
+});
+
+it.for([
+  [true, { onFailed }, /needs either \{ handler \}.*add onFailedOnly: true/],
+  [true, { onFailed, onFailedOnly: false }, /add onFailedOnly: true/],
+  [true, { onFailed, onFailedOnly: 'yes' }, /true or false as its onFailedOnly/],
+  [true, { onFailed, onFailedOnly: true, handler() {} }, /cannot have a handler/],
+  [true, { onFailedOnly: true }, /needs a function as its onFailed, not undefined/],
+  [false, { onFailed, onFailedOnly: true }, /needs hasOnFailed: true/],
+] as const)('with hasOnFailed %s, refuses the binding %o', ([hasOnFailed, binding, error]) => {
+  const job = trunkline.declareJob('refused', { hasOnFailed });
+  expect(() => job.withHandler(binding as never)).toThrow(error);
+});

@@ -169,6 +169,20 @@ async function checkDeclared(pool: Pool, client: PoolClient, options: MigrateOpt
     },
     onFailed: ({ value }) => expectTypeOf(value).toEqualTypeOf<{ at: Date } | undefined>(),
   });
+  const hookOnly = hooked.withHandler({
+    onFailedOnly: true,
+    onFailed({ value }, transaction) {
+      expectTypeOf(value).toEqualTypeOf<{ at: Date } | undefined>();
+      expectTypeOf(transaction).toEqualTypeOf<PoolClient>();
+    },
+  });
+  expectTypeOf(hookOnly).toEqualTypeOf<typeof bound>();
+  // @ts-expect-error: it needs a handler or onFailedOnly
+  hooked.withHandler({ onFailed: handler });
+  // @ts-expect-error: onFailedOnly excludes a handler
+  hooked.withHandler({ handler, onFailed: handler, onFailedOnly: true });
+  // @ts-expect-error: it was declared without onFailed
+  plain.withHandler({ onFailed: handler, onFailedOnly: true });
   // @ts-expect-error: it needs onFailed
   hooked.withHandler({ handler });
   // @ts-expect-error: it was declared without onFailed
