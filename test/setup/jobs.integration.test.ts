@@ -1,4 +1,4 @@
-import { beforeEach, expect, it, onTestFinished } from 'vitest';
+import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { z } from 'zod';
 import { Trunkline, Worker } from '../../src/client/index.ts';
 import { applyQueues, migrate } from '../../src/setup/migrate.ts';
@@ -184,4 +184,131 @@ it("says nothing about a job's other schedules, and mentions no file", async () 
   const notices: string[] = [];
   await applyQueues(url, { queues: { unlisted: {} } }, { log: (line) => notices.push(line) });
   expect(notices).toEqual([expect.stringMatching(/is not declared.*deleteSchedule/)]);
+});
+
+describe("a job's visibilityTimeout", () => {
+  const timeoutOf = async (queueName: string) =>
+    Number((await trunkline.getQueueAttributes({ queueName })).VisibilityTimeout);
+  const setTimeoutOf = (queueName: string, VisibilityTimeout: number) =>
+    trunkline.setQueueAttributes({ queueName, attributes: { VisibilityTimeout } });
+
+  it('raises that of its queue, reports it, and never lowers it', async () => {
+    await deploy('raised');
+    const log: string[] = [];
+    const jobs = [define('raised', { visibilityTimeout: 600 })];
+    await migrate(url, { jobs, log: (line) => log.push(line) });
+    expect(log).toContain('~ raised\n    VisibilityTimeout: 30 → 600');
+    for (const visibilityTimeout of [600, 60, undefined]) {
+      expect((await deploy('raised', { visibilityTimeout })).changes).toEqual([]);
+    }
+    expect(await timeoutOf('raised')).toBe(600);
+  });
+
+  it("keeps an operator's lower value through deploys and rollbacks, until a new one is declared", async () => {
+    for (const visibilityTimeout of [20, 300, 600]) {
+      await deploy('lowered', { visibilityTimeout });
+    }
+    await setTimeoutOf('lowered', 5);
+    for (const visibilityTimeout of [600, 300, 20, undefined, 600]) {
+      await deploy('lowered', { visibilityTimeout });
+    }
+    expect(await timeoutOf('lowered')).toBe(5);
+    await deploy('lowered', { visibilityTimeout: 400 });
+    expect(await timeoutOf('lowered')).toBe(400);
+  });
+
+  it('still raises it after a dry run', async () => {
+    await deploy('tried');
+    const jobs = [define('tried', { visibilityTimeout: 90 })];
+    expect(await applyQueues(url, { jobs }, { dryRun: true })).toHaveLength(1);
+    expect(await timeoutOf('tried')).toBe(30);
+    await applyQueues(url, { jobs });
+    expect(await timeoutOf('tried')).toBe(90);
+  });
+
+  it.for([
+    ['short', 5, 30],
+    ['fraction', 60.5, 61],
+    ['endless', Infinity, 43_200],
+    ['invalid', 'long', 30],
+  ] as const)(
+    'gives the new queue %s a valid value',
+    async ([name, visibilityTimeout, expected]) => {
+      await deploy(name, { visibilityTimeout });
+      expect(await timeoutOf(name)).toBe(expected);
+    },
+  );
+
+  it("ignores a worker's override, and leaves the hook's queue alone", async () => {
+    const job = trunkline
+      .declareJob('overridden', { visibilityTimeout: 120, hasOnFailed: true })
+      .withHandler({ handler() {}, onFailed() {}, visibilityTimeout: 900 });
+    await applyQueues(url, { jobs: [job] });
+    expect(await timeoutOf('overridden')).toBe(120);
+    expect(await timeoutOf('overridden-on-failed')).toBe(30);
+  });
+});
+
+it('reports an added or removed onFailed once, also in a dry run', async () => {
+  await deploy('hooked');
+  for (const [options, before, after] of [
+    [{ onFailed() {} }, 'not set', 'set'],
+    [{}, 'set', 'not set'],
+  ] as const) {
+    const jobs = [define('hooked', options)];
+    const reported = expect.stringContaining(`~ hooked\n    onFailed: ${before} → ${after}`);
+    expect(await applyQueues(url, { jobs }, { dryRun: true })).toContainEqual(reported);
+    const log: string[] = [];
+    await migrate(url, { jobs, log: (line) => log.push(line) });
+    expect(log).toContainEqual(reported);
+    expect(await applyQueues(url, { jobs })).toEqual([]);
+  }
+});
+
+describe('another job that has no Worker', () => {
+  const warningsOf = async (name: string) =>
+    (await deploy('unrelated')).notices.filter((notice) => notice.includes(name));
+
+  /** Receives a message for ten minutes, as if that had happened some seconds ago. */
+  async function receive(queueName: string, secondsAgo: number): Promise<void> {
+    await pool.query(
+      `select from trunkline.queues as queue,
+        trunkline._receive_messages(queue, 1, 600, 1000, now() - make_interval(secs => $2))
+      where name = $1`,
+      [queueName, secondsAgo],
+    );
+  }
+
+  async function deployWithBacklog(name: string): Promise<void> {
+    await deploy(name, { cron, visibilityTimeout: 600 });
+    await trunkline.sendMessage({ queueName: name, messageBody: '{}' });
+    await pool.query(
+      `update trunkline.messages set visible_at = now() - interval '1 day'
+      where queue_id = (select id from trunkline.queues where name = $1)`,
+      [name],
+    );
+    onTestFinished(() => trunkline.purgeQueue({ queueName: name }));
+  }
+
+  it.for([
+    [0, 0],
+    [500, 0],
+    [3_600, 2],
+  ] as const)('was received %i seconds ago, which causes %i warnings', async ([seconds, count]) => {
+    const name = `polled-${seconds}`;
+    await deployWithBacklog(name);
+    expect(await warningsOf(name)).toHaveLength(2);
+    await receive(name, seconds);
+    expect(await warningsOf(name)).toHaveLength(count);
+  });
+
+  it('keeps its schedule out of the warnings until a run goes unreceived', async () => {
+    await deployWithBacklog('nightly');
+    await receive('nightly', 3_600);
+    const setLastRun = 'update trunkline.schedules set last_sent_at = now() - $1::interval';
+    await pool.query(setLastRun, ['61 minutes']);
+    expect(await warningsOf('job:nightly')).toEqual([]);
+    await pool.query(setLastRun, ['59 minutes']);
+    expect(await warningsOf('job:nightly')).toHaveLength(1);
+  });
 });
