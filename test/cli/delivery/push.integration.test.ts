@@ -456,3 +456,15 @@ interface LambdaRecord {
 function recordsOf(event: string): LambdaRecord[] {
   return JSON.parse(event).Records;
 }
+
+it('does not say that a canceled message may be delivered again', async () => {
+  await fill('canceled', []);
+  const { messageId } = await trunkline.sendMessage({ queueName: 'canceled', messageBody: 'a' });
+  const { url } = await startEndpoint(async (_, response) => {
+    await database.pool.query(`select trunkline.cancel_messages('canceled', $1)`, [[messageId]]);
+    response.end();
+  });
+  const { output } = start(['push', 'canceled', '--url', url]);
+  await expect.poll(output).toContain(`Message ${messageId} is no longer held: it was canceled`);
+  expect(output()).not.toContain('delivered again');
+});
