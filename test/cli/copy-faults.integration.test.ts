@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import type { SendMessageBatchRequest } from '@aws-sdk/client-sqs';
+import type { DeleteMessageBatchRequest, SendMessageBatchRequest } from '@aws-sdk/client-sqs';
 import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { type Endpoint, openEndpoint } from '../../src/cli/copy/endpoint.ts';
 import { MessageMove, type MoveProgress } from '../../src/cli/copy/messages.ts';
@@ -119,6 +119,23 @@ it('keeps FIFO order when an entry fails, once or for good', async () => {
     'a2',
     'a3',
   ]);
+});
+
+it('stops and names the cause when the source refuses to delete a copied message', async () => {
+  const queueName = 'undeleted';
+  await source.createQueue({ queueName });
+  await source.sendMessage({ queueName, messageBody: 'a' });
+  const refusing = open(from.url);
+  await copy(refusing, open(to.url), queueName);
+  refusing.sqs.deleteMessageBatch = async ({ Entries = [] }: DeleteMessageBatchRequest) => ({
+    $metadata: {},
+    Successful: [],
+    Failed: Entries.map(({ Id }) => ({ Id, Code: 'Injected', SenderFault: true })),
+  });
+  await expect(move(refusing, open(to.url), queueName)).rejects.toThrow(
+    'did not delete a message that was already copied to the target: Injected',
+  );
+  expect(await bodies(target, queueName)).toEqual(['a']);
 });
 
 /** Makes the target deny that a queue exists, for as long as the function says so. */

@@ -128,6 +128,22 @@ describe.each(kinds)('Selected messages of a $kind queue', ({ kind, attributes }
     expect(await Promise.all([queueName, dead, other].map(countedIn))).toEqual([0, 1, 1]);
   });
 
+  it('get the delay of their destination, unless they become dead letters', async () => {
+    const delayed = { ...attributes, DelaySeconds: 900 };
+    const [dead, other] = [await createQueue(pool, delayed), await createQueue(pool, delayed)];
+    const queueName = await createQueue(pool, {
+      ...attributes,
+      RedrivePolicy: { deadLetterTargetArn: dead, maxReceiveCount: 5 },
+    });
+    for (const destination of [dead, other]) {
+      await send(pool, queueName, destination, group('a'));
+      const { id } = onlyItem(await storedIn(queueName));
+      expect(await outcomesOf('move', queueName, [id], { destination })).toEqual(['done']);
+    }
+    expect(await receive(pool, dead)).toHaveLength(1);
+    expect(await receive(pool, other)).toEqual([]);
+  });
+
   it('are taken from their consumer when that is wanted', async () => {
     const queueName = await createQueue(pool, attributes);
     const other = await createQueue(pool, attributes);

@@ -31,6 +31,21 @@ async function movedTo(queueId: string): Promise<number> {
   return (await storedIn(pool, queueId)).length;
 }
 
+it('leaves other tasks alone when one has waited for its queue to arrive from another database', async () => {
+  const [finished, arrived] = [await createQueues(1), await createQueues(2)];
+  await startTask(pool, finished.dead, { destination: finished.origin });
+  await runTasks(pool);
+  await startTask(pool, arrived.dead, { destination: arrived.origin });
+  // This is how a task starts while its queue is moving.
+  await pool.query(
+    `update trunkline.message_move_tasks set until_id = 0, to_move = 0 where status = 'RUNNING'`,
+  );
+  await runTask(pool);
+  await runTasks(pool, { now: new Date(Date.now() + 60_000) });
+  expect(await taskOf(pool, arrived.dead)).toMatchObject({ moved: 2, toMove: 2 });
+  expect(await taskOf(pool, finished.dead)).toMatchObject({ moved: 1, toMove: 1 });
+});
+
 describe('A task with a rate', () => {
   // Later than anything is sent.
   const start = new Date(Date.now() + 3_600_000);

@@ -4,7 +4,7 @@ import { useDatabase } from '../../support/database.ts';
 import { nameDeadLetterQueue } from '../../support/dead-letters.ts';
 import * as fifo from '../../support/fifo-calls.ts';
 import { type Connection, openParty } from '../../support/sessions.ts';
-import { call, createQueue, send } from '../../support/sql-api-calls.ts';
+import { call, createQueue, receiveOne, send } from '../../support/sql-api-calls.ts';
 import { createPair, transferAll } from '../../support/transfers.ts';
 import { outcomesOf, sample } from './reports.ts';
 
@@ -66,6 +66,33 @@ it('counts nothing twice when servers sample different minutes at once', async (
   await sample(pool, nextMinute());
   expect(await outcomesOf(pool, name)).toMatchObject({ sent: 10 });
 });
+
+it.each(['failed', 'timed_out'])(
+  'samples a queue in which nothing changes but the count %s',
+  async (column) => {
+    const name = await createQueue(pool);
+    await send(pool, name, 'a');
+    const totals: number[] = [];
+    for (let round = 0; round < 4; round += 1) {
+      const { receipt_handle } = await receiveOne(pool, name, {
+        visibility_timeout: column === 'failed' ? 600 : 0,
+      });
+      if (column === 'failed') {
+        const failure = { receipt_handle, error: 'no', retry_in_seconds: 0 };
+        await call(pool, 'fail_message', { queue_name: name, ...failure });
+      }
+      await foldAllCountDeltas(pool);
+      await sample(pool, nextMinute());
+      const { rows } = await pool.query<{ total: number }>(
+        `select sum(${column})::integer as total from trunkline.queue_history where queue_name = $1`,
+        [name],
+      );
+      totals.push(...rows.map(({ total }) => total));
+    }
+    // A timeout is counted by the receive that follows it.
+    expect(totals).toEqual(column === 'failed' ? [1, 2, 3, 4] : [0, 1, 2, 3]);
+  },
+);
 
 it('refuses to sample from a snapshot that lacks the latest samples', async () => {
   const name = await createQueue(pool);

@@ -320,6 +320,18 @@ describe('A failed delivery', () => {
     },
   );
 
+  it('measures the envelope of a message that cannot be delivered raw', async () => {
+    const topic = await createTopic(pool);
+    const deadLetters = await createQueue(pool, { MaximumMessageSize: 1_024 });
+    await subscribeNewQueue(pool, topic, { ...raw, ...redriveTo(deadLetters) });
+    const publishTooLarge = () =>
+      publish(pool, topic, 'x'.repeat(800), { message_attributes: elevenAttributes });
+    await expect(publishTooLarge()).rejects.toMatchObject({ code: 'TQ106' });
+    await select(pool, 'set_queue_attributes', deadLetters, { MaximumMessageSize: 2_048 });
+    await publishTooLarge();
+    expect((await receiveOne(pool, deadLetters)).body.length).toBeGreaterThan(1_024);
+  });
+
   it('measures the envelope exactly', async () => {
     const topic = await createTopic(pool);
     const queue = await subscribeNewQueue(pool, topic, {}, { MaximumMessageSize: 1_024 });

@@ -286,6 +286,30 @@ it('prints nothing that a listener has taken', async () => {
   expect(lines).toEqual([]);
 });
 
+it.each([
+  ['release', () => Promise.reject(new Error('Try again.'))],
+  ['delete', () => Promise.resolve()],
+])('names a %s that it gives up as the call that failed', async (during, handler) => {
+  const queueName = await openWithAttempts(5);
+  await send(queueName, ['a']);
+  const source = new DatabaseSource(trunkline, queueName);
+  const { consumer, lines } = startWithoutListeners({
+    source,
+    async handler() {
+      // Without the queue, the outcome fails for good.
+      await trunkline.deleteQueue({ queueName });
+      await handler();
+    },
+  });
+  const calls: string[] = [];
+  consumer.on('error', (_error, context) => calls.push(context.during));
+  const outcomes = () => new Set(calls.filter((call) => !['handler', 'receive'].includes(call)));
+  await expect.poll(outcomes).not.toEqual(new Set());
+  await consumer.stop();
+  expect(outcomes()).toEqual(new Set([during]));
+  expect(lines.some((line) => line.includes('was handled'))).toBe(during === 'delete');
+});
+
 it('exposes its state and its last successful receive', async () => {
   const definition = defineQueue(await openQueue(), { schema: z.number() });
   const [started, finish] = [gate(), gate()];
