@@ -77,6 +77,7 @@ export class Heartbeat {
           ),
         ),
       );
+      const interrupted: Delivery[] = [];
       for (const [index, { delivery, visibilityTimeout: seconds }] of extensions.entries()) {
         const result = resultFor(delivery.message, index);
         delivery.isLocked = result === 'locked';
@@ -89,14 +90,44 @@ export class Heartbeat {
           // The message stays hidden for now, and the next beat asks for the rest of the 12 hours.
           delivery.fallBackToSqsLimit();
         } else if (isNew || this.#deliveries.has(delivery)) {
-          this.remove([delivery]);
-          delivery.markLost();
+          if (delivery.onLost && source.findRemoved) {
+            interrupted.push(delivery);
+          } else {
+            this.remove([delivery]);
+            delivery.markLost();
+          }
         }
+      }
+      if (interrupted.length > 0) {
+        await this.#interrupt(interrupted);
       }
     } catch (error) {
       if (!calls.isClosed) {
         reporter.error(error, 'heartbeat');
       }
+    }
+  }
+
+  /**
+   * Aborts the handlers of lost messages, after asking which of those were removed. A refused heartbeat does not prove
+   * that: a failover can undo a receive, and anyone with the receipt handle can give the message back.
+   */
+  async #interrupt(deliveries: readonly Delivery[]): Promise<void> {
+    const { source, calls } = this.#scope;
+    const messages = deliveries.map(({ message }) => message);
+    // The handlers must be aborted in any case, and without an answer they are told that their messages may run again.
+    const removed = await calls
+      .run(async (call) => await source.findRemoved?.(messages, call), minTimeoutMs)
+      .catch(() => []);
+    const handles = new Set(removed?.map(({ receiptHandle }) => receiptHandle));
+    const held = deliveries.filter((delivery) => this.#deliveries.has(delivery));
+    // The first loss aborts a batch, whose error speaks of all its messages.
+    for (const delivery of held) {
+      delivery.isRemovalConfirmed = handles.has(delivery.message.receiptHandle);
+    }
+    this.remove(held);
+    for (const delivery of held) {
+      delivery.markLost();
     }
   }
 
