@@ -24,6 +24,8 @@ export interface Case extends Variation {
   /** Its name for `--only`. */
   cell: string;
   title: string;
+  /** Replaces that of the workload. */
+  concurrency?: number;
   /** The packages of the peers that have such an option. */
   peers: readonly string[];
 }
@@ -49,6 +51,13 @@ export const workloads: (Workload & { cases: Case[] })[] = [
         limits: { maxInFlightPerGroup: 50 },
         groups: 1_000,
         peers: ['pg-boss'],
+      },
+      {
+        cell: 'concurrency',
+        title: '`maxInFlight`, concurrency 500',
+        limits: { maxInFlight: 1_000 },
+        concurrency: 500,
+        peers: [],
       },
       {
         cell: 'transactional',
