@@ -213,3 +213,24 @@ it("clears dead letters without reading other jobs' older ones", async () => {
   await deadLetterMany(job.name, 5);
   expect(await step()).toBeLessThan(few + 50);
 });
+
+it('finds the jobs of a group in one pass over a standard queue, and in none over a FIFO queue', async () => {
+  const [job, fifo] = [await deploy(), await deploy({}, '.fifo')];
+  const step = ({ name }: { name: string }) =>
+    pages(`trunkline._cancel_job_group($1, 'b', null)`, [name]);
+  const send = async (length: number, messageGroupId: string): Promise<void> => {
+    for (const each of [job, fifo]) {
+      await each.sendBatch(Array.from({ length }, String), { messageGroupId });
+    }
+  };
+  await send(5, 'b');
+  const [few, fewInFifo] = [await step(job), await step(fifo)];
+  await send(5_000, 'a');
+  await send(5_000, 'c');
+  const pass = await pages(
+    `(select count(body) from trunkline.messages where queue_id = (select id from trunkline.queues where name = $1))`,
+    [job.name],
+  );
+  expect(await step(job)).toBeLessThan(few + 1.5 * pass);
+  expect(await step(fifo)).toBeLessThan(fewInFifo + 100);
+});
