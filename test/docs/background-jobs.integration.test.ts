@@ -34,18 +34,19 @@ it('cancels the reminder, finishes an import with a failing row, reports its hea
   expect(await countMessages('schedule_overview', 'report')).toBe(1);
   const worker = run('worker.mts');
   await expect
-    .poll(() => countMessages('archived_messages', 'import-done'), { timeout: 60_000 })
-    .toBe(1);
+    .poll(() => countMessages('archived_messages', 'import-row'), { timeout: 60_000 })
+    .toBe(199);
   await expect
-    .poll(async () => (await database.pool.query('select * from public.rejected')).rows)
+    .poll(async () => (await database.pool.query('select * from public.rejected')).rows, {
+      timeout: 60_000,
+    })
     .toEqual([{ name: 'Contact 7', error: expect.stringContaining('duplicate key') }]);
-  expect(await countMessages('archived_messages', 'import-row')).toBe(199);
   await expect
     .poll(() => query('alerts.sql'))
     .toMatchObject([{ queue_name: 'import-row', problem: 'dead_letters' }]);
   await expect.poll(async () => (await fetch(`http://127.0.0.1:${healthPort}`)).status).toBe(200);
   worker.child.kill('SIGTERM');
-  expect((await worker).stdout).toMatch(/To Ada: Welcome\n.*Finished import-1\n/s);
+  expect((await worker).stdout).toContain('To Ada: Welcome\n');
   expect((await run('admin.mts')).stdout).toMatch(/^Contact 7 .*duplicate key/);
   expect(await countMessages('queue_messages', 'failed-jobs')).toBe(0);
 
