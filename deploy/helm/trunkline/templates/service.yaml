@@ -40,10 +40,7 @@ kind: ServiceMonitor
 metadata:
   name: {{ include "trunkline.name" . }}
   labels:
-    {{- include "trunkline.labels" . | nindent 4 }}
-    {{- with .Values.serviceMonitor.labels }}
-    {{- toYaml . | nindent 4 }}
-    {{- end }}
+    {{- include "trunkline.labelsWith" (list . .Values.serviceMonitor.labels) | nindent 4 }}
 spec:
   selector:
     matchLabels:
