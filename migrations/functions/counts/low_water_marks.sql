@@ -289,6 +289,8 @@ begin
   from trunkline.commit_horizon as horizon
   order by horizon.version desc
   limit 1;
+  -- _fold_count_deltas has the reason. The marks of a FIFO queue stay where they are if no group is found.
+  lock table only trunkline.messages in access share mode;
 
   return query
   with rescanned as materialized (

@@ -121,6 +121,11 @@ begin
     return false;
   end if;
 
+  -- If one of these tables seemed empty (_fold_count_deltas), the move would leave messages behind.
+  lock table only trunkline.messages, only trunkline.transfers in access share mode;
+  if v_queue.is_fifo then
+    lock table only trunkline.message_groups in access share mode;
+  end if;
   if trunkline._has_waiting_messages(p_queue_id, v_move.until_id) then
     update trunkline.queue_moves as move
     set started_at = v_now + interval '10 seconds', closed_at = null, until_id = null

@@ -50,6 +50,8 @@ set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_
 set enable_seqscan = off set enable_bitmapscan = off
 as $$
 begin
+  -- If the table seemed empty (_fold_count_deltas), the caller would go on without the locks.
+  lock table only trunkline.messages in access share mode;
   return trunkline._lock_groups(
     p_queue_id,
     array(

@@ -32,6 +32,10 @@ begin
       return v_room;
     end if;
   end if;
+  -- If the table seemed empty (_fold_count_deltas), so would every slot. A standard receive has this lock already.
+  if p_queue.is_fifo and p_queue.max_in_flight is not null then
+    lock table only trunkline.messages in access share mode;
+  end if;
   v_bookings := trunkline._read_bookings(v_key);
   v_room := trunkline._measure_room(
     p_queue, case when cardinality(v_bookings) = trunkline._seat_count() then 0 else p_wanted end, v_bookings, p_now
