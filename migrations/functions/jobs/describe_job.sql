@@ -27,7 +27,8 @@ begin
     'hasOnFailed', trunkline._hook_queue_name(v_job) is not null,
     'limits', v_job.declared_limits,
     'cron', v_schedule.cron,
-    'timeZone', v_schedule.time_zone
+    'timeZone', v_schedule.time_zone,
+    'visibilityLimitSeconds', (select visibility_timeout_limit_seconds from trunkline.settings)
   );
 end
 $$;

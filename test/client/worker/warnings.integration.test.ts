@@ -117,6 +117,38 @@ it('leaves no statement on the pool after a stop, and checks after the next star
   await expect.poll(warnings).toEqual([attemptsDiffer]);
 });
 
+it.for([
+  { limit: 12, timeout: 13, warns: true },
+  { limit: 12, timeout: 12, warns: false },
+  { limit: 12, timeout: Number.POSITIVE_INFINITY, warns: false },
+  { limit: 20, timeout: 13, warns: false },
+  { limit: 20, timeout: 24, warns: true },
+])('compares a timeout of $timeout hours with a visibility limit of $limit', async (example) => {
+  const { limit, timeout, warns } = example;
+  const warnings = collectWarnings();
+  const role = `worker_${randomUUID().replaceAll('-', '')}`;
+  // This role may not read the settings.
+  await database.pool.query(`create role ${role};
+    select trunkline.grant_queues('${role}', '*', array['receive']);
+    update trunkline.settings set visibility_timeout_limit_seconds = ${limit * 3_600}`);
+  onTestFinished(async () => {
+    await database.pool.query(`drop owned by ${role}; drop role ${role};
+      update trunkline.settings set visibility_timeout_limit_seconds = default`);
+  });
+  const library = new Trunkline(openPool({ options: `-c role=${role}` }));
+  const long = await edit({}, { handlerTimeoutMs: timeout * 3_600_000 }, '', library);
+  const worker = work([long, await edit({}, { attempts: 1 }, '', library)]);
+  await expect.poll(warnings).toEqual([attemptsDiffer]);
+  await worker.stop();
+  const expected = new RegExp(
+    `${long.name} has a handlerTimeoutMs .*${limit} h.*TRUNKLINE_VISIBILITY_TIMEOUT_LIMIT_SECONDS`,
+  );
+  const aboutLimit = vi
+    .mocked(process.emitWarning)
+    .mock.calls.flatMap(([text]) => (String(text).includes('visibility limit') ? [text] : []));
+  expect(aboutLimit).toEqual(warns ? [expect.stringMatching(expected)] : []);
+});
+
 it.for(['schema', 'role'])('does not call the function if the %s lacks it', async (kind) => {
   const warnings = collectWarnings();
   const role = `worker_${randomUUID().replaceAll('-', '')}`;

@@ -121,11 +121,15 @@ export class Reporter {
     );
   }
 
-  stale({ message, wasRemoved }: Delivery): void {
+  stale({ message, wasRemoved, reachedLimitMs }: Delivery): void {
     if (!this.tell('stale', message) && !wasRemoved) {
+      const cause =
+        reachedLimitMs === undefined
+          ? `its visibility timeout ended, or something else deleted it. If handlers block the event loop, raise the Consumer's option visibilityTimeout (${this.#visibilityTimeout} s). The queue's own attribute does not apply.`
+          : `it was hidden for ${describeDuration(reachedLimitMs)}, and the visibility limit allows no more. Split the work, or raise TRUNKLINE_VISIBILITY_TIMEOUT_LIMIT_SECONDS, which is 12 hours by default. The limit of Amazon SQS cannot be raised.`;
       this.#losses.write(
         () =>
-          `Message ${message.messageId} of ${this.#queue} was lost, and may be handled again: its visibility timeout ended, or something else deleted it. If handlers block the event loop, raise the Consumer's option visibilityTimeout (${this.#visibilityTimeout} s). The queue's own attribute does not apply.`,
+          `Message ${message.messageId} of ${this.#queue} was lost, and may be handled again: ${cause}`,
       );
     }
   }

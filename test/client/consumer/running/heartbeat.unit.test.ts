@@ -1,5 +1,7 @@
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { EventEmitter } from 'node:events';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { Delivery } from '../../../../src/client/consumer/delivery.ts';
+import { Reporter } from '../../../../src/client/consumer/monitoring/reporter.ts';
 import { Heartbeat } from '../../../../src/client/consumer/running/heartbeat.ts';
 import type { VisibilityRequest } from '../../../../src/client/consumer/source.ts';
 import { highestLimitSeconds } from '../../../../src/client/handlers/errors.ts';
@@ -122,6 +124,31 @@ describe('The heartbeat', () => {
     await vi.advanceTimersByTimeAsync(1_000);
     expect(delivery.wasLost).toBe(true);
   });
+
+  it.each([
+    { limit: 12, outage: 99, cause: /for 12 h, .* TRUNKLINE_VISIBILITY_TIMEOUT_LIMIT_SECONDS/ },
+    { limit: 14, outage: 99, cause: /for 14 h, .* TRUNKLINE_VISIBILITY_TIMEOUT_LIMIT_SECONDS/ },
+    { limit: 12, outage: 11, cause: /option visibilityTimeout/ },
+    { limit: 14, outage: 13, cause: /option visibilityTimeout/ },
+  ])(
+    'logs the cause of a loss, with a limit of $limit hours and an outage after $outage',
+    async ({ limit, outage, cause }) => {
+      const startMs = performance.now();
+      const { receive } = openHeartbeat(async (changes) => {
+        const heldMs = performance.now() - startMs;
+        if (heldMs > outage * hourMs) {
+          throw new Error('The source is down.');
+        }
+        return changes.map((change) => heldMs + change.visibilityTimeout * 1000 <= limit * hourMs);
+      });
+      const delivery = receive('endless', highestLimitSeconds);
+      await vi.advanceTimersByTimeAsync(15 * hourMs);
+      const printed = vi.spyOn(console, 'error').mockImplementation(() => {});
+      onTestFinished(() => printed.mockRestore());
+      new Reporter(new EventEmitter(), {}, visibilityTimeout).stale(delivery);
+      expect(printed.mock.calls.join()).toMatch(cause);
+    },
+  );
 
   it('aborts the handler of a message that is gone, and extends the others', async () => {
     const { changeVisibility, receive } = openHeartbeat(async (changes) =>
