@@ -95,17 +95,18 @@ begin
     return;
   end if;
   execute format(
-    'update trunkline.settings set (%1$s) = (select %1$s from jsonb_populate_record(null::trunkline.settings, $1))',
+    'update trunkline.settings set (%1$s) = (select %1$s from jsonb_populate_record(null::trunkline.settings, $1))
+    where true',
     (select string_agg(quote_ident(name), ', ') from jsonb_object_keys(p_setup -> 'settings') as name)
   ) using p_setup -> 'settings';
-  delete from trunkline.queue_grants;
+  delete from trunkline.queue_grants where true;
   insert into trunkline.queue_grants
   select * from jsonb_populate_recordset(null::trunkline.queue_grants, p_setup -> 'queue_grants');
-  delete from trunkline.topic_grants;
+  delete from trunkline.topic_grants where true;
   insert into trunkline.topic_grants
   select * from jsonb_populate_recordset(null::trunkline.topic_grants, p_setup -> 'topic_grants');
   -- Otherwise the next upgrade would take these roles for new ones, and give them what was revoked.
-  delete from trunkline.initialized_roles;
+  delete from trunkline.initialized_roles where true;
   insert into trunkline.initialized_roles (role_name, role_id) select role_name, role_id from trunkline._managed_roles();
 
   for v_statement in

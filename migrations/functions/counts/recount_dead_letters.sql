@@ -20,7 +20,7 @@ begin
   end if;
   -- The lock keeps deltas from being folded. Readers add them to these counts, so they are subtracted here.
   perform pg_advisory_xact_lock(hashtext('trunkline'), hashtext('advance commit horizon'));
-  delete from trunkline.dead_letter_counts;
+  delete from trunkline.dead_letter_counts where true;
   with stored as (
     select queue.id, queue.account_id, queue.name, counted.source_name, counted.messages
     from (
