@@ -47,9 +47,13 @@ export async function readInstalled(client: ClientBase): Promise<InstalledSchema
   };
 }
 
-export function recordVersionSql({ version, oldestServerVersion }: Release): string {
+export function insertVersionSql({ version, oldestServerVersion }: Release): string {
   return `insert into trunkline.schema_version (version, oldest_server_version)
-    values (${quote(version)}, ${quote(oldestServerVersion)})
+    values (${quote(version)}, ${quote(oldestServerVersion)})`;
+}
+
+export function recordVersionSql(release: Release): string {
+  return `${insertVersionSql(release)}
     on conflict (is_only_row) do update
     set version = excluded.version, oldest_server_version = excluded.oldest_server_version, installed_at = clock_timestamp()`;
 }

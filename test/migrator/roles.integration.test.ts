@@ -1,5 +1,6 @@
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { migrate } from '../../src/migrator/migrate.ts';
+import { migrate as deploy } from '../../src/setup/migrate.ts';
 import { temporaryDirectory } from '../server/embedded/temporary-directory.ts';
 import { query, startTestPostgres } from '../server/embedded/test-postgres.ts';
 
@@ -27,10 +28,18 @@ it('asks for roles that the owner may not create, and grants them their rights o
   const statements = ['trunkline_messages', 'trunkline_admin', 'trunkline_report'].map(
     (role) => `create role ${role} nologin;`,
   );
-  const asked = await start();
+  // The library prints the statements when it installs the schema, and not at later deploys.
+  const print = vi.spyOn(console, 'error').mockImplementation(() => {});
+  onTestFinished(() => print.mockRestore());
+  await deploy(ownerUrl.href);
+  await deploy(ownerUrl.href);
+  expect(print).toHaveBeenCalledOnce();
+  const asked = print.mock.calls.join();
   for (const statement of statements) {
     expect(asked).toContain(`\n  ${statement}`);
   }
+  expect(asked).toContain('call migrate() again');
+  expect(asked).not.toContain('server');
   // As long as they are missing, at each start.
   expect(await start()).toContain(statements[0]);
 

@@ -1,5 +1,6 @@
 import type { Pool } from 'pg';
 import { listObjects, missingObjects, presentObjects } from '../../migrator/defined-objects.ts';
+import { keyedTablesOf } from '../../migrator/lost-keys.ts';
 import { readMigrations } from '../../migrator/numbered-migrations.ts';
 import { describeStrays, withOwners } from '../../migrator/owners.ts';
 import { namesIn } from '../../migrator/relation-locks.ts';
@@ -16,12 +17,13 @@ interface Inventory {
   objects: string;
   /** Includes the names of all tables. */
   names: string[];
+  keyedTables: string[];
 }
 
 let inventory: Inventory | undefined;
 
 /** The console repeats the checks, so the files are read only once. */
-async function readInventory(): Promise<Inventory> {
+export async function readInventory(): Promise<Inventory> {
   if (inventory === undefined) {
     const { definitions } = await readSchemaFiles(thisRelease.migrationsDirectory);
     const migrations = await readMigrations(thisRelease.migrationsDirectory);
@@ -29,6 +31,7 @@ async function readInventory(): Promise<Inventory> {
       files: listFiles(definitions),
       objects: listObjects(definitions),
       names: ['schema_migrations', ...new Set(migrations.flatMap(namesIn))],
+      keyedTables: keyedTablesOf(migrations),
     };
   }
   return inventory;

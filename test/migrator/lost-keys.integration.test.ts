@@ -1,0 +1,119 @@
+import { spawnSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { beforeEach, expect, it } from 'vitest';
+import { findLostKeys, keyedTablesOf } from '../../src/migrator/lost-keys.ts';
+import { readMigrations } from '../../src/migrator/numbered-migrations.ts';
+import { thisRelease } from '../../src/migrator/release.ts';
+import { MigrationError, migrate } from '../../src/setup/migrate.ts';
+import { temporaryDirectory } from '../server/embedded/temporary-directory.ts';
+import { runCli } from '../support/command.ts';
+import { useDatabase } from '../support/database.ts';
+import { openSession } from '../support/sessions.ts';
+import { readShifted, restoreDump } from '../upgrades/fixtures.ts';
+import { type Fixture, fixtureFile } from '../upgrades/releases/0.19.0/fixture.ts';
+import { askDoctor, upgrades } from '../upgrades/team.ts';
+import { describeInstallation } from './scripted.ts';
+
+const database = useDatabase({ isMigrated: false });
+const { pool, url } = database;
+
+beforeEach(async () => {
+  await pool.query('drop schema if exists trunkline cascade');
+});
+
+async function expectDamage(tables: string): Promise<void> {
+  const damage = new RegExp(`rows twice: ${tables}\\..*--clean.*drop schema trunkline cascade`);
+  const before = await describeInstallation(pool);
+  expect(await askDoctor(url)).toEqual([expect.stringMatching(damage)]);
+  for (const command of [['migrate'], ['migrate', '--dry-run']]) {
+    expect(await runCli(command, { DATABASE_URL: url })).toMatchObject({
+      exitCode: 1,
+      errors: expect.stringMatching(damage),
+    });
+  }
+  await expect(migrate(url)).rejects.toThrow(MigrationError);
+  await expect(upgrades.script(url)).rejects.toThrow(damage);
+  expect(await describeInstallation(pool)).toEqual(before);
+}
+
+it("names Trunkline's tables without a key in an up-to-date schema, but not the user's", async () => {
+  await migrate(url);
+  await pool.query('create table trunkline.mine (id integer); create table messages (id integer)');
+  await migrate(url);
+  await upgrades.script(url);
+  expect(await askDoctor(url)).toEqual([]);
+  await pool.query(
+    'drop table messages; alter table trunkline.messages drop constraint messages_pkey',
+  );
+  await expectDamage('messages');
+});
+
+it('knows every table of the migrations', async () => {
+  await migrate(url);
+  const { rows } = await pool.query(
+    `select tablename from pg_tables where schemaname = 'trunkline' and tablename <> all ($1)`,
+    [keyedTablesOf(await readMigrations(thisRelease.migrationsDirectory))],
+  );
+  expect(rows).toEqual([{ tablename: 'schema_migrations' }]);
+});
+
+it('locks no table, and lets a subscriber put off its keys', async () => {
+  await migrate(url);
+  const session = await openSession(database);
+  await session.query('alter table trunkline.messages drop constraint messages_pkey');
+  await session.query('begin');
+  expect(await findLostKeys(session, ['messages'])).toContain('damaged');
+  const locks = await session.query(
+    `select from pg_locks where pid = pg_backend_pid() and relation::regclass::text like 'trunkline.%'`,
+  );
+  expect(locks.rows).toEqual([]);
+  await session.query(
+    `insert into pg_subscription_rel values (1, 'trunkline.messages'::regclass, 'd', null)`,
+  );
+  expect(await findLostKeys(session, ['messages'])).toBeUndefined();
+});
+
+it('names the damage of pg_restore --clean, and the steps of the manual undo it', async ({
+  skip,
+}) => {
+  const version = /\d+/.exec(String(spawnSync('pg_dump', ['--version']).stdout))?.[0];
+  const { rows } = await pool.query('show server_version');
+  skip(Number(version) !== Number.parseInt(rows[0].server_version, 10), 'no matching pg_dump');
+  const page = readFileSync(new URL('../../docs/operations/backup.md', import.meta.url), 'utf8');
+  const steps = /## Going back to an earlier backup.*?```sh\n(.*?)```/s.exec(page)?.[1] ?? 'false';
+  const options = { cwd: await temporaryDirectory(), env: { ...process.env, DATABASE_URL: url } };
+  const run = (command: string) => spawnSync('sh', ['-c', command], options).status;
+  const readBodies = async () =>
+    (await pool.query(`select body from trunkline.queue_messages where queue_name = 'q'`)).rows;
+
+  await restoreDump(url, readShifted<Fixture>(fixtureFile, 0).dump);
+  await pool.query(
+    `select trunkline.create_queue('q'), trunkline.send_message('q', 'before');
+    create view backed_up as select queue_name from trunkline.queue_backlog;
+    create function send_order() returns trigger language plpgsql
+    as $$ begin perform trunkline.send_message('q', 'order'); return null; end $$;`,
+  );
+  expect(run('pg_dump --format=custom --file=backup.dump "$DATABASE_URL"')).toBe(0);
+  await migrate(url);
+  await pool.query(`select trunkline.send_message('q', 'after')`);
+
+  expect(run('pg_restore --clean --if-exists --dbname="$DATABASE_URL" backup.dump')).toBe(1);
+  await expectDamage('.*queues, settings');
+
+  await pool.query(
+    `create view added_later as select name from trunkline.queues;
+    create table refunds (id integer);
+    create trigger added_later after insert on refunds execute function send_order()`,
+  );
+  // The backup cannot replace the function of the later trigger, so the steps fail, and must keep the queues.
+  expect(run(steps)).not.toBe(0);
+  await expectDamage('.*queues, settings');
+
+  await pool.query('drop table refunds');
+  expect(run(steps)).toBe(0);
+  await migrate(url);
+  expect(await askDoctor(url)).toEqual([]);
+  expect(await readBodies()).toEqual([{ body: 'before' }]);
+  const views = await pool.query(`select viewname from pg_views where schemaname = 'public'`);
+  expect(views.rows).toEqual([{ viewname: 'backed_up' }]);
+});
