@@ -50,9 +50,19 @@ language plpgsql
 set search_path = pg_catalog, pg_temp
 as $$
 declare
-  v_states constant text[] := (trunkline._unfinished_runs(p_queue_id, p_message_ids)).states;
+  v_runs constant record := trunkline._unfinished_runs(p_queue_id, p_message_ids);
+  v_newest_state constant text := v_runs.states[cardinality(v_runs.states)];
 begin
-  return coalesce(v_states[cardinality(v_states)] in ('new', 'postponed'), false);
+  -- A FIFO receive delivers the later runs along with one that is being retried, but they still wait behind it.
+  if v_newest_state = 'running' and cardinality(v_runs.ids) > 1 then
+    return (
+      select receive_count > 1 and (trunkline._require_queue(p_queue_id)).is_fifo
+      from trunkline.messages
+      where queue_id = p_queue_id and id = v_runs.ids[1]
+      limit 1
+    ) is true;
+  end if;
+  return coalesce(v_newest_state in ('new', 'postponed'), false);
 end
 $$;
 

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { type Job, type JobFilter, Trunkline } from '../../../src/client/index.ts';
+import { type Job, type JobFilter, type Message, Trunkline } from '../../../src/client/index.ts';
 import { applyQueues } from '../../../src/setup/migrate.ts';
 import { temporaryRole } from '../../sql/access/temporary-role.ts';
 import { dueTimes, later, newYear, sendDue } from '../../sql/schedules/schedule-calls.ts';
@@ -12,7 +12,7 @@ import { jobHarness } from './job-harness.ts';
 
 const database = useDatabase();
 const { pool, url } = database;
-const { start, failNext } = jobHarness(database);
+const { start, failNext, work } = jobHarness(database);
 const trunkline = new Trunkline(pool);
 const cron = '*/5 * * * *';
 const runAt = (run: number) => later(newYear, run * 300);
@@ -91,6 +91,91 @@ describe('during an outage', () => {
       await trunkline.receiveMessages({ queueName, maxNumberOfMessages: 10, visibilityTimeout: 0 });
     }
     expect(await runs(queueName)).toEqual([0, 3]);
+  });
+
+  /** Plays an SQS client, which fails by ending the timeout, and is polling again before the next run is due. */
+  async function failByTimeouts(queueName: Job, dueRuns: number, client = trunkline) {
+    const poll = () =>
+      client.receiveMessages({ queueName, maxNumberOfMessages: 10, visibilityTimeout: 600 });
+    let held: Message[] = [];
+    for (let run = 0; run < dueRuns; run += 1) {
+      await pass(run, run);
+      for (const { receiptHandle } of [...held, ...(await poll())]) {
+        await client.changeMessageVisibility({ queueName, receiptHandle, visibilityTimeout: 0 });
+      }
+      held = await poll();
+    }
+  }
+
+  it.for([
+    ['timeouts', {}],
+    ['timeouts-in-flight', { maxInFlight: 10 }],
+    ['timeouts-per-group', { maxInFlightPerGroup: 10 }],
+    ['timeouts.fifo', {}],
+  ] as const)('keeps two runs of %s under an SQS client', async ([name, limits]) => {
+    const job = await deploy(name, { limits });
+    await failByTimeouts(job, 5);
+    // The second run of a FIFO job cannot start, so the later ones are skipped.
+    expect(await runs(job)).toEqual([0, name.endsWith('.fifo') ? 1 : 4]);
+  });
+
+  it('keeps two runs under a client with repeatable read', async () => {
+    const job = await deploy('timeouts-repeatable');
+    const session = await openSession(database);
+    await session.query(`set default_transaction_isolation = 'repeatable read'`);
+    await failByTimeouts(job, 5, new Trunkline(session));
+    expect(await runs(job)).toEqual([0, 4]);
+  });
+
+  /** Starts the runs 0 and 1, sends run 2, and lets the attempt of run 1 time out. Returns the handle of run 0. */
+  async function timeOutMiddleRun(queueName: Job): Promise<string> {
+    await pass(0, 0);
+    const oldest = await start(queueName);
+    await pass(1, 1);
+    const { receiptHandle } = await start(queueName);
+    await pass(2, 2);
+    await trunkline.changeMessageVisibility({ queueName, receiptHandle, visibilityTimeout: 0 });
+    return oldest.receiptHandle;
+  }
+
+  it.for([
+    `trunkline.receive_message(queue.name, 10)`,
+    `trunkline._receive_messages(queue, 10, 600, 1000)`,
+  ])('cancels a run between two others at %s', async (receive) => {
+    const job = await deploy(`middle-${receive.length}`);
+    await timeOutMiddleRun(job);
+    const { rowCount } = await pool.query(
+      `select from trunkline.queues as queue, ${receive} where name = $1`,
+      [job.name],
+    );
+    expect(rowCount).toBe(1);
+    expect(await runs(job, { phase: 'running' })).toEqual([0, 2]);
+    expect(await job.counts()).toMatchObject({ queued: 0, running: 2, archived: 1 });
+  });
+
+  it('keeps such a run from a Worker too', async () => {
+    const job = await deploy('middle-worker');
+    await timeOutMiddleRun(job);
+    work([job]);
+    await expect.poll(() => runs(job)).toEqual([0]);
+    expect(await runs(job, { phase: 'canceled' })).toEqual([1]);
+  });
+
+  it('retries a run that has timed out once the older one has finished', async () => {
+    const queueName = await deploy('middle-oldest');
+    await trunkline.deleteMessage({ queueName, receiptHandle: await timeOutMiddleRun(queueName) });
+    await trunkline.receiveMessages({ queueName, maxNumberOfMessages: 10 });
+    expect(await runs(queueName, { phase: 'running' })).toEqual([1, 2]);
+  });
+
+  it('dead-letters such a run after its last attempt, without blaming an interruption', async () => {
+    const queueName = await deploy('middle-exhausted', { attempts: 1 });
+    await timeOutMiddleRun(queueName);
+    await trunkline.receiveMessages({ queueName, maxNumberOfMessages: 10 });
+    expect(await runs(queueName, { phase: 'dead_lettered' })).toEqual([1]);
+    expect((await queueName.list({ phase: 'dead_lettered' }).next()).value?.lastError).toMatch(
+      /^The visibility timeout of the only attempt ended/,
+    );
   });
 
   it('counts a postponed run as waiting, even after a failure', async () => {
