@@ -1,4 +1,5 @@
 import { execFile, execFileSync } from 'node:child_process';
+import { existsSync } from 'node:fs';
 import { appendFile, chmod, chown, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -113,7 +114,11 @@ export class CitusNode {
 
   async remove(): Promise<void> {
     if (this.#directory !== '') {
-      await this.crash().finally(() => rm(this.#directory, { recursive: true, force: true }));
+      // A node that was replaced has crashed already.
+      const isRunning = existsSync(join(this.#directory, 'postmaster.pid'));
+      await (isRunning ? this.crash() : Promise.resolve()).finally(() =>
+        rm(this.#directory, { recursive: true, force: true }),
+      );
     }
   }
 }
