@@ -14,7 +14,7 @@ export function keyedTablesOf(migrations: readonly Script[]): string[] {
 }
 
 /**
- * Selects the names of the tables without a primary key. Storage format 1 had such tables, and a subscriber may put its
+ * Selects the names of the tables that lack a key. Storage format 1 had such tables, and a subscriber may put its
  * keys off until it has copied the rows. The script shares this SQL.
  *
  * @param names an expression for the result of `keyedTablesOf`
@@ -23,14 +23,20 @@ export function keylessTablesQuery(names: string): string {
   return `select relname::text as name
     from pg_class as relation
     where relname = any (${names}::name[]) and relnamespace = to_regnamespace('trunkline') and relkind = 'r'
-      and not exists (select from pg_index where indrelid = relation.oid and indisprimary)
+      and (
+        not exists (select from pg_index where indrelid = relation.oid and indisprimary)
+        -- A queue or topic that was created again has a new ID, so only its name collides.
+        or relname in ('queues', 'topics') and not exists (
+          select from pg_index where indrelid = relation.oid and indisunique and not indisprimary
+        )
+      )
       and not exists (select from pg_subscription_rel where srrelid = relation.oid)
       and not exists (select from pg_class where relnamespace = relation.relnamespace and relname = 'installed_functions')
     order by relname`;
 }
 
 export function describeLostKeys(tables: readonly string[]): string {
-  return `The schema trunkline is damaged. These tables have no primary key, and may contain rows twice: ${tables.join(', ')}. This happens when \`pg_restore --clean\` restores a backup from before an upgrade, and migrating cannot repair it. If a restore is still running, let it finish. Otherwise, run \`drop schema trunkline cascade\` and restore the backup again, but first read "Going back to an earlier backup" in docs/operations/backup.md.`;
+  return `The schema trunkline is damaged. These tables have lost a key, and may contain rows twice: ${tables.join(', ')}. This happens when \`pg_restore --clean\` restores a backup from before an upgrade, and migrating cannot repair it. If a restore is still running, let it finish. Otherwise, run \`drop schema trunkline cascade\` and restore the backup again, but first read "Going back to an earlier backup" in docs/operations/backup.md.`;
 }
 
 /** Returns the damage and its remedy, or undefined if there is none. Needs no privilege. */

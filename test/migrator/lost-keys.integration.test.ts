@@ -48,6 +48,12 @@ it("names Trunkline's tables without a key in an up-to-date schema, but not the 
   await expectDamage('messages');
 });
 
+it.each(['queues', 'topics'])('names %s if their names are no longer unique', async (table) => {
+  await migrate(url);
+  await pool.query(`alter table trunkline.${table} drop constraint ${table}_account_id_name_key`);
+  await expect(migrate(url)).rejects.toThrow(`rows twice: ${table}.`);
+});
+
 it('knows every table of the migrations', async () => {
   await migrate(url);
   const { rows } = await pool.query(
