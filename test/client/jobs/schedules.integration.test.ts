@@ -94,7 +94,11 @@ describe('during an outage', () => {
   });
 
   /** Plays an SQS client, which fails by ending the timeout, and is polling again before the next run is due. */
-  async function failByTimeouts(queueName: Job, dueRuns: number, client = trunkline) {
+  async function failByTimeouts(
+    queueName: Job,
+    dueRuns: number,
+    client: Pick<Trunkline, 'receiveMessages' | 'changeMessageVisibility'> = trunkline,
+  ) {
     const poll = () =>
       client.receiveMessages({ queueName, maxNumberOfMessages: 10, visibilityTimeout: 600 });
     let held: Message[] = [];
