@@ -271,6 +271,11 @@ describe.runIf(citusBin)('A cluster', { timeout: 300_000 }, () => {
       }
       expect(counts).toEqual([1, 0, 0]);
     }
+    const updated = await query(
+      owner(),
+      `update copied set name = body from trunkline.queue_messages where queue_name = name returning name`,
+    );
+    expect(updated).toHaveLength(1);
     await query(owner(), 'drop table spread, copied', `select trunkline.delete_queue('joined')`);
   });
 
