@@ -67,6 +67,13 @@ export async function createFixture(session: ClientBase, kind: Kind): Promise<Ta
     await enter(namesakeAccounts[index]);
     await createFamily(session, names);
     await anticipateCalls(session, names);
+    if (index === 0) {
+      // The console addresses a schedule by its queue too, which hides a wrong lookup among equal ones.
+      await call(session, 'update_schedule', {
+        schedule_name: names.queue,
+        queue_name: names.dead,
+      });
+    }
     await enter(account);
     await createFamily(session, neighbors[index]);
     await anticipateCalls(session, neighbors[index]);
@@ -84,7 +91,7 @@ export async function createFixture(session: ClientBase, kind: Kind): Promise<Ta
   }
   // Maintenance would need much traffic to write these rows.
   await session.query(`
-    insert into trunkline.noisy_groups select id, 'dead', now() from trunkline.queues where name ~ '-dead$';
+    insert into trunkline.noisy_groups select id, 'dead', now() from trunkline.queues where name like '%-dead';
     insert into trunkline.preference_scans select queue_id from trunkline.noisy_groups`);
   await leaveWorkForMaintenance(session, names);
   return target;

@@ -63,6 +63,13 @@ export const sqlCalls: Call[] = [
     'sendTwo',
     (target) => ({ queue_name: target.queue, message_bodies: ['new/1', 'new/2'], ...twoGroups }),
   ],
+  // A duplicate makes the batch look up each of its deduplication IDs.
+  [
+    'send_message_batch',
+    'send',
+    queue({ message_bodies: ['visible/1', 'new/1'], ...twoGroups }),
+    ['FIFO'],
+  ],
   [
     'sqs_request',
     'send',
