@@ -34,7 +34,7 @@ export function archiveCommands(parser: Argv<{ json: boolean }>) {
               const which = retention === 0 ? '' : ` older than ${duration(retention)}`;
               await confirm(`Permanently delete all archived messages of ${name}${which}?`);
             }
-            await queue.home.store.setArchiveRetention(queue.id, retention, actor);
+            await queue.home.store.setArchiveRetention(queue, retention, actor);
           }
           const status = await readArchiveStatus(databases, queue);
           report(json, status, describeArchive(name, status));

@@ -1,6 +1,7 @@
 import type { Pool } from 'pg';
 import type { Argv } from 'yargs';
 import { exportMessages } from '../postgres/stores/export-messages.ts';
+import type { NamedQueue } from '../postgres/stores/named-queue.ts';
 import { withDatabases } from './command-database.ts';
 import { host } from './host.ts';
 import { queueName } from './options.ts';
@@ -16,12 +17,12 @@ export function exportCommand(parser: Argv<{ json: boolean }>) {
       withDatabases({ queue, onlyReads: true }, async ({ pool }) => {
         host().stdout.on('error', endWithReader);
         const total = await countMessages(pool, queue);
-        const { rows } = await pool.query<{ id: string }>(
-          `select id from trunkline._find_queue($1, 'peek')`,
+        const { rows } = await pool.query<NamedQueue>(
+          `select id, account_id as "accountId", name from trunkline._find_queue($1, 'peek')`,
           [queue],
         );
         let count = 0;
-        for await (const lines of exportMessages(pool, rows[0]?.id)) {
+        for await (const lines of exportMessages(pool, rows[0])) {
           await writeOutput(lines.map((line) => `${line}\n`).join(''));
           count += lines.length;
           // It would stand between the messages.

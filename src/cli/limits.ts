@@ -31,10 +31,11 @@ export function limitsCommand(parser: Argv<{ json: boolean }>) {
       }),
     ({ queue, maxInFlight, maxPerSecond, maxInFlightPerGroup, json }) =>
       withDatabases({ queue }, async ({ findQueue, actor }) => {
-        const { id, home } = await findQueue(queue);
+        const found = await findQueue(queue);
+        const { id, home } = found;
         if (maxInFlight || maxPerSecond || maxInFlightPerGroup) {
           await home.store.setLimits(
-            id,
+            found,
             {
               maxInFlight: maxInFlight?.limit,
               maxPerSecond: maxPerSecond?.limit,

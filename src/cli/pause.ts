@@ -46,10 +46,11 @@ export function pauseCommands(parser: Argv<{ json: boolean }>) {
               '--for needs --group. A whole queue stays paused until it is resumed.',
             );
           }
-          const { id, home } = await findQueue(queue);
+          const found = await findQueue(queue);
+          const { id, home } = found;
           if (group !== undefined) {
             const pause = { groupId: group, seconds, pausedBy: actor.name };
-            const pausedUntil = await home.store.pauseGroup(id, pause, actor);
+            const pausedUntil = await home.store.pauseGroup(found, pause, actor);
             report(
               json,
               { queueName: queue, messageGroupId: group, pausedUntil },
@@ -57,7 +58,7 @@ export function pauseCommands(parser: Argv<{ json: boolean }>) {
             );
             return;
           }
-          const isChanged = await home.store.pauseQueue(id, actor.name, actor);
+          const isChanged = await home.store.pauseQueue(found, actor.name, actor);
           const { pausedAt, pausedBy } = await home.store.readPause(id);
           report(
             json,
@@ -73,9 +74,9 @@ export function pauseCommands(parser: Argv<{ json: boolean }>) {
       ({ queue, group, json }) =>
         withDatabases({ queue }, async ({ findQueue, actor }) => {
           const found = await findQueue(queue);
-          const { id, home } = found;
+          const { home } = found;
           if (group !== undefined) {
-            const isChanged = await home.store.resumeGroup(id, group, actor);
+            const isChanged = await home.store.resumeGroup(found, group, actor);
             report(
               json,
               { queueName: queue, messageGroupId: group, isChanged },
@@ -85,7 +86,7 @@ export function pauseCommands(parser: Argv<{ json: boolean }>) {
             );
             return;
           }
-          const isChanged = await home.store.resumeQueue(id, actor);
+          const isChanged = await home.store.resumeQueue(found, actor);
           const groups = (await listPausedGroups(home.statements, found)).map(
             ({ messageGroupId }) => messageGroupId,
           );

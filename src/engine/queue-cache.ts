@@ -8,8 +8,7 @@ import type { Databases } from './routing/databases.ts';
 
 /**
  * How long a queue is used after it was looked up. This limits for how long settings that another server changed go
- * unnoticed here. The id needs no limit, since each statement begins with `_require_queue`, which raises TQ001 when the
- * id is gone.
+ * unnoticed here. Statements check the ID themselves, and raise TQ001 when it is gone or belongs to another queue.
  */
 const freshForMs = 1_000;
 
@@ -23,11 +22,17 @@ class QueueInTransit extends SqsError {
   }
 }
 
+interface CachedQueue {
+  queue: LocatedQueue;
+  /** When the lookup began, by performance.now(). */
+  soughtAtMs: number;
+}
+
 /** Finds queues by address, and keeps them for a moment. */
 export class QueueCache {
   readonly #databases: Pick<Databases, 'findQueue'>;
   readonly #region: string;
-  readonly #queues = new LRUCache<string, LocatedQueue>({
+  readonly #queues = new LRUCache<string, CachedQueue>({
     max: maxCached,
     ttl: freshForMs,
     noDeleteOnStaleGet: true,
@@ -63,12 +68,17 @@ export class QueueCache {
 
   /** Returns a queue as it was when it was looked up last, which may be long ago. */
   findKnown(address: QueueAddress | undefined): LocatedQueue | undefined {
-    return address && this.#queues.get(keyOf(address), { allowStale: true });
+    const cached = address && this.#queues.get(keyOf(address), { allowStale: true });
+    if (cached !== undefined && predatesLoss(cached)) {
+      // Idle polls could otherwise watch the wrong ID forever. Their due checks report an outage.
+      this.#find(cached.queue).catch(() => {});
+    }
+    return cached?.queue;
   }
 
   /**
    * Runs work on a queue. When the queue was purged, deleted or moved since it was looked up, looks it up again and
-   * runs the work once more. Nothing has happened then, because each statement begins with `_require_queue`.
+   * runs the work once more. Nothing has happened then, because each statement begins by checking the queue.
    * Only a lookup can tell that the queue does not exist: a database also rejects one that has moved away.
    *
    * @throws {SqsError} QueueDoesNotExist, ServiceUnavailable
@@ -80,7 +90,8 @@ export class QueueCache {
     if (address === undefined) {
       throw queueDoesNotExist();
     }
-    let queue = this.#queues.get(keyOf(address)) ?? (await this.#find(address));
+    const cached = this.#queues.get(keyOf(address));
+    let queue = cached && !predatesLoss(cached) ? cached.queue : await this.#find(address);
     let failed: LocatedQueue | undefined;
     for (;;) {
       try {
@@ -117,14 +128,20 @@ export class QueueCache {
   }
 
   async #find(address: QueueAddress): Promise<LocatedQueue> {
+    const soughtAtMs = performance.now();
     const queue = isPossible(address) ? await this.#databases.findQueue(address) : undefined;
     if (queue === undefined) {
       this.#invalidate(address);
       throw queueDoesNotExist();
     }
-    this.#queues.set(keyOf(address), queue);
+    this.#queues.set(keyOf(address), { queue, soughtAtMs });
     return queue;
   }
+}
+
+/** The connection that replaces a lost one may lead to another database, such as a restored backup. */
+function predatesLoss({ queue, soughtAtMs }: CachedQueue): boolean {
+  return soughtAtMs < queue.home.lastLossAtMs();
 }
 
 function isUnchanged(before: LocatedQueue, after: LocatedQueue): boolean {

@@ -1,4 +1,5 @@
 import type { DatabaseSettings } from '../config/database-settings.ts';
+import { watchLostConnections } from '../postgres/connections/lost-connections.ts';
 import type { Pools } from '../postgres/connections/pools.ts';
 import { StatementRunner } from '../postgres/statements/statement.ts';
 import { typedDatabase } from '../postgres/statements/typed-database.ts';
@@ -18,6 +19,8 @@ export interface QueueDatabase extends Omit<DatabaseSettings, 'url' | 'directUrl
   messages: Messages;
   moveTasks: MessageMoveTasks;
   polls: WaitingPolls;
+  /** When any of the pools last lost a connection, by performance.now(). */
+  lastLossAtMs(): number;
   /** Called when a queue may have got messages. Wakes this server's polls. */
   wakePolls(queueId: QueueId): void;
 }
@@ -64,6 +67,7 @@ export function createQueueDatabase(
     messages: new Messages(statements, { inFlightLimits, limits, onMessages: wakePolls }),
     moveTasks: new MessageMoveTasks(statements, region),
     polls,
+    lastLossAtMs: watchLostConnections(pools),
     wakePolls,
   };
 }

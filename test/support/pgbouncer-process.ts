@@ -35,6 +35,7 @@ listen_addr = 127.0.0.1
 listen_port = ${port}
 unix_socket_dir =
 auth_type = any
+admin_users = ${decodeURIComponent(target.username) || 'postgres'}
 pool_mode = transaction
 default_pool_size = ${poolSize}
 max_client_conn = 100

@@ -8,11 +8,13 @@ import {
   queuesToForward,
 } from '../../src/engine/maintenance/forward-messages.ts';
 import { ReconcileService } from '../../src/engine/maintenance/reconcile.ts';
+import { MessageStatements } from '../../src/engine/messages/message-statements.ts';
 import { waitForDetour } from '../../src/engine/messages/moving-queue.ts';
 import { createQueueDatabase } from '../../src/engine/queue-database.ts';
 import { Databases } from '../../src/engine/routing/databases.ts';
 import type { Place } from '../../src/engine/routing/places.ts';
 import { perform } from '../../src/engine/routing/steps.ts';
+import { isQueueGone } from '../../src/postgres/statements/sqlstate.ts';
 import { StatementRunner } from '../../src/postgres/statements/statement.ts';
 import { typedDatabase } from '../../src/postgres/statements/typed-database.ts';
 import type { AccessKeyStore } from '../../src/postgres/stores/access-key-store.ts';
@@ -328,5 +330,9 @@ export async function exerciseForwarding(pool: Pool): Promise<void> {
   await pool.query(`select trunkline.create_queue('moved-here')`);
   const queue = await store.findQueue({ accountId, name: 'moved-here' });
   await waitForDetour(statements, requireDefined(queue), []);
-  await store.setLimits(requireDefined(queue).id, { maxInFlight: 1, maxPerSecond: 1 });
+  // The statement for the old place of a FIFO queue is recorded although this queue refuses it.
+  await new MessageStatements(statements, defaults.inFlightLimits)
+    .sendFifo({ ...requireDefined(queue), isForwarding: true }, [])
+    .catch((error: unknown) => isQueueGone(error) || Promise.reject(error));
+  await store.setLimits(requireDefined(queue), { maxInFlight: 1, maxPerSecond: 1 });
 }

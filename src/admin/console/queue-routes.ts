@@ -170,7 +170,7 @@ export function addQueueRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): voi
         const { databases, region } = opened.engine;
         const { store } = queue.home;
         const found = await opened.figuresOf(queue.home).find(queue);
-        const attributes = await store.describeQueue(queue.id, { region, names: ['All'] });
+        const attributes = await store.describeQueue(queue, { region, names: ['All'] });
         const inFlight = Number(attributes['ApproximateNumberOfMessagesNotVisible']);
         const delayed = Number(attributes['ApproximateNumberOfMessagesDelayed']);
         const [counted] = await queue.home.statements.run<{ retrying: number }>(
@@ -201,9 +201,7 @@ export function addQueueRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): voi
           retrying: counted?.retrying ?? 0,
           arn: queueArn(queue, region),
           attributes,
-          tags: isAllowed(access, 'ListQueueTags', queue)
-            ? await store.listQueueTags(queue.id)
-            : {},
+          tags: isAllowed(access, 'ListQueueTags', queue) ? await store.listQueueTags(queue) : {},
           sourceQueues: isAllowed(access, 'ListDeadLetterSourceQueues', queue)
             ? await databases.listDeadLetterSourceNames(queue, page)
             : [],

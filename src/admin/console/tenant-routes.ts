@@ -131,7 +131,7 @@ export function addTenantRoutes(
           seconds,
           pausedBy: groupId === name ? user : signPause(user, name),
         };
-        await queue.home.store.pauseGroup(queue.id, pause, consoleActor(request, calls));
+        await queue.home.store.pauseGroup(queue, pause, consoleActor(request, calls));
         logChange(request, calls, queue, { seconds }, 'A message group was paused.');
       });
     },
@@ -151,7 +151,7 @@ export function addTenantRoutes(
       return await changeEach(request, queueNames, async (queue) => {
         const { groupId } = await findGroup(queue, name);
         const actor = consoleActor(request, calls);
-        const isChanged = await queue.home.store.resumeGroup(queue.id, groupId, actor);
+        const isChanged = await queue.home.store.resumeGroup(queue, groupId, actor);
         logChange(request, calls, queue, { isChanged }, 'A message group was resumed.');
       });
     },

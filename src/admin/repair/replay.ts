@@ -3,6 +3,7 @@ import type { LocatedQueue } from '../../engine/queue-database.ts';
 import { contention } from '../../postgres/contention/contention.ts';
 import { retryWhileBusy } from '../../postgres/contention/retries.ts';
 import { type Actor, actingFor } from '../../postgres/stores/actor.ts';
+import { onQueue } from '../../postgres/stores/named-queue.ts';
 import { searchMessageIds } from '../../postgres/stores/search-messages.ts';
 import { invalidParameter } from '../../sqs/errors.ts';
 import type { RepairCounts } from './repair-counts.ts';
@@ -39,9 +40,12 @@ export async function replayMatches(
         statements.run(
           ...actingFor(
             actor,
-            `select (select count(*)::integer from trunkline._replay_entries(trunkline._require_home_queue($1), $2)) as sent
+            ...onQueue(
+              queue,
+              `select (select count(*)::integer from trunkline._replay_entries(trunkline._require_home_queue($1), $2)) as sent
           from trunkline._limit_lock_waits(250)`,
-            [queue.id, ids],
+              [ids],
+            ),
           ),
         ),
     });

@@ -7,7 +7,7 @@ export const addPermission = defineQueueOperation({
   async run(context, queue, { Label: label, AWSAccountIds: accountIds, Actions: actions }) {
     const { region } = context;
     await context.queues.change(queue, (store) =>
-      store.addPermission(queue.id, { region, label, accountIds, actions }, context.actor()),
+      store.addPermission(queue, { region, label, accountIds, actions }, context.actor()),
     );
     return {};
   },

@@ -5,7 +5,7 @@ export const listQueueTags = defineQueueOperation({
   action: 'ListQueueTags',
   shapes,
   async run(_context, queue) {
-    const tags = await queue.home.store.listQueueTags(queue.id);
+    const tags = await queue.home.store.listQueueTags(queue);
     return Object.keys(tags).length > 0 ? { Tags: tags } : {};
   },
 });

@@ -6,7 +6,7 @@ export const removePermission = defineQueueOperation({
   shapes,
   async run(context, queue, { Label: label }) {
     await context.queues.change(queue, (store) =>
-      store.removePermission(queue.id, label, context.actor()),
+      store.removePermission(queue, label, context.actor()),
     );
     return {};
   },

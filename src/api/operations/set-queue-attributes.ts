@@ -10,7 +10,7 @@ export const setQueueAttributes = defineQueueOperation({
     const { databases } = context;
     await databases.routeDeadLetters(queue.home, Attributes['RedrivePolicy']);
     await context.queues.change(queue, (store) =>
-      store.setQueueAttributes(queue.id, Attributes, context.actor()),
+      store.setQueueAttributes(queue, Attributes, context.actor()),
     );
     await databases.reconcile([queue]);
     return {};

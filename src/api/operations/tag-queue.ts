@@ -8,7 +8,7 @@ export const tagQueue = defineQueueOperation({
   tagChange: ({ Tags: tags = {} }) => ({ keys: Object.keys(tags), tags }),
   async run(context, queue, { Tags: tags = {} }) {
     await context.queues.change(queue, (store) =>
-      store.tagQueue(queue.id, storableTags(tags), context.actor()),
+      store.tagQueue(queue, storableTags(tags), context.actor()),
     );
     return {};
   },

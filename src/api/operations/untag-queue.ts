@@ -8,7 +8,7 @@ export const untagQueue = defineQueueOperation({
   tagChange: ({ TagKeys: keys = [] }) => ({ keys }),
   async run(context, queue, { TagKeys: keys = [] }) {
     await context.queues.change(queue, (store) =>
-      store.untagQueue(queue.id, storableTagKeys(keys), context.actor()),
+      store.untagQueue(queue, storableTagKeys(keys), context.actor()),
     );
     return {};
   },

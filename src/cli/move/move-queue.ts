@@ -37,7 +37,7 @@ export async function moveQueue(
   if (other !== undefined && other.movesFrom !== queue.home.name) {
     throw new CommandError(`Another queue named ${address.name} exists in ${target.name}.`);
   }
-  const { RedrivePolicy } = await queue.home.store.describeQueue(queue.id, {
+  const { RedrivePolicy } = await queue.home.store.describeQueue(queue, {
     region: '',
     names: ['RedrivePolicy'],
   });

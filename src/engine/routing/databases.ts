@@ -151,13 +151,13 @@ export class Databases extends DatabaseSet {
     queue: LocatedQueue,
     request: { region: string; names: readonly string[] },
   ): Promise<Record<string, string>> {
-    const attributes = await queue.home.store.describeQueue(queue.id, request);
+    const attributes = await queue.home.store.describeQueue(queue, request);
     const names = counts.filter((name) => name in attributes);
     const oldPlace = names.length > 0 ? await queue.findOldPlace?.() : undefined;
     if (oldPlace === undefined) {
       return attributes;
     }
-    const there = await oldPlace.home.store.describeQueue(oldPlace.id, { ...request, names });
+    const there = await oldPlace.home.store.describeQueue(oldPlace, { ...request, names });
     const sums = names.map((name) => [name, `${Number(attributes[name]) + Number(there[name])}`]);
     return { ...attributes, ...Object.fromEntries(sums) };
   }
@@ -167,13 +167,13 @@ export class Databases extends DatabaseSet {
     // Fails while that is down. Else its messages would still arrive.
     await queue.findOldPlace?.();
     const places = this.all.length > 1 ? (await new Reconciler(this).read(queue)).places : [];
-    await queue.home.store.purgeQueue(queue.id, actor);
+    await queue.home.store.purgeQueue(queue, actor);
     await this.#clearRoutes(places, '_purge_queue', actor);
   }
 
   async deleteQueue(queue: LocatedQueue, actor?: Actor): Promise<void> {
     if (this.all.length === 1) {
-      await queue.home.store.deleteQueue(queue.id, actor);
+      await queue.home.store.deleteQueue(queue, actor);
       return;
     }
     await this.requireAllNodes();
@@ -183,7 +183,7 @@ export class Databases extends DatabaseSet {
     const { places } = await new Reconciler(this).reconcile(queue);
     // While the main database is down, nobody can create the queue elsewhere.
     await withResponseTimeout(this.reservations.expireSoon(queue, queue.home.name)).catch(() => {});
-    await this.#inTurn(() => queue.home.store.deleteQueue(queue.id, actor));
+    await this.#inTurn(() => queue.home.store.deleteQueue(queue, actor));
     await this.#clearRoutes(places, '_delete_queue', actor);
   }
 

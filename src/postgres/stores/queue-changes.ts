@@ -3,9 +3,10 @@ import { contention } from '../contention/contention.ts';
 import { retryWhileBusy } from '../contention/retries.ts';
 import type { StatementRunner } from '../statements/statement.ts';
 import { type Actor, actingFor } from './actor.ts';
+import { type NamedQueue, onQueue } from './named-queue.ts';
 
 interface QueueChange {
-  call: string;
+  text: string;
   values: unknown[];
   actor: Actor | undefined;
   arrivedAtMs: number;
@@ -51,7 +52,20 @@ export class QueueChanges {
    * @throws {SqsError} ServiceUnavailable when another transaction keeps the queue locked
    */
   async run(queue: string, call: string, values: unknown[], actor?: Actor): Promise<unknown> {
-    const change = { call, values, actor, arrivedAtMs: performance.now() };
+    return await this.#submit(queue, [toText(call), values], actor);
+  }
+
+  /** Does the same with the queue's ID as $1, followed by `values`. */
+  async runOn(queue: NamedQueue, call: string, values: unknown[], actor?: Actor): Promise<unknown> {
+    return await this.#submit(queue.id, onQueue(queue, toText(call), values), actor);
+  }
+
+  async #submit(
+    queue: string,
+    [text, values]: [string, unknown[]],
+    actor: Actor | undefined,
+  ): Promise<unknown> {
+    const change = { text, values, actor, arrivedAtMs: performance.now() };
     const [outcome] = await this.#changes.submit(queue, [change]);
     if (outcome === undefined || outcome === 'busy') {
       throw this.#busyError();
@@ -59,11 +73,14 @@ export class QueueChanges {
     return outcome.result;
   }
 
-  async #run({ call, values, actor }: QueueChange): Promise<ChangeOutcome> {
-    const text = `select trunkline.${call} as result from trunkline._limit_lock_waits(${lockWaitMs})`;
+  async #run({ text, values, actor }: QueueChange): Promise<ChangeOutcome> {
     const [row] = await this.#statements.run<{ result: unknown }>(
       ...actingFor(actor, text, values),
     );
     return { result: row?.result };
   }
+}
+
+function toText(call: string): string {
+  return `select trunkline.${call} as result from trunkline._limit_lock_waits(${lockWaitMs})`;
 }

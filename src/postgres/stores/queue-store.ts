@@ -4,6 +4,7 @@ import type { QueueAddress } from '../../sqs/queue-address.ts';
 import type { StatementRunner } from '../statements/statement.ts';
 import type { TypedDatabase } from '../statements/typed-database.ts';
 import { type Actor, hasExtendedLimits } from './actor.ts';
+import { type NamedQueue, onQueue } from './named-queue.ts';
 import { QueueChanges } from './queue-changes.ts';
 import { type Queue, type QueueId, QueueLookups } from './queue-lookups.ts';
 
@@ -106,49 +107,46 @@ export class QueueStore {
   }
 
   /** Returns false if the queue was already paused. */
-  async pauseQueue(queueId: QueueId, pausedBy: string, actor?: Actor): Promise<boolean> {
-    return (
-      (await this.#changes.run(queueId, '_pause_queue($1, $2)', [queueId, pausedBy], actor)) ===
-      true
-    );
+  async pauseQueue(queue: NamedQueue, pausedBy: string, actor?: Actor): Promise<boolean> {
+    return (await this.#changes.runOn(queue, '_pause_queue($1, $2)', [pausedBy], actor)) === true;
   }
 
   /** Returns false if the queue was not paused. */
-  async resumeQueue(queueId: QueueId, actor?: Actor): Promise<boolean> {
-    return (await this.#changes.run(queueId, '_resume_queue($1)', [queueId], actor)) === true;
+  async resumeQueue(queue: NamedQueue, actor?: Actor): Promise<boolean> {
+    return (await this.#changes.runOn(queue, '_resume_queue($1)', [], actor)) === true;
   }
 
   /** Returns when the group's last pause ends. Null, here and for `seconds`, means when it is resumed. */
   async pauseGroup(
-    queueId: QueueId,
+    queue: NamedQueue,
     { groupId, seconds, pausedBy }: { groupId: string; seconds: number | null; pausedBy: string },
     actor?: Actor,
   ): Promise<Date | null> {
-    const values = [queueId, groupId, seconds, pausedBy];
-    const endsAt = await this.#changes.run(queueId, '_pause_group($1, $2, $3, $4)', values, actor);
+    const values = [groupId, seconds, pausedBy];
+    const endsAt = await this.#changes.runOn(queue, '_pause_group($1, $2, $3, $4)', values, actor);
     return endsAt instanceof Date ? endsAt : null;
   }
 
   /** Returns false if the group was not paused. */
-  async resumeGroup(queueId: QueueId, groupId: string, actor?: Actor): Promise<boolean> {
-    const values = [queueId, groupId];
-    return (await this.#changes.run(queueId, '_resume_group($1, $2)', values, actor)) === true;
+  async resumeGroup(queue: NamedQueue, groupId: string, actor?: Actor): Promise<boolean> {
+    const values = [groupId];
+    return (await this.#changes.runOn(queue, '_resume_group($1, $2)', values, actor)) === true;
   }
 
-  async setArchiveRetention(queueId: QueueId, seconds: number, actor?: Actor): Promise<void> {
-    await this.#changes.run(queueId, '_set_archive_retention($1, $2)', [queueId, seconds], actor);
+  async setArchiveRetention(queue: NamedQueue, seconds: number, actor?: Actor): Promise<void> {
+    await this.#changes.runOn(queue, '_set_archive_retention($1, $2)', [seconds], actor);
   }
 
   /** Null removes a limit, and undefined keeps it. */
   async setLimits(
-    queueId: QueueId,
+    queue: NamedQueue,
     limits: Omit<SetQueueLimitsRequest, 'queueName'>,
     actor?: Actor,
   ): Promise<void> {
-    await this.#changes.run(
-      queueId,
+    await this.#changes.runOn(
+      queue,
       '_set_queue_limits($1, $2, $3, $4)',
-      [queueId, ...toLimitParameters(limits)],
+      toLimitParameters(limits),
       actor,
     );
   }
@@ -219,47 +217,48 @@ export class QueueStore {
 
   /** Returns those of the named attributes that the queue has. Fails for a name that no attribute has. */
   async describeQueue(
-    queueId: QueueId,
+    queue: NamedQueue,
     request: { region: string; names: readonly string[] },
   ): Promise<Record<string, string>> {
     const [row] = await this.#statements.run<{ attributes: Record<string, string> }>(
-      'select trunkline._describe_queue($1, $2, $3) as attributes',
-      [queueId, request.region, request.names],
+      ...onQueue(queue, 'select trunkline._describe_queue($1, $2, $3) as attributes', [
+        request.region,
+        request.names,
+      ]),
     );
     return row?.attributes ?? {};
   }
 
   async setQueueAttributes(
-    queueId: QueueId,
+    queue: NamedQueue,
     attributes: Record<string, string>,
     actor?: Actor,
   ): Promise<void> {
-    await this.#changes.run(
-      queueId,
+    await this.#changes.runOn(
+      queue,
       '_set_queue_attributes($1, $2, p_is_extended => $3)',
-      [queueId, JSON.stringify(attributes), hasExtendedLimits(actor)],
+      [JSON.stringify(attributes), hasExtendedLimits(actor)],
       actor,
     );
   }
 
-  async tagQueue(queueId: QueueId, tags: Record<string, string>, actor?: Actor): Promise<void> {
-    await this.#changes.run(queueId, '_tag_queue($1, $2)', [queueId, JSON.stringify(tags)], actor);
+  async tagQueue(queue: NamedQueue, tags: Record<string, string>, actor?: Actor): Promise<void> {
+    await this.#changes.runOn(queue, '_tag_queue($1, $2)', [JSON.stringify(tags)], actor);
   }
 
-  async untagQueue(queueId: QueueId, keys: readonly string[], actor?: Actor): Promise<void> {
-    await this.#changes.run(queueId, '_untag_queue($1, $2)', [queueId, keys], actor);
+  async untagQueue(queue: NamedQueue, keys: readonly string[], actor?: Actor): Promise<void> {
+    await this.#changes.runOn(queue, '_untag_queue($1, $2)', [keys], actor);
   }
 
-  async listQueueTags(queueId: QueueId): Promise<Record<string, string>> {
+  async listQueueTags(queue: NamedQueue): Promise<Record<string, string>> {
     const [row] = await this.#statements.run<{ tags: Record<string, string> }>(
-      'select tags from trunkline._require_queue($1)',
-      [queueId],
+      ...onQueue(queue, 'select tags from trunkline._require_queue($1)', []),
     );
     return row?.tags ?? {};
   }
 
   async addPermission(
-    queueId: QueueId,
+    queue: NamedQueue,
     permission: {
       region: string;
       label: string | undefined;
@@ -269,27 +268,27 @@ export class QueueStore {
     actor?: Actor,
   ): Promise<void> {
     const { region, label, accountIds, actions } = permission;
-    await this.#changes.run(
-      queueId,
+    await this.#changes.runOn(
+      queue,
       '_add_permission($1, $2, $3, $4, $5)',
-      [queueId, region, label, accountIds, actions],
+      [region, label, accountIds, actions],
       actor,
     );
   }
 
   async removePermission(
-    queueId: QueueId,
+    queue: NamedQueue,
     label: string | undefined,
     actor?: Actor,
   ): Promise<void> {
-    await this.#changes.run(queueId, '_remove_permission($1, $2)', [queueId, label], actor);
+    await this.#changes.runOn(queue, '_remove_permission($1, $2)', [label], actor);
   }
 
-  async deleteQueue(queueId: QueueId, actor?: Actor): Promise<void> {
-    await this.#changes.run(queueId, `_delete_queue(${homeId})`, [queueId], actor);
+  async deleteQueue(queue: NamedQueue, actor?: Actor): Promise<void> {
+    await this.#changes.runOn(queue, `_delete_queue(${homeId})`, [], actor);
   }
 
-  async purgeQueue(queueId: QueueId, actor?: Actor): Promise<void> {
-    await this.#changes.run(queueId, `_purge_queue(${homeId})`, [queueId], actor);
+  async purgeQueue(queue: NamedQueue, actor?: Actor): Promise<void> {
+    await this.#changes.runOn(queue, `_purge_queue(${homeId})`, [], actor);
   }
 }

@@ -28,7 +28,11 @@ async function createSubject(isFifo: boolean): Promise<Subject> {
     inFlightLimits: { standard: 120_000, fifo: 20_000 },
     onMessages: (queueId) => woken.push(queueId),
   });
-  const source = { id, isFifo, maximumMessageSizeBytes: 1_048_576 } as Queue;
+  const { rows } = await pool.query(
+    'select account_id as "accountId", name from trunkline.queues where id = $1',
+    [id],
+  );
+  const source = { ...rows[0], id, isFifo, maximumMessageSizeBytes: 1_048_576 } as Queue;
   return { source, target, messages, woken };
 }
 

@@ -67,6 +67,8 @@ export function useCluster() {
       });
       const pool: Pool = Object.assign(Object.create(stores[name].pool), {
         ...faulty(stores[name].pool),
+        // The shared pool would collect the listeners of every simulated server.
+        on: () => pool,
         async connect() {
           const client = await stores[name].pool.connect();
           return Object.assign(Object.create(client), faulty(client), {

@@ -19,7 +19,9 @@ it.each(Object.entries(failures))(
     await database.pool.query(`
       drop sequence if exists trunkline.calls;
       create sequence trunkline.calls;
-      create or replace function trunkline._require_queue(p_queue_id bigint)
+      create or replace function trunkline._require_named_queue(
+        p_queue_id bigint, p_account_id text, p_name text, p_or_forwarding boolean
+      )
       returns trunkline.queues
       language plpgsql
       as $$

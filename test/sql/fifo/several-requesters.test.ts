@@ -36,8 +36,12 @@ async function receiveFor(
     standard: 0,
     fifo: inFlightLimit,
   });
+  const { rows } = await pool.query(
+    'select id, account_id as "accountId", name from trunkline.queues where id = $1',
+    [queueId],
+  );
   const { results } = await statements.receive(
-    { id: queueId, isFifo: true },
+    { ...rows[0], isFifo: true },
     limits.map((limit) => ({ limit, visibilityTimeoutSeconds: 30, attemptId: undefined })),
   );
   return results.map(({ messages }) => messages.map(({ body }) => body));
