@@ -1,9 +1,11 @@
 import { once } from 'node:events';
-import http, { type IncomingMessage } from 'node:http';
+import http, { type IncomingMessage, type ServerResponse } from 'node:http';
+import https from 'node:https';
 import { type AddressInfo, connect } from 'node:net';
 import { type Duplex, pipeline } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { TunnelAgent } from '../../../src/cli/proxy.ts';
 import { createCertificate, writeCertificate } from '../../support/certificates.ts';
 import { startEndpoint, useDeliveries } from './deliveries.ts';
 
@@ -41,7 +43,9 @@ async function startBehindProxy(
   server.on('connect', async ({ headers }: IncomingMessage, socket: Duplex) => {
     logins.push(headers['proxy-authorization']);
     if (behavior === 'refuses') {
-      socket.end('HTTP/1.1 407 Proxy Authentication Required\r\n\r\n');
+      // The connection stays open for a second request with another login.
+      socket.write('HTTP/1.1 407 Proxy Authentication Required\r\nContent-Length: 0\r\n\r\n');
+      socket.on('end', () => socket.destroy()).resume();
     } else if (behavior !== 'is silent') {
       await sleep(behavior === 'is slow' ? 1_500 : 0);
       socket.write('HTTP/1.1 200 OK\r\n\r\n');
@@ -69,7 +73,7 @@ async function startBehindProxy(
     https_proxy: '',
     no_proxy: '',
   };
-  return { endpoint, logins, environment };
+  return { endpoint, logins, sockets, environment };
 }
 
 let lastQueue = 0;
@@ -112,15 +116,41 @@ describe.each(['push', 'relay', 'copy'])('%s', (command) => {
   });
 });
 
-it.runIf(hasProxies).each(['refuses', 'is silent'] as const)(
+it.runIf(hasProxies).each(['refuses', 'is silent', 'stalls'] as const)(
   'copy ends if the proxy %s',
   async (behavior) => {
     const { endpoint, environment } = await startBehindProxy('https', behavior);
     const words = [...(await wordsOf('copy', endpoint.url)), '--timeout', '2'];
     expect(await start(words, environment).ended).toBe(1);
   },
-  20_000,
 );
+
+it.runIf(hasProxies).each(['push', 'relay'])('%s closes a refused tunnel', async (command) => {
+  const { endpoint, sockets, environment } = await startBehindProxy('https', 'refuses');
+  const { child } = start(await wordsOf(command, endpoint.url), environment);
+  await expect.poll(() => sockets[0]?.destroyed).toBe(true);
+  expect(child.exitCode).toBeNull();
+});
+
+it.runIf(hasProxies).each([
+  ['a tunnel', ''],
+  ['a direct connection', '127.0.0.1'],
+])('The deadline for opening a tunnel spares %s that is in use', async (_, direct) => {
+  const responses: ServerResponse[] = [];
+  const { endpoint, environment } = await startBehindProxy('https', 'forwards', (_, response) =>
+    responses.push(response),
+  );
+  const proxyEnv = { ...environment, NO_PROXY: direct };
+  const options = { ca: certificate.cert, proxyEnv };
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'], shouldAdvanceTime: true });
+  onTestFinished(() => void vi.useRealTimers());
+  const agent = new TunnelAgent(options, 60_000);
+  const responded = once(https.get(endpoint.url, { agent }), 'response');
+  await expect.poll(() => responses.length).toBe(1);
+  vi.advanceTimersByTime(60_000);
+  responses[0]?.end();
+  expect(await responded).toMatchObject([{ statusCode: 200 }]);
+});
 
 it.runIf(hasProxies)('relay asks for the credentials of a role through the proxy', async () => {
   const { endpoint, logins, environment } = await startBehindProxy('https');
