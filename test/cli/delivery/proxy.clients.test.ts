@@ -185,7 +185,9 @@ describe.runIf(hasProxies)('push through a proxy', () => {
   ] as const)('uses no attempt over %s if the proxy %s', async (protocol, behavior) => {
     const { endpoint, logins, environment } = await startBehindProxy(protocol, behavior);
     const queueName = await queueWithMessage();
-    const words = ['push', queueName, '--url', endpoint.url, '--timeout', '1'];
+    // A refusal that arrived after the deadline would count as a slow response.
+    const timeout = behavior === 'refuses' ? '60' : '1';
+    const words = ['push', queueName, '--url', endpoint.url, '--timeout', timeout];
     const { child, ended } = start(words, environment);
     await expect.poll(() => logins.length, { timeout: 20_000 }).toBeGreaterThan(1);
     child.kill('SIGTERM');
