@@ -1,14 +1,21 @@
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
-import { beforeEach, expect, it } from 'vitest';
+import { beforeEach, expect, it, onTestFinished } from 'vitest';
 import { findLostKeys, keyedTablesOf } from '../../src/migrator/lost-keys.ts';
 import { readMigrations } from '../../src/migrator/numbered-migrations.ts';
 import { thisRelease } from '../../src/migrator/release.ts';
 import { MigrationError, migrate } from '../../src/setup/migrate.ts';
 import { temporaryDirectory } from '../server/embedded/temporary-directory.ts';
+import {
+  findPrograms,
+  reasonAgainstReplica,
+  startReplicatedPostgres,
+} from '../sql/reporting/replicated-postgres.ts';
 import { runCli } from '../support/command.ts';
-import { useDatabase } from '../support/database.ts';
+import { type TestDatabase, useDatabase } from '../support/database.ts';
+import { prerequisite } from '../support/prerequisites.ts';
 import { openSession } from '../support/sessions.ts';
+import { createTestPool } from '../support/test-pool.ts';
 import { readShifted, restoreDump } from '../upgrades/fixtures.ts';
 import { type Fixture, fixtureFile } from '../upgrades/releases/0.19.0/fixture.ts';
 import { askDoctor, upgrades } from '../upgrades/team.ts';
@@ -21,7 +28,7 @@ beforeEach(async () => {
   await pool.query('drop schema if exists trunkline cascade');
 });
 
-async function expectDamage(tables: string): Promise<void> {
+async function expectDamage({ pool, url }: TestDatabase, tables: string): Promise<void> {
   const damage = new RegExp(`rows twice: ${tables}\\..*--clean.*drop schema trunkline cascade`);
   const before = await describeInstallation(pool);
   expect(await askDoctor(url)).toEqual([expect.stringMatching(damage)]);
@@ -45,7 +52,7 @@ it("names Trunkline's tables without a key in an up-to-date schema, but not the 
   await pool.query(
     'drop table messages; alter table trunkline.messages drop constraint messages_pkey',
   );
-  await expectDamage('messages');
+  await expectDamage(database, 'messages');
 });
 
 it.each(['queues', 'topics'])('names %s if their names are no longer unique', async (table) => {
@@ -79,19 +86,25 @@ it('locks no table, and lets a subscriber put off its keys', async () => {
   expect(await findLostKeys(session, ['messages'])).toBeUndefined();
 });
 
-it('names the damage of pg_restore --clean, and the steps of the manual undo it', async ({
-  skip,
-}) => {
-  const version = /\d+/.exec(String(spawnSync('pg_dump', ['--version']).stdout))?.[0];
-  const { rows } = await pool.query('show server_version');
-  skip(Number(version) !== Number.parseInt(rows[0].server_version, 10), 'no matching pg_dump');
+it('names the damage of pg_restore --clean, and the steps of the manual undo it', async (context) => {
+  // The embedded PostgreSQL has no pg_dump, so this uses the installed one with its own programs.
+  const reason = reasonAgainstReplica();
+  context.skip(!prerequisite('the PostgreSQL server package', reason === undefined), reason);
+  const { primaryUrl: url, stop } = await startReplicatedPostgres();
+  onTestFinished(stop);
+  const pool = createTestPool({ connectionString: url });
+  onTestFinished(() => pool.end());
   const page = readFileSync(new URL('../../docs/operations/backup.md', import.meta.url), 'utf8');
   const steps = /## Going back to an earlier backup.*?```sh\n(.*?)```/s.exec(page)?.[1] ?? 'false';
-  const options = { cwd: await temporaryDirectory(), env: { ...process.env, DATABASE_URL: url } };
+  const env = { ...process.env, DATABASE_URL: url, PATH: `${findPrograms()}:${process.env.PATH}` };
+  const options = { cwd: await temporaryDirectory(), env };
   const run = (command: string) => spawnSync('sh', ['-c', command], options).status;
   const readBodies = async () =>
     (await pool.query(`select body from trunkline.queue_messages where queue_name = 'q'`)).rows;
 
+  for (const role of ['admin', 'app', 'messages', 'report']) {
+    await pool.query(`create role trunkline_${role}`);
+  }
   await restoreDump(url, readShifted<Fixture>(fixtureFile, 0).dump);
   await pool.query(
     `select trunkline.create_queue('q'), trunkline.send_message('q', 'before');
@@ -104,7 +117,7 @@ it('names the damage of pg_restore --clean, and the steps of the manual undo it'
   await pool.query(`select trunkline.send_message('q', 'after')`);
 
   expect(run('pg_restore --clean --if-exists --dbname="$DATABASE_URL" backup.dump')).toBe(1);
-  await expectDamage('.*queues, settings');
+  await expectDamage({ pool, url }, '.*queues, settings');
 
   await pool.query(
     `create view added_later as select name from trunkline.queues;
@@ -113,7 +126,7 @@ it('names the damage of pg_restore --clean, and the steps of the manual undo it'
   );
   // The backup cannot replace the function of the later trigger, so the steps fail, and must keep the queues.
   expect(run(steps)).not.toBe(0);
-  await expectDamage('.*queues, settings');
+  await expectDamage({ pool, url }, '.*queues, settings');
 
   await pool.query('drop table refunds');
   expect(run(steps)).toBe(0);

@@ -22,7 +22,8 @@ const programs = ['initdb', 'postgres', 'pg_basebackup'];
 /** Where Debian, and the packages of postgresql.org, put the programs that are not for everybody's path. */
 const debianDirectory = '/usr/lib/postgresql';
 
-function findPrograms(): string | undefined {
+/** Returns the directory of the installed PostgreSQL's programs. */
+export function findPrograms(): string | undefined {
   const versions = existsSync(debianDirectory) ? readdirSync(debianDirectory).sort().reverse() : [];
   const candidates = [
     ...(process.env['PATH'] ?? '').split(':'),
