@@ -4,7 +4,7 @@ import { beforeEach, expect, it, onTestFinished } from 'vitest';
 import { findLostKeys, keyedTablesOf } from '../../src/migrator/lost-keys.ts';
 import { readMigrations } from '../../src/migrator/numbered-migrations.ts';
 import { thisRelease } from '../../src/migrator/release.ts';
-import { MigrationError, migrate } from '../../src/setup/migrate.ts';
+import { migrate } from '../../src/setup/migrate.ts';
 import { temporaryDirectory } from '../server/embedded/temporary-directory.ts';
 import {
   findPrograms,
@@ -38,7 +38,6 @@ async function expectDamage({ pool, url }: TestDatabase, tables: string): Promis
       errors: expect.stringMatching(damage),
     });
   }
-  await expect(migrate(url)).rejects.toThrow(MigrationError);
   await expect(upgrades.script(url)).rejects.toThrow(damage);
   expect(await describeInstallation(pool)).toEqual(before);
 }
@@ -58,7 +57,22 @@ it("names Trunkline's tables without a key in an up-to-date schema, but not the 
 it.each(['queues', 'topics'])('names %s if their names are no longer unique', async (table) => {
   await migrate(url);
   await pool.query(`alter table trunkline.${table} drop constraint ${table}_account_id_name_key`);
-  await expect(migrate(url)).rejects.toThrow(`rows twice: ${table}.`);
+  expect(await askDoctor(url)).toEqual([expect.stringContaining(`rows twice: ${table}.`)]);
+});
+
+it('lets a starting program upgrade a schema whose queues still work, with a warning', async () => {
+  await migrate(url);
+  await pool.query(
+    `select trunkline.create_queue('q');
+    update trunkline.installed_files set checksum = '' where name = 'views/workers';
+    alter table trunkline.queues drop constraint queues_pkey cascade, drop constraint queues_account_id_name_key;
+    insert into trunkline.queues overriding system value select * from trunkline.queues`,
+  );
+  expect(await upgrades.migrator(url)).toEqual([expect.stringContaining('rows twice: queues.')]);
+  await pool.query(`select trunkline.send_message('q', 'a')`);
+  const { rows } = await pool.query(`select body from trunkline.receive_message('q')`);
+  expect(rows).toEqual([{ body: 'a' }]);
+  await expectDamage(database, 'queues');
 });
 
 it('knows every table of the migrations', async () => {
