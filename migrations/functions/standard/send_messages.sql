@@ -21,6 +21,7 @@ set plan_cache_mode = force_generic_plan
 as $$
 declare
   v_ids bigint[];
+  v_size_limit text;
   -- An assignment is cheaper than `perform`.
   v_ignored bigint;
 begin
@@ -29,6 +30,7 @@ begin
     v_ids := array[nextval('trunkline.messages_id_seq')];
     p_message_ids := array[trunkline._message_id(p_message_ids[1], p_queue.id, v_ids[1])];
   else
+    v_size_limit := p_queue.maximum_message_size_bytes::text;
     for v_index in 1..cardinality(p_message_ids) loop
       v_ids[v_index] := nextval('trunkline.messages_id_seq');
       p_message_ids[v_index] := case
@@ -46,6 +48,6 @@ begin
     p_now,
     v_ids
   );
-  return array_to_string(p_message_ids, ',', p_queue.maximum_message_size_bytes::text);
+  return array_to_string(p_message_ids, ',', v_size_limit);
 end
 $$;
