@@ -6,9 +6,14 @@ import type { Queue } from './queue-lookups.ts';
  */
 export type NamedQueue = Pick<Queue, 'id' | 'accountId' | 'name'>;
 
-/** Returns an expression for the ID in $1. It is null unless the last two parameters are that queue's account and name. */
+/** Puts the queue's ID before the values, and its account and name after them. An account always has 12 digits. */
+export function parametersFor(queue: NamedQueue, values: readonly unknown[]): unknown[] {
+  return [queue.id, ...values, queue.accountId + queue.name];
+}
+
+/** Returns an expression for the ID in $1. It is null unless the last parameter is that queue's account and name. */
 export function checkedId(parameterCount: number): string {
-  return `(select id from trunkline.queues where id = $1 and account_id = $${parameterCount - 1} and name = $${parameterCount})`;
+  return `(select id from trunkline.queues where id = $1 and account_id || name = $${parameterCount})`;
 }
 
 /**
@@ -23,7 +28,7 @@ export function onQueue(
   text: string,
   values: readonly unknown[],
 ): [text: string, values: unknown[]] {
-  const parameters = [queue.id, ...values, queue.accountId, queue.name];
+  const parameters = parametersFor(queue, values);
   return [
     `select * from (${text}) as checked
     where (select id from trunkline._require_queue(${checkedId(parameters.length)})) is not null`,

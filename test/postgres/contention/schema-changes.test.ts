@@ -19,9 +19,7 @@ it.each(Object.entries(failures))(
     await database.pool.query(`
       drop sequence if exists trunkline.calls;
       create sequence trunkline.calls;
-      create or replace function trunkline._require_named_queue(
-        p_queue_id bigint, p_account_id text, p_name text, p_or_forwarding boolean
-      )
+      create or replace function trunkline._require_named_queue(p_queue_id bigint, p_account_and_name text)
       returns trunkline.queues
       language plpgsql
       as $$
