@@ -47,6 +47,15 @@ const joinWith = (messages: string, condition = 'true'): string =>
 it('part 1 keeps a join with the visible messages linear beside large queues', () =>
   expectLinear(pool, joinWith('trunkline.queue_messages', `state = 'visible'`), count));
 
+it('part 2 keeps a join with the retrying messages linear', async () => {
+  const session = await openSession(database);
+  await session.query(`begin;
+    select trunkline.fail_message('exports', receipt_handle, 'Refused', retry_in_seconds => 600)
+    from trunkline.receive_message('exports', ${count})`);
+  await expectLinear(session, joinWith('trunkline.queue_messages', 'retry_at is not null'), count);
+  await session.query('rollback');
+});
+
 describe.each(views)('In %s,', (name) => {
   const view = `trunkline.${name}`;
 
