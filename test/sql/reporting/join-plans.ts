@@ -2,6 +2,7 @@ import { expect } from 'vitest';
 import type { Connection } from '../../support/sessions.ts';
 
 interface Plan {
+  'Node Type': string;
   'Total Cost': number;
   'Actual Loops': number;
   'Actual Rows': number;
@@ -17,6 +18,11 @@ export async function planOf(connection: Connection, statement: string): Promise
     `explain (analyze, buffers, timing off, format json) ${statement}`,
   );
   return rows[0]['QUERY PLAN'][0].Plan;
+}
+
+/** Returns a plan's node and all nodes below it. */
+export function nodesOf(plan: Plan): Plan[] {
+  return [plan, ...(plan.Plans ?? []).flatMap(nodesOf)];
 }
 
 /** Returns how many rows the nodes of a plan have returned or rejected. */

@@ -1,7 +1,7 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { useDatabase } from '../../support/database.ts';
 import { openSession } from '../../support/sessions.ts';
-import { expectLinear, planOf } from './join-plans.ts';
+import { expectLinear, nodesOf, planOf } from './join-plans.ts';
 
 /** docs/internals/joins.md explains the four parts. The tests of each part fail without it. */
 
@@ -62,6 +62,14 @@ describe.each(views)('In %s,', (name) => {
   it('part 1 keeps the estimated cost of a queue low beside large queues', async () => {
     const plan = await planOf(pool, `select sent_at from ${view} where queue_name = 'exports'`);
     expect(plan['Total Cost']).toBeLessThan(100);
+  });
+
+  it('each message passes through a single join', async () => {
+    const plan = await planOf(pool, `select sent_at from ${view} where queue_name = 'exports'`);
+    const joins = nodesOf(plan).filter(
+      (node) => node['Node Type'] === 'Nested Loop' && node['Actual Rows'] === count,
+    );
+    expect(joins).toHaveLength(1);
   });
 
   it('part 2 keeps a plain join linear', () => expectLinear(pool, joinWith(view), count));
