@@ -86,6 +86,19 @@ it('lets exactly the roles that may discard cancel', async () => {
   expect(await usableBy(revoked)).not.toContain('cancel_messages');
 });
 
+it('lets a role that was granted all functions cancel a group, unless removing jobs was revoked', async () => {
+  const [complete, revoked] = [await temporaryRole(pool), await temporaryRole(pool)];
+  await pool.query(`
+    grant execute on all functions in schema trunkline to ${complete}, ${revoked};
+    revoke execute on function trunkline.cancel_messages from ${revoked};
+    drop function trunkline._cancel_job_group;
+    delete from trunkline.installed_files;
+  `);
+  await migrate(database.url);
+  expect(await usableBy(complete)).toContain('_cancel_job_group');
+  expect(await usableBy(revoked)).not.toContain('_cancel_job_group');
+});
+
 it('lets a role with handwritten grants for heartbeats find locked messages', async () => {
   const [direct, outsider] = [await temporaryRole(pool), await temporaryRole(pool)];
   await pool.query(`
