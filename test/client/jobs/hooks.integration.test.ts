@@ -57,7 +57,7 @@ it('runs after a crash, without the error of an earlier attempt or life', async 
   await job.retry(id);
   await start(job, 0);
   expect(await trunkline.receiveMessages({ queueName: job })).toEqual([]);
-  expect((await job.status(id)).lastError).toMatch(/interrupted.*may have been done/);
+  expect((await job.status(id)).lastError).toMatch(/visibility timeout.*may have been done/);
   await runHooks(job);
   expect(await marksOf(id)).toEqual([{ value: 'a', error: null }]);
 });
