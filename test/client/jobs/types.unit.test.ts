@@ -177,6 +177,10 @@ async function checkDeclared(pool: Pool, client: PoolClient, options: MigrateOpt
     },
   });
   expectTypeOf(hookOnly).toEqualTypeOf<typeof bound>();
+  // An application can only name a binding's type this way, as in a helper that supplies defaults.
+  const bindWithDefaults = (binding: Parameters<typeof hooked.withHandler>[0]) =>
+    hooked.withHandler({ concurrency: 2, ...binding, backoff: binding.backoff });
+  expectTypeOf(bindWithDefaults).returns.toEqualTypeOf<typeof bound>();
   // @ts-expect-error: it needs a handler or onFailedOnly
   hooked.withHandler({ onFailed: handler });
   // @ts-expect-error: onFailedOnly excludes a handler
