@@ -7,7 +7,7 @@ interface LastLoss {
   atMs: number;
 }
 
-/** An application's pool outlives its users, so it gets the listeners only once. */
+/** An application's pool outlives its users, so it gets the listener only once. */
 const lastLosses = new WeakMap<Pool, LastLoss>();
 
 /**
@@ -15,20 +15,31 @@ const lastLosses = new WeakMap<Pool, LastLoss>();
  * pool closes for being idle does not count.
  */
 export function watchLostConnections({ requests, polling, maintenance }: Pools): () => number {
-  const losses = [requests, polling, maintenance].map(
-    (pool) => lastLosses.get(pool) ?? watch(pool),
-  );
-  return () => losses.reduce((latestMs, { atMs }) => Math.max(latestMs, atMs), 0);
+  const [first, second, third] = [watch(requests), watch(polling), watch(maintenance)];
+  return () => Math.max(first.atMs, second.atMs, third.atMs);
+}
+
+/**
+ * Notes the error of a statement. A listener for 'release' would see it too, but would keep the library's sends on an
+ * application's pool from sharing commits.
+ */
+export function noteStatementError(pool: Pool, error: unknown): void {
+  const lastLoss = lastLosses.get(pool);
+  if (lastLoss !== undefined && isConnectionFailure(error)) {
+    lastLoss.atMs = performance.now();
+  }
 }
 
 function watch(pool: Pool & EventEmitter): LastLoss {
+  const known = lastLosses.get(pool);
+  if (known !== undefined) {
+    return known;
+  }
   const lastLoss = { atMs: 0 };
-  const noteLoss = (): void => {
-    lastLoss.atMs = performance.now();
-  };
   // A listener for 'error' would count as handling it, which is up to the pool's owner.
-  pool.on(errorMonitor, noteLoss);
-  pool.on('release', (error) => isConnectionFailure(error) && noteLoss());
+  pool.on(errorMonitor, () => {
+    lastLoss.atMs = performance.now();
+  });
   lastLosses.set(pool, lastLoss);
   return lastLoss;
 }
