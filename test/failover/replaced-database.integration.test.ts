@@ -120,7 +120,7 @@ describe('The queue cache', () => {
     });
     onTestFinished(() => clock.mockRestore());
     await findId();
-    return { pools, cache, address, findId, lookups };
+    return { pools, home, cache, address, findId, lookups };
   }
 
   it.each(['requests', 'polling', 'maintenance'] as const)(
@@ -137,9 +137,9 @@ describe('The queue cache', () => {
   );
 
   it('looks a queue up again when a connection is lost during a statement', async () => {
-    const { pools, findId, lookups } = await setUp();
+    const { home, findId, lookups } = await setUp();
     await expect(
-      pools.requests.query('select pg_terminate_backend(pg_backend_pid())'),
+      home.statements.run('select pg_terminate_backend(pg_backend_pid())', []),
     ).rejects.toThrow();
     await findId();
     expect(lookups).toHaveBeenCalledTimes(2);
