@@ -8,6 +8,8 @@ import { onlyDatabase } from '../../src/config/database-settings.ts';
 import { QueueCache } from '../../src/engine/queue-cache.ts';
 import { createQueueDatabase } from '../../src/engine/queue-database.ts';
 import { Databases } from '../../src/engine/routing/databases.ts';
+import { watchLostConnections } from '../../src/postgres/connections/lost-connections.ts';
+import { openPools } from '../../src/postgres/connections/pools.ts';
 import { defaults } from '../../src/sqs/defaults.ts';
 import { mount } from '../plugin/mounted.ts';
 import { jsonClient } from '../support/clients.ts';
@@ -143,6 +145,21 @@ describe('The queue cache', () => {
     ).rejects.toThrow();
     await findId();
     expect(lookups).toHaveBeenCalledTimes(2);
+  });
+
+  it("notices a connection that any query loses on one of a server's own pools", async () => {
+    const pools = openPools({
+      connectionString: live.url,
+      poolSize: 1,
+      statementTimeoutMs: 60_000,
+      onIdleError() {},
+    });
+    onTestFinished(() => pools.end());
+    const lastLossAtMs = watchLostConnections(pools);
+    await expect(
+      pools.polling.query('select pg_terminate_backend(pg_backend_pid())'),
+    ).rejects.toThrow();
+    expect(lastLossAtMs()).toBeGreaterThan(0);
   });
 
   it('keeps its queues when a pool closes a connection and opens another', async () => {

@@ -1,7 +1,6 @@
 import { type EventEmitter, errorMonitor } from 'node:events';
 import type { Pool } from 'pg';
 import { isConnectionFailure } from '../statements/sqlstate.ts';
-import type { Pools } from './pools.ts';
 
 interface LastLoss {
   atMs: number;
@@ -14,14 +13,18 @@ const lastLosses = new WeakMap<Pool, LastLoss>();
  * Returns a function that tells when one of the pools last lost a connection, by performance.now(). A connection that a
  * pool closes for being idle does not count.
  */
-export function watchLostConnections({ requests, polling, maintenance }: Pools): () => number {
+export function watchLostConnections({
+  requests,
+  polling,
+  maintenance,
+}: Record<'requests' | 'polling' | 'maintenance', Pool>): () => number {
   const [first, second, third] = [watch(requests), watch(polling), watch(maintenance)];
   return () => Math.max(first.atMs, second.atMs, third.atMs);
 }
 
 /**
- * Notes the error of a statement. A listener for 'release' would see it too, but would keep the library's sends on an
- * application's pool from sharing commits.
+ * Notes the error of a statement. Only our own pools report theirs through a listener for 'release', because on an
+ * application's pool it would keep the library's sends from sharing commits.
  */
 export function noteStatementError(pool: Pool, error: unknown): void {
   const lastLoss = lastLosses.get(pool);

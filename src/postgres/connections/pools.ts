@@ -1,6 +1,7 @@
 import type { Pool } from 'pg';
 import { isDatabaseError } from '../statements/is-database-error.ts';
 import { isConnectionFailure } from '../statements/sqlstate.ts';
+import { noteStatementError } from './lost-connections.ts';
 import { PostgresPool } from './postgres-client.ts';
 import { sessionOptions, takesSessionSettings } from './session-settings.ts';
 
@@ -102,6 +103,7 @@ export function openPools(options: DatabaseOptions): OpenPools {
     pool.on('error', options.onIdleError);
     pool.on('error', retireSiblings);
     pool.on('release', retireSiblings);
+    pool.on('release', (error) => noteStatementError(pool, error));
     return pool;
   };
   const pools = {
