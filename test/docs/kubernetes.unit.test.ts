@@ -34,14 +34,16 @@ function podsIn(manifests: string): Pod[] {
   return documents.flatMap((document) => document.toJS().spec?.template ?? []);
 }
 
-function render(values: object): Pod[] {
+function template(values: object): string {
   const required = { image: { repository: 'trunkline' }, secretName: 'trunkline' };
-  return podsIn(
-    execFileSync('helm', ['template', 'shop', `${deploy}/helm/trunkline`, '--values', '-'], {
-      input: JSON.stringify({ ...required, queues: { orders: {} }, ...values }),
-      encoding: 'utf8',
-    }),
-  );
+  return execFileSync('helm', ['template', 'shop', `${deploy}/helm/trunkline`, '--values', '-'], {
+    input: JSON.stringify({ ...required, queues: { orders: {} }, ...values }),
+    encoding: 'utf8',
+  });
+}
+
+function render(values: object): Pod[] {
+  return podsIn(template(values));
 }
 
 /** This is stricter than the standard, which allows some values of the fields that are refused here. */
@@ -112,6 +114,32 @@ describe.runIf(hasHelm)('The Helm chart', () => {
       given,
     ]);
     expect(container?.ports).toMatchObject([{ containerPort: 9324 }, { containerPort: 9325 }]);
+  });
+
+  it('also passes a replacing value through a ConfigMap, which overrides the Secret', () => {
+    const manifests = template({
+      settings: { TRUNKLINE_ADMIN_HOST: '::', TRUNKLINE_POOL_SIZE: '5', LOG_LEVEL: 'warn' },
+      extraEnv: [
+        { name: 'TRUNKLINE_POOL_SIZE', value: '20' },
+        { name: 'TRUNKLINE_QUEUES_FILE' },
+        { name: 'TRUNKLINE_ADMIN_PORT', valueFrom: { secretKeyRef: { name: 'a', key: 'b' } } },
+      ],
+    });
+    const name = 'shop-trunkline-overrides';
+    expect(podsIn(manifests)[0]?.spec.containers[0]).toHaveProperty('envFrom', [
+      { secretRef: { name: 'trunkline' } },
+      { configMapRef: { name, optional: true } },
+    ]);
+    const objects = parseAllDocuments(manifests).map((document) => document.toJS());
+    expect(objects.find(({ metadata }) => metadata.name === name).data).toEqual({
+      TRUNKLINE_ADMIN_HOST: '::',
+      TRUNKLINE_POOL_SIZE: '20',
+      TRUNKLINE_QUEUES_FILE: '',
+    });
+  });
+
+  it('has no such ConfigMap when nothing is replaced', () => {
+    expect(template({ settings: { LOG_LEVEL: 'warn' } })).not.toContain('overrides');
   });
 
   it('replaces a default label', () => {

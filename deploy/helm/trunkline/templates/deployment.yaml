@@ -49,49 +49,36 @@ spec:
         - name: trunkline
           image: "{{ required "Set image.repository to where you have pushed the image." .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
           imagePullPolicy: {{ .Values.image.pullPolicy }}
-          {{- $names := keys (.Values.settings | default dict) }}
-          {{- range .Values.extraEnv }}
-          {{- $names = append $names .name }}
+          {{- $variables := include "trunkline.variables" . | trim }}
+          {{- $values := dict }}
+          {{- range fromYamlArray $variables }}
+          {{- $_ := set $values .name .value }}
           {{- end }}
-          {{- if .Values.secretName }}
-          envFrom:
-            - secretRef:
-                name: {{ .Values.secretName }}
-          {{- else if not (regexMatch `\b(DATABASE_URL|TRUNKLINE_DATABASES)(_FILE)?\b` (join " " $names)) }}
+          {{- if not (or .Values.secretName (regexMatch `\b(DATABASE_URL|TRUNKLINE_DATABASES)(_FILE)?\b` (keys $values | join " "))) }}
           {{- fail "Set secretName to a Secret that has DATABASE_URL, or add DATABASE_URL to extraEnv." }}
           {{- end }}
-          {{- $variables := dict "TRUNKLINE_ADMIN_HOST" "0.0.0.0" "TRUNKLINE_ADMIN_PORT" "9325" }}
-          {{- if or .Values.queues .Values.topics .Values.schedules }}
-          {{- $_ := set $variables "TRUNKLINE_QUEUES_FILE" "/etc/trunkline/queues.yaml" }}
-          {{- end }}
-          {{- /* Server-side apply, which Helm 4 uses, refuses a name that is listed twice. */}}
-          {{- $defaults := deepCopy $variables }}
-          {{- $settings := deepCopy (.Values.settings | default dict) }}
-          {{- range $name, $value := $settings }}
-          {{- $_ := unset $defaults $name }}
-          {{- $_ := set $variables $name $value }}
-          {{- end }}
-          {{- range .Values.extraEnv }}
-          {{- $_ := unset $defaults .name }}
-          {{- $_ := unset $settings .name }}
-          {{- $_ := set $variables .name .value }}
+          {{- $overrides := include "trunkline.overrides" . | fromYaml }}
+          {{- if or .Values.secretName $overrides }}
+          envFrom:
+            {{- with .Values.secretName }}
+            - secretRef:
+                name: {{ . }}
+            {{- end }}
+            {{- if $overrides }}
+            - configMapRef:
+                name: {{ include "trunkline.name" . }}-overrides
+                {{- /* Older pods must still be able to restart after an upgrade has removed it. */}}
+                optional: true
+            {{- end }}
           {{- end }}
           env:
-            {{- range list $defaults $settings }}
-            {{- range $name, $value := . }}
-            - name: {{ $name }}
-              value: {{ $value | quote }}
-            {{- end }}
-            {{- end }}
-            {{- with .Values.extraEnv }}
-            {{- toYaml . | nindent 12 }}
-            {{- end }}
+            {{- $variables | nindent 12 }}
           {{- /* The chart cannot know a port that comes from valueFrom. */}}
           ports:
             - name: sqs
-              containerPort: {{ int $variables.PORT | default 9324 }}
+              containerPort: {{ int $values.PORT | default 9324 }}
             - name: admin
-              containerPort: {{ int $variables.TRUNKLINE_ADMIN_PORT | default 9325 }}
+              containerPort: {{ int $values.TRUNKLINE_ADMIN_PORT | default 9325 }}
           # A server that waits for its database is alive, and gets no requests.
           livenessProbe:
             httpGet:

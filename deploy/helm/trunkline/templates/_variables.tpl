@@ -1,0 +1,79 @@
+{{- /* The defaults, followed by the settings. A name may be in both, and in extraEnv, which follows them. */ -}}
+{{- define "trunkline.defaultsAndSettings" -}}
+- name: TRUNKLINE_ADMIN_HOST
+  value: 0.0.0.0
+- name: TRUNKLINE_ADMIN_PORT
+  value: "9325"
+{{- if or .Values.queues .Values.topics .Values.schedules }}
+- name: TRUNKLINE_QUEUES_FILE
+  value: /etc/trunkline/queues.yaml
+{{- end }}
+{{- range $name, $value := .Values.settings }}
+- name: {{ $name }}
+  value: {{ $value | quote }}
+{{- end }}
+{{- end -}}
+
+{{- /* Takes a list of variables, and returns the values of each name in order, with false for a valueFrom. */ -}}
+{{- define "trunkline.valuesByName" -}}
+{{- $values := dict -}}
+{{- range . -}}
+{{- $value := ternary (.value | default "") false (empty .valueFrom) -}}
+{{- $_ := set $values .name (append (get $values .name | default list) $value) -}}
+{{- end -}}
+{{- toYaml $values -}}
+{{- end -}}
+
+{{- define "trunkline.givenValues" -}}
+{{- $listed := include "trunkline.defaultsAndSettings" . | fromYamlArray -}}
+{{- include "trunkline.valuesByName" (concat $listed (.Values.extraEnv | default list)) -}}
+{{- end -}}
+
+{{- /* This is empty for a new release, and for `helm template`, which does not ask the cluster. */ -}}
+{{- define "trunkline.runningValues" -}}
+{{- $deployment := lookup "apps/v1" "Deployment" .Release.Namespace (include "trunkline.name" .) -}}
+{{- range dig "spec" "template" "spec" "containers" list $deployment -}}
+{{- if eq .name "trunkline" -}}
+{{- include "trunkline.valuesByName" .env -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+
+{{- /*
+The container's variables. An entry that a later one replaces is left out, because server-side apply, which Helm 4 uses,
+refuses a name that is listed twice. It stays while the running Deployment has both entries, as charts up to 1.0.0 wrote
+them. Otherwise a rollback to such a revision would merge the two, and keep the replaced value.
+*/ -}}
+{{- define "trunkline.variables" -}}
+{{- $given := include "trunkline.givenValues" . | fromYaml -}}
+{{- $listed := include "trunkline.defaultsAndSettings" . | fromYamlArray -}}
+{{- range $index, $variable := $listed -}}
+{{- $later := concat (slice $listed $index | rest) ($.Values.extraEnv | default list) -}}
+{{- $isKept := not (hasKey (include "trunkline.valuesByName" $later | fromYaml) .name) -}}
+{{- if not $isKept -}}
+{{- $running := include "trunkline.runningValues" $ | fromYaml -}}
+{{- $isKept = deepEqual (get $running .name) (get $given .name) -}}
+{{- end -}}
+{{- if $isKept }}
+- name: {{ .name }}
+  value: {{ .value | quote }}
+{{- end -}}
+{{- end -}}
+{{- with .Values.extraEnv }}
+{{ toYaml . }}
+{{- end -}}
+{{- end -}}
+
+{{- /*
+The values that replace a default or a setting, by name. When an upgrade drops one of two entries with the same name,
+Kubernetes removes both until the next upgrade. Meanwhile, the container gets the value from a ConfigMap of these.
+*/ -}}
+{{- define "trunkline.overrides" -}}
+{{- $overrides := dict -}}
+{{- range $name, $values := include "trunkline.givenValues" . | fromYaml -}}
+{{- if and (gt (len $values) 1) (kindIs "string" (last $values)) -}}
+{{- $_ := set $overrides $name (last $values) -}}
+{{- end -}}
+{{- end -}}
+{{- toYaml $overrides -}}
+{{- end -}}
