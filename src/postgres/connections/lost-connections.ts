@@ -23,8 +23,8 @@ export function watchLostConnections({
 }
 
 /**
- * Notes the error of a statement. Only our own pools report theirs through a listener for 'release', because on an
- * application's pool it would keep the library's sends from sharing commits.
+ * Notes a statement's error if it means a lost connection. Our own pools also call this on 'release'. An application's
+ * pool gets no such listener, which would keep the library's sends from sharing commits.
  */
 export function noteStatementError(pool: Pool, error: unknown): void {
   const lastLoss = lastLosses.get(pool);

@@ -76,7 +76,7 @@ export class Batcher<Key, Item, Result> {
 
   /** Whether work of a key is pending or running. */
   has(key: Key): boolean {
-    return this.#works.has(this.#options.identify(key));
+    return this.#works.size > 0 && this.#works.has(this.#options.identify(key));
   }
 
   /**
