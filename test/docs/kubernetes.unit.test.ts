@@ -116,6 +116,18 @@ describe.runIf(hasHelm)('The Helm chart', () => {
     expect(container?.ports).toMatchObject([{ containerPort: 9324 }, { containerPort: 9325 }]);
   });
 
+  it('keeps a setting that its replacement extends, and the line breaks that end a value', () => {
+    const extraEnv = [
+      { name: 'NODE_OPTIONS', value: '$(NODE_OPTIONS) --trace-warnings' },
+      { name: 'TEXT', value: 'text\n\n' },
+    ];
+    const [pod] = render({ settings: { NODE_OPTIONS: '--no-deprecation' }, extraEnv });
+    expect(pod?.spec.containers[0]?.env.slice(-3)).toEqual([
+      { name: 'NODE_OPTIONS', value: '--no-deprecation' },
+      ...extraEnv,
+    ]);
+  });
+
   it('also passes a replacing value through a ConfigMap, which overrides the Secret', () => {
     const manifests = template({
       settings: { TRUNKLINE_ADMIN_HOST: '::', TRUNKLINE_POOL_SIZE: '5', LOG_LEVEL: 'warn' },

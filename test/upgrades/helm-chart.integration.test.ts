@@ -94,24 +94,18 @@ describe.runIf(hasHelm)('An upgrade of the Helm chart', () => {
     expect(await renderBeside(running, values)).toEqual([byDefault, ipv6]);
   });
 
-  it('keeps them if one is a reference, to which Kubernetes has added a default', async () => {
-    const fieldRef = { fieldPath: 'status.podIP' };
-    const given = { name, valueFrom: { fieldRef } };
-    const running = [
+  it('keeps them when their values change', async () => {
+    const given = { name, valueFrom: { fieldRef: { fieldPath: 'status.podIP' } } };
+    expect(await renderBeside([byDefault, ipv6], { extraEnv: [given] })).toEqual([
       byDefault,
-      { name, valueFrom: { fieldRef: { apiVersion: 'v1', ...fieldRef } } },
-    ];
-    expect(await renderBeside(running, { extraEnv: [given] })).toEqual([byDefault, given]);
+      given,
+    ]);
   });
 
   it.each([
     ['does not exist', undefined],
     ['has only the default', [byDefault]],
     ['has only the setting', [ipv6]],
-    [
-      'has a different setting, which a merge would not replace',
-      [byDefault, { name, value: '::1' }],
-    ],
   ])('lists one entry if the Deployment %s', async (_, running) => {
     expect(await renderBeside(running, values)).toEqual([ipv6]);
   });

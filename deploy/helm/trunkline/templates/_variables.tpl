@@ -24,11 +24,6 @@
 {{- toYaml $values -}}
 {{- end -}}
 
-{{- define "trunkline.givenValues" -}}
-{{- $listed := include "trunkline.defaultsAndSettings" . | fromYamlArray -}}
-{{- include "trunkline.valuesByName" (concat $listed (.Values.extraEnv | default list)) -}}
-{{- end -}}
-
 {{- /* This is empty for a new release, and for `helm template`, which does not ask the cluster. */ -}}
 {{- define "trunkline.runningValues" -}}
 {{- $deployment := lookup "apps/v1" "Deployment" .Release.Namespace (include "trunkline.name" .) -}}
@@ -40,19 +35,21 @@
 {{- end -}}
 
 {{- /*
-The container's variables. An entry that a later one replaces is left out, because server-side apply, which Helm 4 uses,
-refuses a name that is listed twice. It stays while the running Deployment has both entries, as charts up to 1.0.0 wrote
-them. Otherwise a rollback to such a revision would merge the two, and keep the replaced value.
+The container's variables. A default or setting that a later entry replaces is left out, because server-side apply, which
+Helm 4 uses, refuses a name that is listed twice. It stays in two cases:
+- The later entry refers to it, as in "$(NODE_OPTIONS) --trace-warnings".
+- The running Deployment lists the name twice, as charts up to 1.0.0 did. Otherwise a rollback to such a revision would
+  merge the two entries, and keep the replaced value.
 */ -}}
 {{- define "trunkline.variables" -}}
-{{- $given := include "trunkline.givenValues" . | fromYaml -}}
 {{- $listed := include "trunkline.defaultsAndSettings" . | fromYamlArray -}}
 {{- range $index, $variable := $listed -}}
 {{- $later := concat (slice $listed $index | rest) ($.Values.extraEnv | default list) -}}
-{{- $isKept := not (hasKey (include "trunkline.valuesByName" $later | fromYaml) .name) -}}
+{{- $replacements := get (include "trunkline.valuesByName" $later | fromYaml) .name -}}
+{{- $isKept := or (empty $replacements) (contains (printf "$(%s)" .name) (toString $replacements)) -}}
 {{- if not $isKept -}}
 {{- $running := include "trunkline.runningValues" $ | fromYaml -}}
-{{- $isKept = deepEqual (get $running .name) (get $given .name) -}}
+{{- $isKept = gt (len (get $running .name)) 1 -}}
 {{- end -}}
 {{- if $isKept }}
 - name: {{ .name }}
@@ -69,8 +66,9 @@ The values that replace a default or a setting, by name. When an upgrade drops o
 Kubernetes removes both until the next upgrade. Meanwhile, the container gets the value from a ConfigMap of these.
 */ -}}
 {{- define "trunkline.overrides" -}}
+{{- $listed := include "trunkline.defaultsAndSettings" . | fromYamlArray -}}
 {{- $overrides := dict -}}
-{{- range $name, $values := include "trunkline.givenValues" . | fromYaml -}}
+{{- range $name, $values := include "trunkline.valuesByName" (concat $listed (.Values.extraEnv | default list)) | fromYaml -}}
 {{- if and (gt (len $values) 1) (kindIs "string" (last $values)) -}}
 {{- $_ := set $overrides $name (last $values) -}}
 {{- end -}}

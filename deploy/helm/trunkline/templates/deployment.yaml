@@ -49,7 +49,7 @@ spec:
         - name: trunkline
           image: "{{ required "Set image.repository to where you have pushed the image." .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
           imagePullPolicy: {{ .Values.image.pullPolicy }}
-          {{- $variables := include "trunkline.variables" . | trim }}
+          {{- $variables := include "trunkline.variables" . | trimPrefix "\n" }}
           {{- $values := dict }}
           {{- range fromYamlArray $variables }}
           {{- $_ := set $values .name .value }}
