@@ -130,10 +130,17 @@ describe.runIf(hasHelm)('The Helm chart', () => {
 
   it('also passes a replacing value through a ConfigMap, which overrides the Secret', () => {
     const manifests = template({
-      settings: { TRUNKLINE_ADMIN_HOST: '::', TRUNKLINE_POOL_SIZE: '5', LOG_LEVEL: 'warn' },
+      settings: {
+        TRUNKLINE_ADMIN_HOST: '::',
+        TRUNKLINE_POOL_SIZE: '5',
+        LOG_LEVEL: 'warn',
+        NO_PROXY: '$(NO_PROXY),a',
+      },
       extraEnv: [
         { name: 'TRUNKLINE_POOL_SIZE', value: '20' },
         { name: 'TRUNKLINE_QUEUES_FILE' },
+        { name: 'LOG_LEVEL', value: '$(LEVEL)' },
+        { name: 'NO_PROXY', value: '$(NO_PROXY),b' },
         { name: 'TRUNKLINE_ADMIN_PORT', valueFrom: { secretKeyRef: { name: 'a', key: 'b' } } },
       ],
     });
@@ -144,6 +151,7 @@ describe.runIf(hasHelm)('The Helm chart', () => {
     ]);
     const objects = parseAllDocuments(manifests).map((document) => document.toJS());
     expect(objects.find(({ metadata }) => metadata.name === name).data).toEqual({
+      LOG_LEVEL: 'warn',
       TRUNKLINE_ADMIN_HOST: '::',
       TRUNKLINE_POOL_SIZE: '20',
       TRUNKLINE_QUEUES_FILE: '',

@@ -39,7 +39,7 @@ The container's variables. A default or setting that a later entry replaces is l
 Helm 4 uses, refuses a name that is listed twice. It stays in two cases:
 - The later entry refers to it, as in "$(NODE_OPTIONS) --trace-warnings".
 - The running Deployment lists the name twice, as charts up to 1.0.0 did. Otherwise a rollback to such a revision would
-  merge the two entries, and keep the replaced value.
+  merge the two entries, and keep the default or setting that was overridden.
 */ -}}
 {{- define "trunkline.variables" -}}
 {{- $listed := include "trunkline.defaultsAndSettings" . | fromYamlArray -}}
@@ -64,13 +64,17 @@ Helm 4 uses, refuses a name that is listed twice. It stays in two cases:
 {{- /*
 The values that replace a default or a setting, by name. When an upgrade drops one of two entries with the same name,
 Kubernetes removes both until the next upgrade. Meanwhile, the container gets the value from a ConfigMap of these.
+Kubernetes does not expand "$(NAME)" there, so the overridden value stands in for one with such a reference.
 */ -}}
 {{- define "trunkline.overrides" -}}
 {{- $listed := include "trunkline.defaultsAndSettings" . | fromYamlArray -}}
 {{- $overrides := dict -}}
 {{- range $name, $values := include "trunkline.valuesByName" (concat $listed (.Values.extraEnv | default list)) | fromYaml -}}
 {{- if and (gt (len $values) 1) (kindIs "string" (last $values)) -}}
-{{- $_ := set $overrides $name (last $values) -}}
+{{- $value := ternary (first $values) (last $values) (contains "$(" (last $values)) -}}
+{{- if and (kindIs "string" $value) (not (contains "$(" $value)) -}}
+{{- $_ := set $overrides $name $value -}}
+{{- end -}}
 {{- end -}}
 {{- end -}}
 {{- toYaml $overrides -}}
