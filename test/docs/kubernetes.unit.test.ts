@@ -151,8 +151,8 @@ describe.runIf(hasHelm)('The Helm chart', () => {
     ]);
     const objects = parseAllDocuments(manifests).map((document) => document.toJS());
     expect(objects.find(({ metadata }) => metadata.name === name).data).toEqual({
-      LOG_LEVEL: 'warn',
       TRUNKLINE_ADMIN_HOST: '::',
+      TRUNKLINE_ADMIN_PORT: '9325',
       TRUNKLINE_POOL_SIZE: '20',
       TRUNKLINE_QUEUES_FILE: '',
     });

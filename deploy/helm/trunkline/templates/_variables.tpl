@@ -64,16 +64,18 @@ Helm 4 uses, refuses a name that is listed twice. It stays in two cases:
 {{- /*
 The values that replace a default or a setting, by name. When an upgrade drops one of two entries with the same name,
 Kubernetes removes both until the next upgrade. Meanwhile, the container gets the value from a ConfigMap of these.
-Kubernetes does not expand "$(NAME)" there, so the overridden value stands in for one with such a reference.
+A ConfigMap cannot hold a valueFrom or "$(NAME)". The admin address, which the probes need, then gets its last literal
+value. Other names are left out, because the overridden value could name another database.
 */ -}}
 {{- define "trunkline.overrides" -}}
 {{- $listed := include "trunkline.defaultsAndSettings" . | fromYamlArray -}}
 {{- $overrides := dict -}}
 {{- range $name, $values := include "trunkline.valuesByName" (concat $listed (.Values.extraEnv | default list)) | fromYaml -}}
-{{- if and (gt (len $values) 1) (kindIs "string" (last $values)) -}}
-{{- $value := ternary (first $values) (last $values) (contains "$(" (last $values)) -}}
+{{- if gt (len $values) 1 -}}
+{{- range $value := ternary $values (list (last $values)) (has $name (list "TRUNKLINE_ADMIN_HOST" "TRUNKLINE_ADMIN_PORT")) -}}
 {{- if and (kindIs "string" $value) (not (contains "$(" $value)) -}}
 {{- $_ := set $overrides $name $value -}}
+{{- end -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}
