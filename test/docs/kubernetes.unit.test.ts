@@ -158,6 +158,21 @@ describe.runIf(hasHelm)('The Helm chart', () => {
     });
   });
 
+  it.each([{ value: '$(POD_IP)' }, { valueFrom: { fieldRef: { fieldPath: 'status.podIP' } } }])(
+    'falls back to the default admin host, but never to a replaced database, for %j',
+    (source) => {
+      const manifests = template({
+        settings: { DATABASE_URL: 'postgres://staging/app' },
+        extraEnv: ['TRUNKLINE_ADMIN_HOST', 'DATABASE_URL'].map((name) => ({ name, ...source })),
+      });
+      const objects = parseAllDocuments(manifests).map((document) => document.toJS());
+      const overrides = objects.find(
+        ({ metadata }) => metadata.name === 'shop-trunkline-overrides',
+      );
+      expect(overrides.data).toEqual({ TRUNKLINE_ADMIN_HOST: '0.0.0.0' });
+    },
+  );
+
   it('has no such ConfigMap when nothing is replaced', () => {
     expect(template({ settings: { LOG_LEVEL: 'warn' } })).not.toContain('overrides');
   });
