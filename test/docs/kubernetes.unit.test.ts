@@ -34,16 +34,14 @@ function podsIn(manifests: string): Pod[] {
   return documents.flatMap((document) => document.toJS().spec?.template ?? []);
 }
 
-function template(values: object): string {
+function render(values: object): Pod[] {
   const required = { image: { repository: 'trunkline' }, secretName: 'trunkline' };
-  return execFileSync('helm', ['template', 'shop', `${deploy}/helm/trunkline`, '--values', '-'], {
+  const chart = `${deploy}/helm/trunkline`;
+  const manifests = execFileSync('helm', ['template', 'shop', chart, '--values', '-'], {
     input: JSON.stringify({ ...required, queues: { orders: {} }, ...values }),
     encoding: 'utf8',
   });
-}
-
-function render(values: object): Pod[] {
-  return podsIn(template(values));
+  return podsIn(manifests);
 }
 
 /** This is stricter than the standard, which allows some values of the fields that are refused here. */
@@ -81,100 +79,35 @@ describe('The Pod Security Standard `restricted`', () => {
 });
 
 describe.runIf(hasHelm)('The Helm chart', () => {
-  const settings = {
-    PORT: '8000',
-    TRUNKLINE_ADMIN_HOST: '::',
-    TRUNKLINE_ADMIN_PORT: '8001',
-    TRUNKLINE_QUEUES_FILE: '',
-  };
-  const env = Object.entries(settings).map(([name, value]) => ({ name, value }));
+  it('keeps an overridden variable before its replacement, so that an upgrade patches neither', () => {
+    const name = 'TRUNKLINE_ADMIN_HOST';
+    const extra = { name, valueFrom: { fieldRef: { fieldPath: 'status.podIP' } } };
+    const [pod] = render({ settings: { [name]: '::' }, extraEnv: [extra] });
+    expect(pod?.spec.containers[0]?.env).toEqual([
+      { name, value: '0.0.0.0' },
+      { name: 'TRUNKLINE_ADMIN_PORT', value: '9325' },
+      { name: 'TRUNKLINE_QUEUES_FILE', value: '/etc/trunkline/queues.yaml' },
+      { name, value: '::' },
+      extra,
+    ]);
+  });
+
+  it('lists a variable of extraEnv once', () => {
+    const extra = { name: 'LOG_LEVEL', value: 'warn' };
+    const [pod] = render({ settings: { TRUNKLINE_POOL_SIZE: '5' }, extraEnv: [extra] });
+    expect(pod?.spec.containers[0]?.env.filter(({ name }) => name === extra.name)).toEqual([extra]);
+  });
 
   it.each([
-    ['defaults with settings', { settings }],
-    ['defaults with extraEnv', { extraEnv: env }],
-    [
-      'settings with extraEnv',
-      { settings: { PORT: '1', TRUNKLINE_ADMIN_PORT: '2' }, extraEnv: env },
-    ],
-  ])('replaces %s', (_, values) => {
-    expect(render(values)[0]?.spec.containers).toMatchObject([
-      { env, ports: [{ containerPort: 8000 }, { containerPort: 8001 }] },
+    [9324, {}],
+    [8000, { settings: { PORT: '8000' } }],
+    [8001, { settings: { PORT: '8000' }, extraEnv: [{ name: 'PORT', value: '8001' }] }],
+    [9324, { extraEnv: [{ name: 'PORT', valueFrom: { secretKeyRef: { name: 'a', key: 'b' } } }] }],
+  ])('exposes port %i for %j', (containerPort, values) => {
+    expect(render(values)[0]?.spec.containers[0]?.ports).toEqual([
+      { name: 'sqs', containerPort },
+      { name: 'admin', containerPort: 9325 },
     ]);
-  });
-
-  it('keeps the other defaults, and a port whose value it cannot know', () => {
-    const given = {
-      name: 'TRUNKLINE_ADMIN_PORT',
-      valueFrom: { configMapKeyRef: { name: 'ports', key: 'admin' } },
-    };
-    const container = render({ extraEnv: [given] })[0]?.spec.containers[0];
-    expect(container?.env).toEqual([
-      { name: 'TRUNKLINE_ADMIN_HOST', value: '0.0.0.0' },
-      { name: 'TRUNKLINE_QUEUES_FILE', value: '/etc/trunkline/queues.yaml' },
-      given,
-    ]);
-    expect(container?.ports).toMatchObject([{ containerPort: 9324 }, { containerPort: 9325 }]);
-  });
-
-  it('keeps a setting that its replacement extends, and the line breaks that end a value', () => {
-    const extraEnv = [
-      { name: 'NODE_OPTIONS', value: '$(NODE_OPTIONS) --trace-warnings' },
-      { name: 'TEXT', value: 'text\n\n' },
-    ];
-    const [pod] = render({ settings: { NODE_OPTIONS: '--no-deprecation' }, extraEnv });
-    expect(pod?.spec.containers[0]?.env.slice(-3)).toEqual([
-      { name: 'NODE_OPTIONS', value: '--no-deprecation' },
-      ...extraEnv,
-    ]);
-  });
-
-  it('also passes a replacing value through a ConfigMap, which overrides the Secret', () => {
-    const manifests = template({
-      settings: {
-        TRUNKLINE_ADMIN_HOST: '::',
-        TRUNKLINE_POOL_SIZE: '5',
-        LOG_LEVEL: 'warn',
-        NO_PROXY: '$(NO_PROXY),a',
-      },
-      extraEnv: [
-        { name: 'TRUNKLINE_POOL_SIZE', value: '20' },
-        { name: 'TRUNKLINE_QUEUES_FILE' },
-        { name: 'LOG_LEVEL', value: '$(LEVEL)' },
-        { name: 'NO_PROXY', value: '$(NO_PROXY),b' },
-        { name: 'TRUNKLINE_ADMIN_PORT', valueFrom: { secretKeyRef: { name: 'a', key: 'b' } } },
-      ],
-    });
-    const name = 'shop-trunkline-overrides';
-    expect(podsIn(manifests)[0]?.spec.containers[0]).toHaveProperty('envFrom', [
-      { secretRef: { name: 'trunkline' } },
-      { configMapRef: { name, optional: true } },
-    ]);
-    const objects = parseAllDocuments(manifests).map((document) => document.toJS());
-    expect(objects.find(({ metadata }) => metadata.name === name).data).toEqual({
-      TRUNKLINE_ADMIN_HOST: '::',
-      TRUNKLINE_ADMIN_PORT: '9325',
-      TRUNKLINE_POOL_SIZE: '20',
-      TRUNKLINE_QUEUES_FILE: '',
-    });
-  });
-
-  it.each([{ value: '$(POD_IP)' }, { valueFrom: { fieldRef: { fieldPath: 'status.podIP' } } }])(
-    'falls back to the default admin host, but never to a replaced database, for %j',
-    (source) => {
-      const manifests = template({
-        settings: { DATABASE_URL: 'postgres://staging/app' },
-        extraEnv: ['TRUNKLINE_ADMIN_HOST', 'DATABASE_URL'].map((name) => ({ name, ...source })),
-      });
-      const objects = parseAllDocuments(manifests).map((document) => document.toJS());
-      const overrides = objects.find(
-        ({ metadata }) => metadata.name === 'shop-trunkline-overrides',
-      );
-      expect(overrides.data).toEqual({ TRUNKLINE_ADMIN_HOST: '0.0.0.0' });
-    },
-  );
-
-  it('has no such ConfigMap when nothing is replaced', () => {
-    expect(template({ settings: { LOG_LEVEL: 'warn' } })).not.toContain('overrides');
   });
 
   it('replaces a default label', () => {

@@ -49,36 +49,42 @@ spec:
         - name: trunkline
           image: "{{ required "Set image.repository to where you have pushed the image." .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
           imagePullPolicy: {{ .Values.image.pullPolicy }}
-          {{- $variables := include "trunkline.variables" . | trimPrefix "\n" }}
-          {{- $values := dict }}
-          {{- range fromYamlArray $variables }}
+          {{- $values := deepCopy (.Values.settings | default dict) }}
+          {{- range .Values.extraEnv }}
           {{- $_ := set $values .name .value }}
           {{- end }}
-          {{- if not (or .Values.secretName (regexMatch `\b(DATABASE_URL|TRUNKLINE_DATABASES)(_FILE)?\b` (keys $values | join " "))) }}
+          {{- if .Values.secretName }}
+          envFrom:
+            - secretRef:
+                name: {{ .Values.secretName }}
+          {{- else if not (regexMatch `\b(DATABASE_URL|TRUNKLINE_DATABASES)(_FILE)?\b` (keys $values | join " ")) }}
           {{- fail "Set secretName to a Secret that has DATABASE_URL, or add DATABASE_URL to extraEnv." }}
           {{- end }}
-          {{- $overrides := include "trunkline.overrides" . | fromYaml }}
-          {{- if or .Values.secretName $overrides }}
-          envFrom:
-            {{- with .Values.secretName }}
-            - secretRef:
-                name: {{ . }}
-            {{- end }}
-            {{- if $overrides }}
-            - configMapRef:
-                name: {{ include "trunkline.name" . }}-overrides
-                {{- /* Older pods must still be able to restart after an upgrade has removed it. */}}
-                optional: true
-            {{- end }}
-          {{- end }}
+          {{- /*
+          An overridden variable stays in the list, where the last entry wins. Client-side apply merges entries by name, so
+          leaving it out would remove both in an upgrade, and keep only the overridden one in a rollback.
+          */}}
           env:
-            {{- $variables | nindent 12 }}
-          {{- /* The chart cannot know a port that comes from valueFrom. */}}
+            - name: TRUNKLINE_ADMIN_HOST
+              value: 0.0.0.0
+            - name: TRUNKLINE_ADMIN_PORT
+              value: "9325"
+            {{- if or .Values.queues .Values.topics .Values.schedules }}
+            - name: TRUNKLINE_QUEUES_FILE
+              value: /etc/trunkline/queues.yaml
+            {{- end }}
+            {{- range $name, $value := .Values.settings }}
+            - name: {{ $name }}
+              value: {{ $value | quote }}
+            {{- end }}
+            {{- with .Values.extraEnv }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
           ports:
             - name: sqs
               containerPort: {{ int $values.PORT | default 9324 }}
             - name: admin
-              containerPort: {{ int $values.TRUNKLINE_ADMIN_PORT | default 9325 }}
+              containerPort: 9325
           # A server that waits for its database is alive, and gets no requests.
           livenessProbe:
             httpGet:
