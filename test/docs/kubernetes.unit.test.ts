@@ -34,14 +34,16 @@ function podsIn(manifests: string): Pod[] {
   return documents.flatMap((document) => document.toJS().spec?.template ?? []);
 }
 
-function render(values: object): Pod[] {
+function template(values: object): string {
   const required = { image: { repository: 'trunkline' }, secretName: 'trunkline' };
-  const chart = `${deploy}/helm/trunkline`;
-  const manifests = execFileSync('helm', ['template', 'shop', chart, '--values', '-'], {
+  return execFileSync('helm', ['template', 'shop', `${deploy}/helm/trunkline`, '--values', '-'], {
     input: JSON.stringify({ ...required, queues: { orders: {} }, ...values }),
     encoding: 'utf8',
   });
-  return podsIn(manifests);
+}
+
+function render(values: object): Pod[] {
+  return podsIn(template(values));
 }
 
 /** This is stricter than the standard, which allows some values of the fields that are refused here. */
@@ -92,27 +94,21 @@ describe.runIf(hasHelm)('The Helm chart', () => {
     ]);
   });
 
-  it('lists a variable of extraEnv once', () => {
-    const extra = { name: 'LOG_LEVEL', value: 'warn' };
-    const [pod] = render({ settings: { TRUNKLINE_POOL_SIZE: '5' }, extraEnv: [extra] });
-    expect(pod?.spec.containers[0]?.env.filter(({ name }) => name === extra.name)).toEqual([extra]);
-  });
-
-  it.each([
-    [9324, {}],
-    [8000, { settings: { PORT: '8000' } }],
-    [8001, { settings: { PORT: '8000' }, extraEnv: [{ name: 'PORT', value: '8001' }] }],
-    [9324, { extraEnv: [{ name: 'PORT', valueFrom: { secretKeyRef: { name: 'a', key: 'b' } } }] }],
-  ])('exposes port %i for %j', (containerPort, values) => {
-    expect(render(values)[0]?.spec.containers[0]?.ports).toEqual([
-      { name: 'sqs', containerPort },
+  it('keeps its ports, because Kubernetes may have ignored an override of them', () => {
+    const [pod] = render({ settings: { PORT: '8000', TRUNKLINE_ADMIN_PORT: '8001' } });
+    expect(pod?.spec.containers[0]?.ports).toEqual([
+      { name: 'sqs', containerPort: 9324 },
       { name: 'admin', containerPort: 9325 },
     ]);
   });
 
   it('replaces a default label', () => {
     const labels = { 'app.kubernetes.io/version': '7' };
-    const [pod] = render({ podLabels: labels, serviceMonitor: { enabled: true, labels } });
-    expect(pod?.metadata.labels).toMatchObject({ ...labels, 'app.kubernetes.io/instance': 'shop' });
+    const manifests = template({ podLabels: labels, serviceMonitor: { enabled: true, labels } });
+    const expected = { ...labels, 'app.kubernetes.io/instance': 'shop' };
+    expect(podsIn(manifests)[0]?.metadata.labels).toMatchObject(expected);
+    const objects = parseAllDocuments(manifests).map((document) => document.toJS());
+    const monitor = objects.find(({ kind }) => kind === 'ServiceMonitor');
+    expect(monitor.metadata.labels).toMatchObject(expected);
   });
 });

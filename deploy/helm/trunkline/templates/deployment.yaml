@@ -49,15 +49,15 @@ spec:
         - name: trunkline
           image: "{{ required "Set image.repository to where you have pushed the image." .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
           imagePullPolicy: {{ .Values.image.pullPolicy }}
-          {{- $values := deepCopy (.Values.settings | default dict) }}
+          {{- $names := keys (.Values.settings | default dict) }}
           {{- range .Values.extraEnv }}
-          {{- $_ := set $values .name .value }}
+          {{- $names = append $names .name }}
           {{- end }}
           {{- if .Values.secretName }}
           envFrom:
             - secretRef:
                 name: {{ .Values.secretName }}
-          {{- else if not (regexMatch `\b(DATABASE_URL|TRUNKLINE_DATABASES)(_FILE)?\b` (keys $values | join " ")) }}
+          {{- else if not (regexMatch `\b(DATABASE_URL|TRUNKLINE_DATABASES)(_FILE)?\b` (join " " $names)) }}
           {{- fail "Set secretName to a Secret that has DATABASE_URL, or add DATABASE_URL to extraEnv." }}
           {{- end }}
           {{- /*
@@ -82,7 +82,7 @@ spec:
             {{- end }}
           ports:
             - name: sqs
-              containerPort: {{ int $values.PORT | default 9324 }}
+              containerPort: 9324
             - name: admin
               containerPort: 9325
           # A server that waits for its database is alive, and gets no requests.
