@@ -1,5 +1,6 @@
 import type { Argv } from 'yargs';
 import { Trunkline } from '../client/trunkline/trunkline.ts';
+import { watchForDuplicates } from '../postgres/stores/duplicates.ts';
 import { cancelCommand } from './cancel.ts';
 import { withDatabases } from './command-database.ts';
 import { CommandError } from './command-error.ts';
@@ -8,6 +9,7 @@ import { messageBody, messageOptions, readAttributes, readStandardInput } from '
 import { queueName, wholeNumber } from './options.ts';
 import { report } from './output.ts';
 import { peekCommand } from './peek.ts';
+import { reportSend } from './send-report.ts';
 import { statusCommand } from './status.ts';
 
 const keyedOutcomes = { sent: 'Sent', kept: 'Kept', replaced: 'Replaced' };
@@ -64,11 +66,12 @@ export function messageCommands(parser: Argv<{ json: boolean }>) {
             if (onConflict !== undefined || maxDelay !== undefined) {
               throw new CommandError('--on-conflict and --max-delay need --key.');
             }
+            const isDuplicate = await watchForDuplicates(pool, queue);
             const sent = await trunkline.sendMessage({
               ...message,
               messageDeduplicationId: deduplicationId,
             });
-            report(json, sent, `Sent the message ${sent.messageId}.`);
+            reportSend(json, 'Sent', sent, isDuplicate);
             return;
           }
           const sent = await trunkline.sendKeyedMessage({

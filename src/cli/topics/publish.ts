@@ -1,5 +1,6 @@
 import type { Argv } from 'yargs';
 import { Topics } from '../../engine/topics/topics.ts';
+import { watchForDuplicates } from '../../postgres/stores/duplicates.ts';
 import { withDatabases } from '../command-database.ts';
 import {
   messageBody,
@@ -7,7 +8,7 @@ import {
   readAttributes,
   readStandardInput,
 } from '../message-input.ts';
-import { report } from '../output.ts';
+import { reportSend } from '../send-report.ts';
 import { findTopic } from './find-topic.ts';
 import { singleString, topicName } from './options.ts';
 
@@ -24,16 +25,18 @@ export function publishCommand(parser: Argv<{ json: boolean }>): void {
       withDatabases('main', async (context) => {
         const { trunkline, located } = await findTopic(context, topic);
         await new Topics(context.databases).routeSubscriptions(located);
+        const body = message ?? (await readStandardInput());
+        const isDuplicate = await watchForDuplicates(located.home.pools.requests, topic);
         const published = await trunkline.publish({
           topicName: topic,
-          message: message ?? (await readStandardInput()),
+          message: body,
           subject,
           messageAttributes: readAttributes(attribute),
           priority,
           messageGroupId: group,
           messageDeduplicationId: deduplicationId,
         });
-        report(json, published, `Published the message ${published.messageId}.`);
+        reportSend(json, 'Published', published, isDuplicate);
       }),
   );
 }
