@@ -1,12 +1,5 @@
-import { once } from 'node:events';
-import { readFile } from 'node:fs/promises';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import {
-  Consumer,
-  DatabaseSource,
-  DeadLetterError,
-  HandlerAbortedError,
-} from '../../../src/client/index.ts';
+import { Consumer, DatabaseSource, HandlerAbortedError } from '../../../src/client/index.ts';
 import { gate, startConsumer } from '../../support/consuming.ts';
 import { never, useConsumedQueues } from './consumed-queues.ts';
 
@@ -186,22 +179,37 @@ describe('A consumer', () => {
   });
 });
 
-it('returns no single attempt from a stop that times out, with the handler of the reference', async () => {
-  const page = await readFile(
-    new URL('../../../docs/reference/consumer.md', import.meta.url),
-    'utf8',
-  );
-  const [, example] = /^## After a crash$.*?^```ts\n(.*?)^```$/ms.exec(page) ?? [];
-  const charge = vi.fn(never);
-  const create = new Function('once', 'DeadLetterError', 'charge', `return ${example}`);
-  const queueName = await openWithAttempts(1);
-  await send(queueName, ['charge']);
-  const { consumer, history } = startConsumer({
-    source: new DatabaseSource(trunkline, queueName),
-    handler: create(once, DeadLetterError, charge),
+describe('A stop that times out', () => {
+  it.each([
+    ['handler', false],
+    ['handler', true],
+    ['transactionalHandler', false],
+    ['batchHandler', false],
+  ])('fails the only attempt of a %s (FIFO: %s)', async (kind, FifoQueue) => {
+    const queueName = await openWithAttempts(1, FifoQueue ? { FifoQueue } : {});
+    await send(queueName, ['charge'], FifoQueue ? 'group' : undefined);
+    const charge = vi.fn(never);
+    const { consumer, history } = startConsumer({
+      source: new DatabaseSource(trunkline, queueName),
+      ...({ [kind]: charge } as { handler: typeof charge }),
+    });
+    await expect.poll(() => charge).toHaveBeenCalled();
+    await consumer.stop({ timeoutMs: 0 });
+    expect(history).toEqual(['failed charge', 'deadLettered charge']);
+    expect(await counts(queueName)).toEqual({ visible: 0, inFlight: 0 });
   });
-  await expect.poll(() => charge).toHaveBeenCalled();
-  await consumer.stop({ timeoutMs: 0 });
-  await expect.poll(() => history).toEqual(['deadLettered charge']);
-  expect(await counts(queueName)).toEqual({ visible: 0, inFlight: 0 });
+
+  it('gives back a first attempt that came with the last of another message', async () => {
+    const queueName = await openWithAttempts(2);
+    await send(queueName, ['last']);
+    const [{ receiptHandle = '' } = {}] = await trunkline.receiveMessages({ queueName });
+    await trunkline.failMessage({ queueName, receiptHandle, error: 'Declined', retryInSeconds: 0 });
+    await send(queueName, ['first']);
+    const batchHandler = vi.fn(never);
+    const source = new DatabaseSource(trunkline, queueName);
+    const { consumer, history } = startConsumer({ source, batchHandler });
+    await expect.poll(() => batchHandler).toHaveBeenCalled();
+    await consumer.stop({ timeoutMs: 0 });
+    expect(history.toSorted()).toEqual(['released first', 'released last']);
+  });
 });

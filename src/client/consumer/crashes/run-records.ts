@@ -27,8 +27,9 @@ export class RunRecords {
   }
 
   readonly onTentative = (messages: readonly Message[], shared: Risk): void => {
+    const isOnlyAttempt = shared.isLast && messages.every(isFirstReceive);
     for (const message of messages) {
-      const risk = { ...shared, original: { ...message } };
+      const risk = { ...shared, isOnlyAttempt, original: { ...message } };
       Reflect.set(message, riskKey, risk);
       this.#unclaimed.set(message.receiptHandle, risk);
       if (this.#unclaimed.size > maxUnclaimed) {
@@ -87,6 +88,11 @@ export class RunRecords {
   }
 }
 
+/** If that holds for all the messages of a receive that has a last attempt, their queue allows only one. */
+function isFirstReceive({ receiveCount }: Message): boolean {
+  return receiveCount === 1;
+}
+
 /** Without recorded runs, no last attempt is repeated, so the first interruption already makes a suspect. */
 function guessRisk(
   deliveries: readonly Delivery[],
@@ -95,5 +101,8 @@ function guessRisk(
   const isLast = report?.hasLastAttempt === true;
   const isSuspect =
     report?.waitUntil && deliveries.length === 1 && (deliveries[0]?.message.receiveCount ?? 0) > 1;
-  return isSuspect || isLast ? { isLast, interruptions: isSuspect ? suspectFrom : 0 } : undefined;
+  const isOnlyAttempt = isLast && deliveries.every(({ message }) => isFirstReceive(message));
+  return isSuspect || isLast
+    ? { isLast, isOnlyAttempt, interruptions: isSuspect ? suspectFrom : 0 }
+    : undefined;
 }
