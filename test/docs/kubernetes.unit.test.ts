@@ -81,25 +81,39 @@ describe('The Pod Security Standard `restricted`', () => {
 });
 
 describe.runIf(hasHelm)('The Helm chart', () => {
-  it('keeps an overridden variable before its replacement, so that an upgrade patches neither', () => {
-    const name = 'TRUNKLINE_ADMIN_HOST';
-    const extra = { name, valueFrom: { fieldRef: { fieldPath: 'status.podIP' } } };
-    const [pod] = render({ settings: { [name]: '::' }, extraEnv: [extra] });
-    expect(pod?.spec.containers[0]?.env).toEqual([
-      { name, value: '0.0.0.0' },
-      { name: 'TRUNKLINE_ADMIN_PORT', value: '9325' },
-      { name: 'TRUNKLINE_QUEUES_FILE', value: '/etc/trunkline/queues.yaml' },
-      { name, value: '::' },
-      extra,
+  const settings = {
+    PORT: '8000',
+    TRUNKLINE_ADMIN_HOST: '::',
+    TRUNKLINE_ADMIN_PORT: '8001',
+    TRUNKLINE_QUEUES_FILE: '',
+  };
+  const env = Object.entries(settings).map(([name, value]) => ({ name, value }));
+
+  it.each([
+    ['defaults with settings', { settings }],
+    ['defaults with extraEnv', { extraEnv: env }],
+    [
+      'settings with extraEnv',
+      { settings: { PORT: '1', TRUNKLINE_ADMIN_PORT: '2' }, extraEnv: env },
+    ],
+  ])('replaces %s', (_, values) => {
+    expect(render(values)[0]?.spec.containers).toMatchObject([
+      { env, ports: [{ containerPort: 8000 }, { containerPort: 8001 }] },
     ]);
   });
 
-  it('keeps its ports, because Kubernetes may have ignored an override of them', () => {
-    const [pod] = render({ settings: { PORT: '8000', TRUNKLINE_ADMIN_PORT: '8001' } });
-    expect(pod?.spec.containers[0]?.ports).toEqual([
-      { name: 'sqs', containerPort: 9324 },
-      { name: 'admin', containerPort: 9325 },
+  it('keeps the other defaults, and a port whose value it cannot know', () => {
+    const given = {
+      name: 'TRUNKLINE_ADMIN_PORT',
+      valueFrom: { configMapKeyRef: { name: 'ports', key: 'admin' } },
+    };
+    const container = render({ extraEnv: [given] })[0]?.spec.containers[0];
+    expect(container?.env).toEqual([
+      { name: 'TRUNKLINE_ADMIN_HOST', value: '0.0.0.0' },
+      { name: 'TRUNKLINE_QUEUES_FILE', value: '/etc/trunkline/queues.yaml' },
+      given,
     ]);
+    expect(container?.ports).toMatchObject([{ containerPort: 9324 }, { containerPort: 9325 }]);
   });
 
   it('replaces a default label', () => {
