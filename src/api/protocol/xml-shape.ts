@@ -4,13 +4,13 @@ import { withoutForbiddenCharacters } from '../../sqs/text.ts';
 
 const sqsNamespace = 'http://queue.amazonaws.com/doc/2012-11-05/';
 
-/** A parser reads a bare CR as LF, so AWS writes it as a reference. */
+/** A parser reads a bare CR as LF, so AWS writes it as a reference. Some SDKs decode only AWS's spelling of it. */
 const references: Record<string, string> = {
   '&': '&amp;',
   '<': '&lt;',
   '>': '&gt;',
   '"': '&quot;',
-  '\r': '&#13;',
+  '\r': '&#xD;',
 };
 
 const builder = new XMLBuilder({

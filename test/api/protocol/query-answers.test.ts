@@ -98,7 +98,7 @@ describe('An answer in XML', () => {
   it('writes markup and carriage returns as references', async () => {
     await sendForm(server.queueUrl, { Action: 'SendMessage', MessageBody: 'a\r\n<b>&amp;\t]]>' });
     const { body } = await sendForm(server.queueUrl, { Action: 'ReceiveMessage' });
-    expect(body).toContain('<Body>a&#13;\n&lt;b&gt;&amp;amp;\t]]&gt;</Body>');
+    expect(body).toContain('<Body>a&#xD;\n&lt;b&gt;&amp;amp;\t]]&gt;</Body>');
   });
 
   it('keeps white space at the ends of a text', async () => {
