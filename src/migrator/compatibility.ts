@@ -1,3 +1,4 @@
+import { compareVersions } from 'compare-versions';
 import { sql } from 'kysely';
 import type { ClientBase, Pool } from 'pg';
 import { readOnlyCauses } from '../postgres/statements/database-fault.ts';
@@ -156,10 +157,12 @@ export async function findDatabaseProblem(
       ? describeHiddenTables(restricted)
       : 'The schema trunkline has tables but lacks their initial rows, as after a schema-only dump or a test cleaner. Run `trunkline migrate` or start a server to repair it.';
   }
-  if (!known.every((name) => found.migrations.includes(name))) {
+  const { version, oldest_server_version: oldestServerVersion } = found;
+  // A release may change only functions, which leaves no numbered migration to miss.
+  const isOlder = compareVersions(version, thisRelease.version) < 0;
+  if (isOlder || !known.every((name) => found.migrations.includes(name))) {
     return 'The database schema is not up to date. To migrate it, restart the server, run `trunkline migrate` or call migrate().';
   }
-  const { version, oldest_server_version: oldestServerVersion } = found;
   if (version === thisRelease.version && parseStamp(found.stamp)?.version !== version) {
     return `The migration history names Trunkline ${version}, but the schema does not show that it was installed here, as on a logical replica whose publisher was upgraded first. Run \`trunkline migrate\` on this database.`;
   }

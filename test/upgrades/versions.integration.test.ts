@@ -1,5 +1,6 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import { version } from '../../src/config/package.ts';
+import { findDatabaseProblem } from '../../src/migrator/compatibility.ts';
 import { isOfLaterVersion } from '../../src/migrator/installed-schema.ts';
 import { migrate } from '../../src/migrator/migrate.ts';
 import { thisRelease } from '../../src/migrator/release.ts';
@@ -95,6 +96,13 @@ describe('On a schema of a later version that does not work with this one', () =
       `The database's schema is newer than this Trunkline ${version}: it was migrated by 99.2.0 and does not support servers before 99.1.0.`,
     );
   });
+});
+
+it('asks for the migration of the previous release, although no table differs', async () => {
+  await database.pool.query('update trunkline.schema_version set version = $1', [
+    thisRelease.oldestServerVersion,
+  ]);
+  expect(await findDatabaseProblem(database.pool)).toContain('`trunkline migrate`');
 });
 
 describe('On a schema from before the oldest supported server', () => {
