@@ -2,17 +2,11 @@ import type { Access, Resource } from '../../access/access.ts';
 import { toFilterJson } from '../../client/shared/messages/message-search.ts';
 import type { Databases } from '../../engine/routing/databases.ts';
 import type { searchMessageIds } from '../../postgres/stores/search-messages.ts';
-import { SqsError } from '../../sqs/errors.ts';
 import { isAllowed } from './console-app.ts';
 import type { KeyedMessages } from './shapes.ts';
 import { keepAllowed } from './visibility.ts';
 
 const maxKeyedMessages = 100;
-
-/** A mounted console never migrates, and its role need not own the schema. */
-const maySearch = `select where has_function_privilege(
-  to_regprocedure('trunkline._search_key(trunkline.queues, text, jsonb, boolean, integer, text, timestamptz)'), 'execute'
-)`;
 
 interface Step {
   ids: string[];
@@ -23,12 +17,6 @@ interface Step {
 /** Returns a search like `searchMessageIds`, which finds only the messages with this key. */
 export function searchingForKey(key: string): typeof searchMessageIds {
   return async function* (statements, queueId, filter, options = {}) {
-    if ((await statements.run(maySearch, [])).length === 0) {
-      throw new SqsError(
-        'UnsupportedOperation',
-        'A search by key needs the schema of Trunkline 0.17.0, and the right to execute its functions. To upgrade, run `trunkline migrate`.',
-      );
-    }
     const { newestFirst = false, limit, signal } = options;
     let cursor: string | null | undefined = options.cursor;
     while (cursor !== null && !signal?.aborted) {

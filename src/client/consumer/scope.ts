@@ -1,11 +1,11 @@
 import type { Calls } from './calls.ts';
 import type { Reporter } from './monitoring/reporter.ts';
 import type { ConsumerSettings } from './options.ts';
-import type { MinimalSource, TransactionPermits } from './source.ts';
+import type { MessageSource, TransactionPermits } from './source.ts';
 
 /** What all parts of a session share. */
 export interface Scope {
-  source: MinimalSource & { transactions?: TransactionPermits };
+  source: MessageSource & { transactions?: TransactionPermits };
   settings: ConsumerSettings;
   reporter: Reporter;
   calls: Calls;

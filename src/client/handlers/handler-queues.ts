@@ -8,9 +8,9 @@ export function markQueueOf(handler: object, queueName: string): void {
 }
 
 /** Warns if a handler comes from the definition of another queue. That may be meant, as for a dead-letter queue. */
-export function checkQueueOf(handler: unknown, queueName: string | undefined): void {
+export function checkQueueOf(handler: unknown, queueName: string): void {
   const defined = queueByHandler.get(Object(handler));
-  if (defined !== undefined && queueName && defined !== queueName) {
+  if (defined !== undefined && defined !== queueName) {
     warnOnce(
       `handler of ${defined}`,
       () =>

@@ -20,8 +20,8 @@ export interface FoundJob {
   lastError: string | null;
   /** The job that has the value of a send which returned this job's ID, because a worker was faster than its commit. */
   successorId: string | null;
-  /** The heir at which the next poll of a wait can start. Older schemas omit it. */
-  resumeId?: string | null;
+  /** The heir at which the next poll of a wait can start. */
+  resumeId: string | null;
   result: string | null;
   progress: string | null;
 }

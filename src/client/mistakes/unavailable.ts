@@ -11,6 +11,7 @@ export function isFunctionUnavailable(error: unknown): boolean {
 /** Background work has no caller to throw to. An outage ends by itself, but a missing function or grant does not. */
 export function warnIfUnavailable(consequence: string, error: unknown): void {
   if (isFunctionUnavailable(error)) {
-    warnOnce(consequence, () => `${consequence} ${describeError(error)}`);
+    const text = `${consequence} ${describeError(error)}`;
+    warnOnce(text, () => text);
   }
 }

@@ -8,11 +8,7 @@ const procedure = 'trunkline._run_read_committed';
 /** Neither JSON nor a message ID, so no statement returns it. */
 const notRun = 'not run';
 
-/** Without the procedure, as on an older schema or with handwritten grants, the session's level has to do. */
-const mayRunDirectly = `(
-  current_setting('transaction_isolation') = 'read committed'
-  or has_function_privilege(to_regprocedure('${procedure}(text, text[], text)'), 'execute') is not true
-)`;
+const mayRunDirectly = `current_setting('transaction_isolation') = 'read committed'`;
 
 /** The isolation level to which the pool's sessions were last seen to default. */
 function sessionsOf(database: object): { level: string } {

@@ -1,4 +1,4 @@
-import { sqlStateOf, toTrunklineError } from './errors/database-error.ts';
+import { raisedBy, toTrunklineError } from './errors/database-error.ts';
 import { addSetupHint } from './errors/hints.ts';
 import type { Executor } from './executor.ts';
 
@@ -30,7 +30,7 @@ export async function callForRows<Row>(
   try {
     answer = await executor.query(text, values.map(toParameter));
   } catch (error) {
-    addSetupHint(error, sqlStateOf(error));
+    addSetupHint(error, raisedBy(error));
     throw toTrunklineError(error);
   }
   if (!Array.isArray(answer?.rows)) {

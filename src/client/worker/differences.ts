@@ -9,8 +9,8 @@ export interface MigratedJob {
   limits: Readonly<Record<string, unknown>> | null;
   cron: string | null;
   timeZone: string | null;
-  /** A setting of the database, which schemas before 1.1.0 do not report. */
-  visibilityLimitSeconds?: number;
+  /** A setting of the database. */
+  visibilityLimitSeconds: number;
 }
 
 /** The same as in `_cron_macro`, which a worker's role cannot call. */

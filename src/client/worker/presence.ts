@@ -4,6 +4,7 @@ import { Calls } from '../consumer/calls.ts';
 import { briefLockTimeoutMs, withLockTimeout } from '../consumer/database/lock-waits.ts';
 import type { Activity, Roster } from '../consumer/monitoring/activity.ts';
 import type { DatabaseLike } from '../database/database.ts';
+import { warnIfUnavailable } from '../mistakes/unavailable.ts';
 import { readCommitted } from '../requests/read-committed.ts';
 import { statements } from '../requests/statements.ts';
 import { call, onlyResult } from '../shared/call.ts';
@@ -21,12 +22,6 @@ const leaveTimeoutMs = 250;
 const maxMessagesPerJob = 20;
 const maxLabelLength = 200;
 const maxDurationMs = 2 ** 31 - 1;
-
-/** A call that failed on an older schema, or for lack of a grant, would leave an error in the database's log. */
-const mayRecord = `
-select to_json(coalesce(
-  has_function_privilege(to_regprocedure('trunkline._record_worker(uuid, jsonb)'), 'execute'), false
-))::text as result`;
 
 /** The argument of `trunkline._record_worker`. */
 interface Report {
@@ -91,7 +86,7 @@ export class Presence implements Roster {
   }
 }
 
-/** A worker's row from one start to the next stop. It reports no errors, because no job depends on it. */
+/** A worker's row from one start to the next stop. It reports no outage, because no job depends on it. */
 class WorkerRow {
   readonly #database: DatabaseLike;
   readonly #label: string | undefined;
@@ -100,7 +95,6 @@ class WorkerRow {
   readonly #calls = new Calls(writeTimeoutMs);
   readonly #leaving = new AbortController();
   readonly #ended: Promise<void>;
-  #mayRecord = false;
   #mayExist = false;
 
   constructor(database: DatabaseLike, label: string | undefined, sample: () => Activity[]) {
@@ -138,14 +132,10 @@ class WorkerRow {
   /** Returns false if the next sample should try again. */
   async #write(activities: Activity[]): Promise<boolean> {
     try {
-      this.#mayRecord ||= await this.#call(mayRecord, []);
-      if (!this.#mayRecord || this.#leaving.signal.aborted) {
-        return true;
-      }
       this.#mayExist = true;
       return await this.#call(statements.recordWorker, [this.#id, this.#toReport(activities)]);
-    } catch {
-      this.#mayRecord = false;
+    } catch (error) {
+      warnIfUnavailable('The worker is missing from the view workers.', error);
       return false;
     }
   }

@@ -11,7 +11,7 @@ import type { AnyJob } from '../jobs/types.ts';
 import type { Message } from '../requests/message.ts';
 import { readCommitted } from '../requests/read-committed.ts';
 import { statements } from '../requests/statements.ts';
-import { call, onlyResult } from '../shared/call.ts';
+import { call } from '../shared/call.ts';
 import type { Executor } from '../shared/executor.ts';
 import type { Trunkline } from '../trunkline/trunkline.ts';
 import { ProgressWriter } from './progress-writer.ts';
@@ -19,25 +19,14 @@ import { ProgressWriter } from './progress-writer.ts';
 /** An operator can turn the archive off at any time. */
 const archiveCheckIntervalMs = 1_000;
 
-const resultFunctions = [
-  'trunkline._pass_job_results(text, text)',
-  'trunkline._add_job_result(text, text, text)',
-];
-const progressFunctions = ['trunkline._store_job_progress(text, json)'];
-
-/** Returns null for a missing function. A call that failed instead would leave an error in the database's log. */
-const mayExecute = `
-select json_agg(has_function_privilege(to_regprocedure(signature), 'execute'))::text as result
-from json_array_elements_text($1::text::json) as signature`;
-
 interface Reporting {
   source: DatabaseSource<DatabaseLike>;
   progress: ProgressWriter | undefined;
 }
 
 /**
- * Returns the source of a job that has a result or progress. Its receives fail while those could not be stored, so the
- * consumer takes no job, says why, is not healthy, and keeps trying.
+ * Returns the source of a job that has a result or progress. Its receives fail while a result could not be stored, so
+ * the consumer takes no job, says why, is not healthy, and keeps trying.
  */
 export function createReportingSource(
   Source: typeof DatabaseSource,
@@ -46,18 +35,13 @@ export function createReportingSource(
 ): Reporting {
   const { trunkline, options } = job['~job'];
   const database = databaseOf(trunkline);
-  let checkedAtMs: number | undefined;
+  let checkedAtMs = Number.NEGATIVE_INFINITY;
 
   async function check(executor: Executor): Promise<void> {
-    if (checkedAtMs === undefined) {
-      await requireFunctions(executor, job);
-    } else if (!options.result || performance.now() - checkedAtMs < archiveCheckIntervalMs) {
-      return;
-    }
-    if (options.result) {
+    if (options.result && performance.now() - checkedAtMs >= archiveCheckIntervalMs) {
       await call(executor, statements.passJobResults, [job.name, {}]);
+      checkedAtMs = performance.now();
     }
-    checkedAtMs = performance.now();
   }
 
   class ReportingSource extends Source<DatabaseLike> {
@@ -67,7 +51,7 @@ export function createReportingSource(
         given?.signal.throwIfAborted();
         return await super.receive(request, given);
       } catch (error) {
-        checkedAtMs = undefined;
+        checkedAtMs = Number.NEGATIVE_INFINITY;
         throw error;
       }
     }
@@ -100,21 +84,4 @@ export function createReportingSource(
       return true;
     });
   return { source, progress };
-}
-
-async function requireFunctions(executor: Executor, { name, '~job': job }: AnyJob): Promise<void> {
-  const { result, progress } = job.options;
-  const needed = [...(result ? resultFunctions : []), ...(progress ? progressFunctions : [])];
-  const granted = onlyResult(await call<(boolean | null)[]>(executor, mayExecute, [needed]));
-  const problem = `The job ${name} cannot run, because its ${result ? 'result' : 'progress'} would be lost`;
-  if (granted.includes(null)) {
-    throw new Error(
-      `${problem}: the schema is older than the library. To upgrade it, call migrate(url, { jobs }) or run \`trunkline migrate\`.`,
-    );
-  }
-  if (granted.includes(false)) {
-    throw new Error(
-      `${problem}: the worker's role may not store it. An administrator can allow that with: grant execute on function ${needed.join(', ')} to <role>`,
-    );
-  }
 }

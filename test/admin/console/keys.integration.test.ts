@@ -173,17 +173,6 @@ describe.skipIf(!hasBrowser)('The console in a browser', () => {
       await page.getByRole('cell', { name, exact: true }).waitFor();
     }
   });
-
-  it('finds unfinished jobs on an older schema, and says what the others need', async () => {
-    const { key } = await deployWithKey();
-    const rename = (from: string, to: string) =>
-      pool.query(`alter function trunkline.${from} rename to ${to}`);
-    await rename('_search_key', '_missing');
-    onTestFinished(async () => void (await rename('_missing', '_search_key')));
-    const { page, found } = await find(key);
-    expect(found).toEqual([expect.stringContaining('"waiting"')]);
-    await page.getByText('run `trunkline migrate`').waitFor();
-  });
 });
 
 // Last, because the console asks everybody to sign in once an access key exists.

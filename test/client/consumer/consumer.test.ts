@@ -1,7 +1,8 @@
 import { describe, expect, it, vi } from 'vitest';
 import {
-  DatabaseSource,
+  Consumer,
   type Message,
+  type MessageSource,
   type SqsClient,
   SqsSource,
 } from '../../../src/client/index.ts';
@@ -211,26 +212,7 @@ it('reads system attributes through an SDK that predates MessageSystemAttributeN
   expect(received).toMatchObject({ messageGroupId: 'group', sequenceNumber: expect.any(String) });
 });
 
-it('keeps FIFO order with a custom source that has no queue name', async () => {
-  const queueName = await openQueue({ FifoQueue: true });
-  await send(queueName, ['1', '2'], 'group');
-  const real = new DatabaseSource(trunkline, queueName);
-  const { history, saw } = startConsumer({
-    source: {
-      receiveLimit: 10,
-      receive: (request) => real.receive(request),
-      delete: (messages) => real.delete(messages),
-      changeVisibility: (changes) => real.changeVisibility(changes),
-    },
-    handler: async ({ receiveCount }) => expect(receiveCount).toBe(2),
-  });
-  await saw('deleted 2');
-  expect(history).toEqual([
-    'failed 1',
-    'released 2',
-    'handled 1',
-    'deleted 1',
-    'handled 2',
-    'deleted 2',
-  ]);
+it('refuses a custom source that has no queue name', () => {
+  const source = { receiveLimit: 10, receive: async () => [] } as unknown as MessageSource;
+  expect(() => new Consumer({ source, async handler() {} })).toThrow('needs a queueName');
 });

@@ -503,7 +503,7 @@ describe('A worker that could not store results', () => {
     await pool.query(`create role ${role}`);
     onTestFinished(async () => void (await pool.query(`drop owned by ${role}; drop role ${role}`)));
     await pool.query(`select trunkline.grant_queues($1, '*')`, [role]);
-    await pool.query(`revoke all on function trunkline._add_job_result from ${role}`);
+    await pool.query(`revoke all on function trunkline._pass_job_results from ${role}`);
     const library = new Trunkline(openPool({ options: `-c role=${role}` }));
     const job = await deploy(() => 1, { library });
     const plain = await deploy(() => 1, { library, declared: { result: undefined } });
@@ -511,23 +511,21 @@ describe('A worker that could not store results', () => {
     const errors: Error[] = [];
     work([job, plain], { maintenance: false }).on('error', (error) => errors.push(error as Error));
     await expect.poll(() => resultsOf(plain)).toEqual([null]);
-    await expect.poll(() => errors[0]?.message).toContain('grant execute');
+    await expect.poll(() => errors[0]?.message).toContain('trunkline.grant_queues(');
     expect(await statusOf(job, id)).toMatchObject({ receiveCount: 0 });
-    await pool.query(String(errors[0]?.message).replace(/.*with: (.*)<role>/, `$1${role}`));
+    await pool.query(`select trunkline.grant_queues($1, '*')`, [role]);
     await expect.poll(() => resultsOf(job)).toEqual(['1']);
   });
 
-  it.each([
-    ['result', '_pass_job_results', { progress: undefined }],
-    ['progress', '_store_job_progress', { result: undefined }],
-  ])('takes no job with a %s until the schema is upgraded', async (_, name, declared) => {
-    const job = await deploy(() => 1, { declared });
+  it('takes no job until the schema is upgraded', async () => {
+    const name = '_pass_job_results';
+    const job = await deploy(() => 1);
     const id = await job.send(1);
     await pool.query(`alter function trunkline.${name} rename to _hidden`);
     const errors: unknown[] = [];
     const worker = work([job]).on('error', (error) => errors.push(error));
     try {
-      await expect.poll(() => String(errors[1])).toMatch(/would be lost.*trunkline migrate/);
+      await expect.poll(() => String(errors[1])).toMatch(/does not exist.*trunkline migrate/s);
       expect(worker.isHealthy()).toBe(false);
       expect(await statusOf(job, id)).toMatchObject({ receiveCount: 0 });
     } finally {

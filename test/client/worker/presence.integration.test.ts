@@ -220,7 +220,9 @@ it('stops during an outage', async () => {
   await pool.end();
 });
 
-it('shows only the jobs that its role may receive, and calls no function that it lacks', async () => {
+it('shows only the jobs that its role may receive, and says how to get a function that it lacks', async () => {
+  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  onTestFinished(() => warn.mockRestore());
   const label = randomUUID();
   const role = `worker_${randomUUID().replaceAll('-', '')}`;
   const [granted, other] = [await deploy(), await deploy()];
@@ -232,11 +234,10 @@ it('shows only the jobs that its role may receive, and calls no function that it
     async () => void (await database.pool.query(`drop owned by ${role}; drop role ${role}`)),
   );
   const library = new Trunkline(openPool({ options: `-c role=${role}` }));
-  const writes = countWrites();
   const jobs = [granted, other].map(({ name }) => library.defineJob(name, { handler }));
   work(jobs, { label }).on('error', () => {});
   await reported();
-  expect(writes()).toBe(0);
+  expect(String(warn.mock.calls)).toMatch(/_record_worker.*trunkline.grant_queues/s);
 
   await database.pool.query(`grant execute on function trunkline._record_worker to ${role}`);
   for (let count = 0; count < 6; count++) {

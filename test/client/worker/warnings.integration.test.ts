@@ -149,8 +149,8 @@ it.for([
   expect(aboutLimit).toEqual(warns ? [expect.stringMatching(expected)] : []);
 });
 
-it.for(['schema', 'role'])('does not call the function if the %s lacks it', async (kind) => {
-  const warnings = collectWarnings();
+it.for(['schema', 'role'])('names the remedy if the %s lacks the function', async (kind) => {
+  collectWarnings();
   const role = `worker_${randomUUID().replaceAll('-', '')}`;
   const [change, undo] =
     kind === 'schema'
@@ -168,12 +168,11 @@ it.for(['schema', 'role'])('does not call the function if the %s lacks it', asyn
   await database.pool.query(change);
   onTestFinished(async () => void (await database.pool.query(undo)));
   const pool = openPool(kind === 'role' ? { options: `-c role=${role}` } : {});
-  const sent: string[] = [];
-  proxy.onSent = (text) => sent.push(text);
   const worker = work([new Trunkline(pool).defineJob(name, { handler, attempts: 1 })]);
   const id = await send('a');
   await expect.poll(async () => (await status(id)).phase).toBe('done');
   await worker.stop();
-  expect(sent.filter((text) => text.includes('_describe_job(job'))).toEqual([]);
-  expect(warnings()).toEqual([]);
+  expect(String(vi.mocked(process.emitWarning).mock.calls)).toContain(
+    kind === 'schema' ? 'trunkline migrate' : 'trunkline.grant_queues',
+  );
 });

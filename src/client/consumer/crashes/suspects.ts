@@ -42,7 +42,7 @@ const minTurnMs = 2_000;
 const longWaitMs = 10_000;
 const wasInterrupted = 'was interrupted repeatedly by crashes or outages';
 
-type Held = { queueName: string | undefined; sinceMs: number };
+type Held = { queueName: string; sinceMs: number };
 
 /** The consumers that share a pool, and would therefore die together. */
 class Group {

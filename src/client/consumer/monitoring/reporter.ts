@@ -268,8 +268,7 @@ export class Reporter {
   }
 
   get #queue(): string {
-    const { queueName } = this.#source;
-    return queueName === undefined ? 'an unnamed queue' : `the queue ${queueName}`;
+    return `the queue ${this.#source.queueName}`;
   }
 
   /** SQS does not say which queue is missing. */
@@ -277,7 +276,7 @@ export class Reporter {
     const { name, code, message } = Object(error);
     const { queueName } = this.#source;
     const isMissing = name === 'QueueDoesNotExist' || code === 'QueueDoesNotExist';
-    if (isMissing && queueName && !String(message).includes(` ${queueName}`)) {
+    if (isMissing && !String(message).includes(` ${queueName}`)) {
       Reflect.set(Object(error), 'message', `${message} Its name is ${queueName}.`);
     }
   }

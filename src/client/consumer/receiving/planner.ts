@@ -1,5 +1,5 @@
 import type { ConsumerSettings } from '../options.ts';
-import type { MinimalSource } from '../source.ts';
+import type { MessageSource } from '../source.ts';
 
 /** A receive that a session should start. */
 export interface Plan {
@@ -54,7 +54,7 @@ export class Planner {
   #isPrefetching = false;
   #unblockedGroups = 0;
 
-  constructor(source: MinimalSource, settings: ConsumerSettings) {
+  constructor(source: MessageSource, settings: ConsumerSettings) {
     const { isBatched, isAdaptive, isFifo, canExchange, batchSize } = settings;
     // Such a receive would return several messages of a group. Whenever the first one failed, the receive count of the
     // others would rise too, and they would follow it to the dead-letter queue without ever being handled.

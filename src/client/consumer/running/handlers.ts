@@ -56,7 +56,7 @@ function forMessages<Transaction>(options: MessageOptions<Transaction>): CallHan
             (work, deadline) => source.deleteWith(message, work, deadline),
             (transaction) => transactionalHandler(message, transaction, context),
           );
-    return tracing?.handle(source.queueName ?? 'unknown', message, run) ?? run();
+    return tracing?.handle(source.queueName, message, run) ?? run();
   };
 }
 
@@ -66,7 +66,7 @@ function forBatches<Transaction>(
 ): CallHandler {
   const { source, tracing, batchHandler, transactionalBatchHandler } = options;
   return async (call, batch) => {
-    const queueName = source.queueName ?? 'unknown';
+    const queueName = source.queueName;
     const messages = call.deliveries.map(({ message }) => message);
     // A typed handler gets copies of the messages.
     const byHandle = new Map(call.deliveries.map((each) => [each.message.receiptHandle, each]));

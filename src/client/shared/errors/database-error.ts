@@ -94,9 +94,13 @@ function describe(raised: Raised): string {
     : withHint(withLibraryNames(message), hint, reason);
 }
 
-/** Returns the SQLSTATE of an error or its causes, however an ORM wraps it. */
+/** Returns what PostgreSQL has raised, however an ORM wraps it. */
+export function raisedBy(error: unknown): Raised | undefined {
+  return findRaised(error, (code) => sqlStatePattern.test(code));
+}
+
 export function sqlStateOf(error: unknown): string | undefined {
-  return findRaised(error, (code) => sqlStatePattern.test(code))?.sqlState;
+  return raisedBy(error)?.sqlState;
 }
 
 export function isSerializationFailure(error: unknown): boolean {

@@ -23,8 +23,13 @@ const migration =
 /** What PostgreSQL's own errors mean when they are about Trunkline's schema, by SQLSTATE. */
 const setupHints: Readonly<Record<string, string>> = {
   '3F000': `Trunkline is not installed in this database. To install it, ${migration}.`,
-  '42883': `The schema may be older than the library. To upgrade it, ${migration}.`,
+  '42883': `The schema may be older than the library. To upgrade it, ${migration}. If it is more than one release newer, upgrade the library instead.`,
 };
+
+/** Trunkline's own refusals have the same SQLSTATE, and come with their own advice. */
+const ungranted = /^permission denied for (function|procedure|schema trunkline)/;
+const grantHint =
+  "An administrator gives a role the functions that it needs with trunkline.grant_queues('<role>', '<queue>') or trunkline.grant_topics.";
 
 const prefix = '\nHint: ';
 
@@ -43,8 +48,8 @@ export function withoutHint(message: string): string {
   return message.split(prefix)[0] as string;
 }
 
-export function addSetupHint(error: unknown, sqlState = ''): void {
-  const hint = setupHints[sqlState];
+export function addSetupHint(error: unknown, { sqlState = '', message = '' } = {}): void {
+  const hint = ungranted.test(message) ? grantHint : setupHints[sqlState];
   if (hint !== undefined) {
     addHint(error, hint);
   }

@@ -56,8 +56,8 @@ export interface StoredMessage {
   sequenceNumber: string | undefined;
   deadLetterQueueSourceArn: string | undefined;
   lastError: string | undefined;
-  /** The last five, oldest first. Undefined with a schema from before 0.8.0. */
-  errors?: MessageError[] | undefined;
+  /** The last five, oldest first. */
+  errors: MessageError[];
   /** The first line of `lastError`, with `#` in place of IDs and numbers. */
   reason: string | undefined;
 }
@@ -89,13 +89,12 @@ export interface DescribedMessage {
   reason: string | null;
   messageKey: string | null;
   deadLetteredAt: string | null;
-  /** A schema from before 0.17.0 omits it. */
-  firstSentAt?: string;
+  firstSentAt: string;
 }
 
 interface JobFields {
   key?: string;
-  firstSentAt?: Date;
+  firstSentAt: Date;
 }
 
 /** Members would change what `searchMessages` returns for the messages of any queue. */
@@ -121,12 +120,12 @@ export function toStoredMessage(message: DescribedMessage): StoredMessage {
     sequenceNumber: message.sequenceNumber ?? undefined,
     deadLetterQueueSourceArn: message.deadLetterQueueSourceArn ?? undefined,
     lastError: message.lastError ?? undefined,
-    errors: message.errors?.map(toMessageError),
+    errors: message.errors.map(toMessageError),
     reason: message.reason ?? undefined,
   };
   jobFields.set(stored, {
     ...(message.messageKey && { key: message.messageKey }),
-    ...(message.firstSentAt && { firstSentAt: new Date(message.firstSentAt) }),
+    firstSentAt: new Date(message.firstSentAt),
   });
   return stored;
 }

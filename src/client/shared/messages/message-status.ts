@@ -70,11 +70,11 @@ export interface MessageStatusRow {
   archived_at: string | null;
   last_error: string | null;
   errors: DescribedError[] | null;
-  /** The library adds this. An older schema lacks the function, and a role with handwritten grants may not call it. */
+  /** The library adds this. An administrator can keep stack traces from a role by revoking their function. */
   may_have_stack_trace?: boolean | null;
   /** From the setting `trunkline.message_key`, which is empty or null if there is no key. */
   key?: string | null;
-  /** From the setting `trunkline.message_totals`, which an older schema does not set. */
+  /** From the setting `trunkline.message_totals`. */
   totals?: { first_sent_at: string | null; total_attempts: number | null } | null;
 }
 

@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest';
 import type { ConsumerSettings } from '../../../../src/client/consumer/options.ts';
 import { Planner } from '../../../../src/client/consumer/receiving/planner.ts';
-import type { MinimalSource } from '../../../../src/client/consumer/source.ts';
+import type { MessageSource } from '../../../../src/client/consumer/source.ts';
 
 it('asks for more quickly while receives are full, and for less when they are not', () => {
   const planner = new Planner(
-    { receiveLimit: 1_000 } as MinimalSource,
+    { receiveLimit: 1_000 } as MessageSource,
     { isAdaptive: true, canExchange: true, batchSize: 10 } as ConsumerSettings,
   );
   const counts = [1_000, 1_000, 1_000, 1_000, 1, 1, 1].map((available) => {

@@ -7,7 +7,9 @@ import { startConsumer } from '../../../support/consuming.ts';
 function sourceOf(body: string) {
   const messages = [{ body, messageId: body, receiptHandle: body, receiveCount: 1 } as Message];
   return {
+    queueName: 'jobs',
     receiveLimit: 10,
+    deadLetter: async () => true,
     receive: () => nextTurn(messages.splice(0)),
     delete: async () => [true],
     changeVisibility: async () => [true],

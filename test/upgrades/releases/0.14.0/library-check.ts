@@ -138,7 +138,6 @@ await trunkline.defineJob('', { transactionalHandler: untypedHandler }).send(1);
 // @ts-expect-error: its values have another type
 [plain].push(email);
 
-({ ...plain, cancel: async (id) => id.length > 0 }) satisfies typeof plain;
 const onOrms = [
   new Trunkline(fromKnex(knex)).defineJob('', { handler() {} }),
   new Trunkline(fromSequelize(sequelize)).defineJob('', { handler() {} }),
