@@ -74,4 +74,10 @@ it('names the in-flight quota instead of advising more consumers', async () => {
     { problem: 'behind', quota: expect.stringContaining('3 messages') },
     { problem: 'unattended', quota: null },
   ]);
+
+  // The quota does not hold back a job's queue, so it explains nothing there.
+  await pool.query(
+    `update trunkline.queues set declared_limits = '{"archiveRetentionSeconds": 3600}' where name = 'full'`,
+  );
+  expect(await problems()).toMatchObject([{ problem: 'behind', quota: null }, { quota: null }]);
 });

@@ -2,7 +2,7 @@ import { expect } from 'vitest';
 import { useDatabase } from '../../support/database.ts';
 import { hours, type Queue } from './queue.ts';
 import { rulesIn } from './rule.ts';
-import { bothTypes, deletes, receives, type Way } from './ways.ts';
+import { bothTypes, deletes, kinds, receives, type Way } from './ways.ts';
 
 // The samples below claim messages that do not exist. A receive that counts therefore finds room, and one that is held
 // back has trusted the sample. test/sql/counts/quota.test.ts fills real queues.
@@ -153,3 +153,21 @@ rule('max_in_flight stays exact near the quota', receives, bothTypes, async (que
   expect(await queue.bodies(way)).toHaveLength(2);
   expect(await queue.bodies(way)).toBe('');
 });
+
+rule(
+  "A job's queue has no quota, whether counted or sampled",
+  receives,
+  bothTypes,
+  async (queue, way) => {
+    await queue.run(kinds.job);
+    await prepare(queue, 'abc');
+    await queue.handles(hours, 1);
+    await setQuota(queue, 1);
+    expect(await offered(queue, way)).toBe('bc');
+    await setQuota(queue, quota);
+    await sample(queue, quota + 1);
+    expect(await offered(queue, way)).toBe('bc');
+    await queue.run('select trunkline.set_queue_limits($1, max_in_flight => 9)');
+    expect(await offered(queue, way)).toBe('bc');
+  },
+);
