@@ -10,16 +10,20 @@ export function toTraceHeader({ traceId, spanId, traceFlags }: SpanContext): str
   return `Root=${root};Parent=${spanId};Sampled=${traceFlags & TraceFlags.SAMPLED}`;
 }
 
-/** Returns undefined when the header names no span. AWS accepts any text. */
+/**
+ * Returns undefined when the header names no span, since AWS accepts any text. It does the same when the header leaves
+ * sampling to the receiver, because a parent that is not sampled would drop the receiver's spans.
+ */
 export function readTraceHeader(text: string): SpanContext | undefined {
   const [, time, rest] = /\bRoot=1-([0-9a-f]{8})-([0-9a-f]{24})\b/.exec(text) ?? [];
   const [, spanId] = /\bParent=([0-9a-f]{16})\b/.exec(text) ?? [];
-  return time === undefined || spanId === undefined
+  const [, sampled] = /\bSampled=([01])\b/.exec(text) ?? [];
+  return time === undefined || spanId === undefined || sampled === undefined
     ? undefined
     : {
         traceId: `${time}${rest}`,
         spanId,
-        traceFlags: /\bSampled=1\b/.test(text) ? TraceFlags.SAMPLED : TraceFlags.NONE,
+        traceFlags: sampled === '1' ? TraceFlags.SAMPLED : TraceFlags.NONE,
         isRemote: true,
       };
 }
