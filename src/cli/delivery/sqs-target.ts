@@ -86,7 +86,7 @@ function toRequest(message: Message, queueUrl: string, isFifo: boolean): SendMes
 function isFaultOfMessage(error: unknown): boolean {
   const { name, message, $metadata } = Object(error);
   const aboutMessage =
-    /must be shorter than|invalid (binary )?character|message ?(\(user\) |system )?attribute\b/i;
+    /must be shorter than|invalid (binary )?character|message ?(\(user\) |system )?attributes?\b|AWSTraceHeader/i;
   return (
     $metadata?.httpStatusCode === 413 ||
     name === 'InvalidMessageContents' ||

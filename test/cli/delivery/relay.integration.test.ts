@@ -62,6 +62,8 @@ it('tells the faults of a message from all other errors', async () => {
   const ofMessage = [
     'InvalidMessageContents|Invalid characters found.',
     "InvalidParameterValue|Message (user) attribute 'a' must contain a non-empty value.",
+    'InvalidParameterValue|Number of message attributes [11] exceeds the allowed maximum [10].',
+    'InvalidParameterValue|Value x for parameter AWSTraceHeader is invalid.',
   ];
   const others = [
     'AccessDenied|No policy allows sqs:SendMessage.',
