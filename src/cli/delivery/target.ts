@@ -44,3 +44,17 @@ export class UnavailableError extends Error {
     this.delaySeconds = delaySeconds;
   }
 }
+
+/** A response can repeat the message, so its excerpt is kept out of the error, where a log would find it. */
+const excerpts = new WeakMap<Error, string>();
+
+export function withExcerpt(error: Error, excerpt: string): Error {
+  excerpts.set(error, excerpt);
+  return error;
+}
+
+/** Returns the reason that is stored with a message, where only those who may read the message see it. */
+export function reasonToStore(error: Error): string {
+  const excerpt = excerpts.get(error);
+  return excerpt ? `${error.message.replace(/\.$/, '')}: ${excerpt}` : error.message;
+}

@@ -91,12 +91,30 @@ it('stores why a request failed, as text and without the secrets of the URL', as
     timedOut,
   ]);
   expect(requests).toHaveLength(names.length);
-  expect(output()).not.toMatch(/token|hunter2/);
+  expect(output()).not.toMatch(/token|hunter2|xxx|a b|key=/);
+  expect(output()).toContain('The endpoint responded with 404.');
   expect(JSON.parse(output().split('\n')[0] ?? '')).toMatchObject({
     level: 30,
     queue: 'failing',
     msg: `Delivering messages to ${url}.`,
   });
+});
+
+it.each([
+  ['message', 429],
+  ['lambda', 200],
+])('stores the body of a response, but does not log it: %s, %i', async (format, status) => {
+  const queueName = `echoed-${format}`;
+  await fill(queueName, ['a']);
+  const { url } = await startEndpoint((_, response) =>
+    response.writeHead(status, { 'Retry-After': 600 }).end('card 4242'),
+  );
+  const { output } = start(['push', queueName, '--url', url, '--format', format]);
+  await expect
+    .poll(() => stored(queueName))
+    .toMatchObject([{ error: expect.stringContaining(`responded with ${status}: card 4242`) }]);
+  await expect.poll(output).toContain(`responded with ${status}.`);
+  expect(output()).not.toContain('card');
 });
 
 it('postpones a message for at least a second after Retry-After, without using an attempt', async () => {
