@@ -424,7 +424,7 @@ it.for(['handler', 'transactionalHandler'])(
 );
 
 it.for([true, false])(
-  'stores the cause of a DeadLetterError if recordErrors is %s',
+  'stores a DeadLetterError and its cause only with recordErrors: %s',
   async (recordErrors) => {
     const cause = new TypeError('No such user.', { cause: 'HTTP 404' });
     const onFailed = vi.fn();
@@ -432,14 +432,20 @@ it.for([true, false])(
     const job = await deploy({ handler, onFailed });
     const id = await job.send('a');
     await observe([job], { recordErrors }).history(2);
-    expect(onFailed.mock.calls[0]?.[0].error).toBe('Giving up.');
+    expect(onFailed.mock.calls.map(([{ error }]) => error)).toEqual([
+      recordErrors ? 'Giving up.' : undefined,
+    ]);
     const { rows } = await database.pool.query(
       `select last_error, message_attributes #>> '{DeadLetterReason,StringValue}' as reason
     from trunkline.queue_messages where message_id = $1`,
       [id],
     );
-    const causes = recordErrors ? '\nCaused by: TypeError: No such user.\nCaused by: HTTP 404' : '';
-    expect(rows).toEqual([{ last_error: `Giving up.${causes}`, reason: 'Giving up.' }]);
+    const causes = '\nCaused by: TypeError: No such user.\nCaused by: HTTP 404';
+    expect(rows).toEqual([
+      recordErrors
+        ? { last_error: `Giving up.${causes}`, reason: 'Giving up.' }
+        : { last_error: null, reason: null },
+    ]);
   },
 );
 
