@@ -112,11 +112,11 @@ export const sqsActions: Record<string, Row> = {
     input: { SourceArn, DestinationArn: '<otherQueueArn>' },
   },
   CancelMessageMoveTask: {
-    needs: { queue: 'CancelMessageMoveTask' },
+    needs: { queue: 'CancelMessageMoveTask ReceiveMessage DeleteMessage GetQueueAttributes' },
     input: { TaskHandle: '<taskHandle>' },
   },
   ListMessageMoveTasks: {
-    needs: { queue: 'ListMessageMoveTasks' },
+    needs: { queue: 'ListMessageMoveTasks GetQueueAttributes' },
     input: { SourceArn },
     changesNothing,
   },

@@ -60,7 +60,7 @@ export function Redrive({ queue }: RedriveProps) {
   const tasks = data?.Results ?? [];
   // A queue has one task at a time.
   const canStart =
-    can('StartMessageMoveTask', 'ReceiveMessage', 'DeleteMessage') &&
+    can('StartMessageMoveTask') &&
     canSendSomewhere &&
     waiting > 0 &&
     !tasks.some(({ Status }) => Status === 'RUNNING');

@@ -5,12 +5,18 @@ import { operators } from './operators.ts';
 import { compileValues } from './variables.ts';
 
 export function compileConditions(
-  { Condition = {} }: StatementDocument,
+  { Effect, Condition = {} }: StatementDocument,
   allowsVariables: boolean,
 ): Condition[] {
   return Object.entries(Condition).flatMap(([operator, keys]) =>
     Object.entries(keys).map(([key, values]) =>
-      compileCondition(operator, key, listOf(values).map(String), allowsVariables),
+      compileCondition(
+        operator,
+        key,
+        listOf(values).map(String),
+        Effect === 'Deny',
+        allowsVariables,
+      ),
     ),
   );
 }
@@ -19,6 +25,7 @@ function compileCondition(
   fullName: string,
   key: string,
   values: readonly string[],
+  isDenial: boolean,
   allowsVariables: boolean,
 ): Condition {
   const [, qualifier, name = '', ifExists] =
@@ -39,7 +46,8 @@ function compileCondition(
       ? operator.compile(values)('true')
       : needsAll || ifExists !== undefined;
   const read = findConditionKey(key);
-  const matches = compileValues(values, operator.compile, allowsVariables);
+  const compile = isDenial === isNegated ? operator.compileToAdmit : operator.compile;
+  const matches = compileValues(values, compile, allowsVariables);
   const size = values.join().length;
 
   const test: Test = (question, budget) => {

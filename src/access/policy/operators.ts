@@ -6,6 +6,8 @@ export interface Operator {
   accepts(value: string): boolean;
   /** The matcher is true if any of the values matches. The caller inverts it for operators with `Not`. */
   compile(values: readonly string[]): Matcher;
+  /** Takes the place of `compile` where a match lets a request in. It matches a part of what `compile` does. */
+  compileToAdmit(values: readonly string[]): Matcher;
 }
 
 const comparisons: Readonly<Record<string, (actual: number, limit: number) => boolean>> = {
@@ -24,7 +26,7 @@ export const operators: ReadonlyMap<string, Operator> = new Map([
   ...define(['ArnEquals', 'ArnLike', 'ArnNotEquals', 'ArnNotLike'], compileArns),
   ...define(['Bool', 'Null'], compileTextsWithoutCase, (value) => /^(true|false)$/i.test(value)),
   ...define(['BinaryEquals'], compileTexts),
-  ...define(['IpAddress', 'NotIpAddress'], compileAddresses, isRange),
+  ...define(['IpAddress', 'NotIpAddress'], compileAddresses, isRange, compileAddressesByFamily),
   ...defineComparisons('Numeric', parseNumber),
   ...defineComparisons('Date', parseTime),
 ]);
@@ -33,8 +35,9 @@ function define(
   names: readonly string[],
   compile: Operator['compile'],
   accepts: Operator['accepts'] = () => true,
+  compileToAdmit = compile,
 ): [string, Operator][] {
-  return names.map((name) => [name, { compile, accepts }]);
+  return names.map((name) => [name, { compile, compileToAdmit, accepts }]);
 }
 
 /** @param parse returns NaN for an invalid value, which fails every comparison */
@@ -92,6 +95,7 @@ function compileArns(values: readonly string[]): Matcher {
   );
 }
 
+/** Node.js compares an IPv4 address as `::ffff:a.b.c.d`, so a range such as `::/0` contains it. */
 function compileAddresses(values: readonly string[]): Matcher {
   const ranges = new BlockList();
   for (const value of values) {
@@ -100,4 +104,15 @@ function compileAddresses(values: readonly string[]): Matcher {
     ranges.addSubnet(address, Number(prefix ?? length), family);
   }
   return (text) => isIP(text) !== 0 && ranges.check(text, isIPv4(text) ? 'ipv4' : 'ipv6');
+}
+
+const isIPv4Client = compileAddresses(['0.0.0.0/0']);
+
+/** An IPv4 client is in no IPv6 range, except in one that spells out the prefix `::ffff:`, which has 96 bits. */
+function compileAddressesByFamily(values: readonly string[]): Matcher {
+  const matches = compileAddresses(values);
+  const matchesIPv4 = compileAddresses(
+    values.filter((value) => !value.includes(':') || Number(value.split('/')[1] ?? 128) >= 96),
+  );
+  return (text) => (isIPv4Client(text) ? matchesIPv4(text) : matches(text));
 }

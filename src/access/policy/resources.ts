@@ -12,12 +12,20 @@ export function resourcePatterns(
   kind: PolicyKind,
   isRegionExplicit: boolean,
 ): readonly string[] {
-  const patterns = listOf(Resource ?? NotResource ?? '*');
-  // A key's policy may cover real queues in other regions, so there such an ARN can only take access away.
+  const written = listOf(Resource ?? NotResource ?? '*');
   const restrictsAccess = (Effect === 'Deny') === (NotResource === undefined);
+  const patterns =
+    kind === 'identity' && restrictsAccess ? written.flatMap(withCompletion) : written;
+  // A key's policy may cover real queues in other regions, so there such an ARN can only take access away.
   return !isRegionExplicit && (kind === 'resource' || restrictsAccess)
     ? patterns.map(inAnyRegion)
     : patterns;
+}
+
+/** IAM completes a short ARN with wildcards. The short form stays, because its own wildcards can span several parts. */
+function withCompletion(pattern: string): string[] {
+  const missingParts = 6 - pattern.replace(/\$\{[^}]*\}/g, '').split(':').length;
+  return missingParts > 0 ? [pattern, pattern + ':*'.repeat(missingParts)] : [pattern];
 }
 
 export function inAnyRegion(pattern: string): string {

@@ -1,5 +1,5 @@
 import type { Access, Resource } from '../../access/access.ts';
-import { serviceOf } from '../../access/policy/actions.ts';
+import { permissionsFor, serviceOf } from '../../access/policy/actions.ts';
 import { listOf } from '../../access/policy/document.ts';
 import type { Statement } from '../../access/policy/model.ts';
 import type { Databases } from '../../engine/routing/databases.ts';
@@ -25,7 +25,9 @@ const queueActions = [
 ];
 
 export function allowedOnQueue(access: Access, queue: Resource): string[] {
-  return queueActions.filter((action) => isAllowed(access, action, queue));
+  return queueActions.filter((action) =>
+    permissionsFor(action).every((permission) => isAllowed(access, permission, queue)),
+  );
 }
 
 export function allowedOnTopic(

@@ -360,6 +360,60 @@ describe('A statement', () => {
   });
 });
 
+describe('The range ::/0', () => {
+  const on = (operator: string, ranges = ['192.0.2.0/24', '::/0']) => ({
+    Condition: { [operator]: { 'aws:SourceIp': ranges } },
+  });
+  const admitted = (...key: Statement[]) =>
+    ['127.0.0.1', '::ffff:127.0.0.1', '::ffff:192.0.2.1', '2001:db8::1'].filter(
+      (sourceIp) => decide(ask({ key, context: { sourceIp } })).isAllowed,
+    );
+
+  it('admits no IPv4 client', () => {
+    const expected = ['::ffff:192.0.2.1', '2001:db8::1'];
+    expect(admitted(allow(on('IpAddress')))).toEqual(expected);
+    expect(admitted(allow(), deny(on('NotIpAddress')))).toEqual(expected);
+  });
+
+  it('refuses every client', () => {
+    expect(admitted(allow(), deny(on('IpAddress', ['::/0'])))).toEqual([]);
+    expect(admitted(allow(on('NotIpAddress', ['::/0'])))).toEqual([]);
+  });
+
+  it('differs from an IPv4 range in the notation of IPv6', () => {
+    expect(admitted(allow(on('IpAddress', ['::ffff:127.0.0.0/104'])))).toEqual([
+      '127.0.0.1',
+      '::ffff:127.0.0.1',
+    ]);
+  });
+});
+
+describe("A short ARN in a key's policy", () => {
+  const isAllowed = (...key: Statement[]) => decide(ask({ key })).isAllowed;
+  const except = (NotResource: string) => ({ Resource: undefined, NotResource });
+
+  it.each([
+    'arn:aws',
+    'arn:aws:sqs',
+    'arn:aws:sqs:eu-west-1',
+    `arn:aws:sqs:us-east-1:${own}`,
+    `arn:aws:sqs:*:\${aws:PrincipalAccount}`,
+  ])('takes access away, and grants none: %s', (Resource) => {
+    expect(isAllowed(allow(), deny({ Resource }))).toBe(false);
+    expect(isAllowed(allow(except(Resource)))).toBe(false);
+    expect(isAllowed(allow({ Resource }))).toBe(false);
+    expect(isAllowed(allow(), deny(except(Resource)))).toBe(false);
+  });
+
+  it.each(['arn:aws:sns', 'arn:aws:sq', `arn:aws:sqs:us-east-1:${other}`])(
+    'leaves other resources alone: %s',
+    (Resource) => {
+      expect(isAllowed(allow(), deny({ Resource }))).toBe(true);
+      expect(isAllowed(allow(except(Resource)))).toBe(true);
+    },
+  );
+});
+
 describe('A denied request', () => {
   const textOf = (given: Case) => {
     const question = ask(given);

@@ -108,6 +108,23 @@ it('finds what a key may do on some queue, by its own policy or that of a queue'
   expect(await allowed(viewing)).toEqual(['SendMessage']);
 });
 
+it('offers to start or stop a redrive only with all permissions for that', async () => {
+  const call = await openConsole(database, { access });
+  const offered = async (denied: string) => {
+    const policy = policyOf(
+      { Action: 'sqs:*', Resource: '*' },
+      { Effect: 'Deny', Action: `sqs:${denied}`, Resource: '*' },
+    );
+    const session = await call('session', { body: await keys.issue(policy) });
+    const cookie = session.headers.get('set-cookie')?.split(';')[0] ?? '';
+    const { body } = await call('queues/failed', { headers: { cookie } });
+    return body.allowedActions.filter((action: string) => action.includes('MoveTask'));
+  };
+  expect(await offered('PurgeQueue')).toHaveLength(3);
+  expect(await offered('ReceiveMessage')).toEqual(['ListMessageMoveTasks']);
+  expect(await offered('DeleteMessage')).toEqual(['ListMessageMoveTasks']);
+});
+
 it.runIf(hasBrowser)('shows that a list is loading', async () => {
   const url = await consoleUrl(database, { access });
   const page = await browser.open(url);
