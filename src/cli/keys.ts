@@ -2,7 +2,7 @@ import type { Argv, Options } from 'yargs';
 import { type IssuedAccessKey, issueAccessKey } from '../access/issue-access-key.ts';
 import { SecretCipher } from '../access/secret-cipher.ts';
 import { warnAboutAccessKeys } from '../admin/doctor/schema.ts';
-import { checkSubscriptionsWithKeys } from '../admin/topics/doctor.ts';
+import { reviewSubscriptionsWithKeys } from '../admin/topics/doctor.ts';
 import type { Config } from '../config/config.ts';
 import { readJsonText } from '../config/input/json.ts';
 import type { AccessKeyStore, StoredAccessKey } from '../postgres/stores/access-key-store.ts';
@@ -46,7 +46,7 @@ export function keysCommands(parser: Argv<{ json: boolean }>) {
           reportSecret(await issueAccessKey(keys, openCipher(config), owner), json);
           await warnAboutAccessKeys({ config, pool }, remark);
           if (isFirst) {
-            await warnAboutSubscriptions();
+            await reviewSubscriptions();
           }
         }),
     )
@@ -161,17 +161,17 @@ export function keysCommands(parser: Argv<{ json: boolean }>) {
     .demandCommand(1, 'Specify a subcommand.');
 }
 
-/** The first key cuts off subscriptions that anonymous clients created without a queue policy. */
-async function warnAboutSubscriptions(): Promise<void> {
-  const findings = await withEachDatabase(
-    checkSubscriptionsWithKeys,
+/** Anyone who reached the server could subscribe a queue before the first key. */
+async function reviewSubscriptions(): Promise<void> {
+  const remarks = await withEachDatabase(
+    reviewSubscriptionsWithKeys,
     (_error, name = 'the database') => {
       remark(`Could not check the subscriptions in ${name}. Run \`trunkline doctor\`.`);
       return [];
     },
   );
-  for (const { text } of findings.flat()) {
-    remark(`Queue policies now apply to topics. ${text}`);
+  for (const text of remarks.flat()) {
+    remark(text);
   }
 }
 

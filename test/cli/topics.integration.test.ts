@@ -4,6 +4,7 @@ import { commandsFor, runCli } from '../support/command.ts';
 import { useDatabase } from '../support/database.ts';
 
 const { pool, url } = useDatabase();
+const other = useDatabase();
 
 const { runText } = commandsFor({ url });
 const run = (line: string, options = {}) => runText(line.split(' '), options);
@@ -64,15 +65,25 @@ it('tests a filter', async () => {
   await fail(`${test} {"a":[1]} --filter-policy {"b":[1]}`);
 });
 
-it('warns when the first access key cuts off a subscription', async () => {
-  await pool.query(`
-    select trunkline.create_topic('news'), trunkline.create_queue('reader');
-    select trunkline.subscribe('news', 'reader');
-    update trunkline.subscriptions set authority = 'open' where queue_name = 'reader'`);
-  const { errors, exitCode } = await runCli(['keys', 'create', 'first'], {
-    DATABASE_URL: url,
-    TRUNKLINE_ENCRYPTION_KEY: Buffer.alloc(32, 7).toString('base64'),
-  });
-  expect(errors).toContain('news → reader (access_denied)');
+it('lists the anonymous subscriptions of every database for the first access key', async () => {
+  const Statement = { Effect: 'Deny', Principal: '*', Action: 'sqs:SendMessage' };
+  const subscribe = (queue: string, topic = 'news') => `
+    select trunkline.create_topic('${topic}'), trunkline.create_queue('${queue}');
+    select trunkline.subscribe('${topic}', '${queue}');
+    update trunkline.subscriptions set authority = 'open' where queue_name = '${queue}';`;
+  await pool.query(`${subscribe('reader')} ${subscribe('closed')}
+    select trunkline.create_queue('owned'), trunkline.subscribe('news', 'owned');
+    select trunkline.set_queue_attributes('closed', '${JSON.stringify({ Policy: JSON.stringify({ Statement }) })}')`);
+  await other.pool.query(subscribe('remote', 'far'));
+  const create = (user: string) =>
+    runCli(['keys', 'create', user], {
+      TRUNKLINE_DATABASES: `main=${url} other=${other.url}`,
+      TRUNKLINE_ENCRYPTION_KEY: Buffer.alloc(32, 7).toString('base64'),
+    });
+  const { errors, exitCode } = await create('first');
   expect(exitCode).toBe(0);
+  expect(errors.match(/(?<=^ +\d+\/).*/gm)).toEqual(['news → reader', 'far → remote']);
+  expect(errors).toContain('news → closed (access_denied)');
+  expect(await run('topics show news')).toMatch(/reader +active/);
+  expect((await create('second')).errors).not.toContain('news');
 });

@@ -2,18 +2,12 @@
 --
 --   owner      the schema owner
 --   role:NAME  a database role, for as long as it may send to or manage queues of that name
---   open       an HTTP client of a server without access keys, until there are keys
+--   open       an HTTP client of a server without access keys, which may do everything
 --   policy     any other HTTP client, which has no authority of its own
 --
 -- Every delivery checks again, so consent ends as soon as a policy or a grant changes.
 
--- p_has_keys is null outside a server, which alone knows about the root key and keys in another database.
-create or replace function trunkline._has_authority(
-  p_authority text,
-  p_account_id text,
-  p_queue_name text,
-  p_has_keys boolean default null
-)
+create or replace function trunkline._has_authority(p_authority text, p_account_id text, p_queue_name text)
 returns boolean
 language plpgsql
 stable
@@ -22,10 +16,8 @@ as $$
 declare
   v_role constant name := substr(p_authority, length('role:') + 1);
 begin
-  if p_authority = 'open' then
-    return not coalesce(p_has_keys, exists (select from trunkline.access_keys));
-  elsif not starts_with(p_authority, 'role:') then
-    return p_authority = 'owner';
+  if not starts_with(p_authority, 'role:') then
+    return p_authority in ('owner', 'open');
   elsif to_regrole(quote_ident(v_role)) is null then
     return false;
   end if;
@@ -47,11 +39,12 @@ language sql
 stable
 return case
   when p_new = 'owner' then p_new
-  when p_old <> 'open' and trunkline._has_authority(p_old, p_account_id, p_queue_name) then p_old
-  when trunkline._has_authority(p_new, p_account_id, p_queue_name, false) then p_new
+  when trunkline._has_authority(p_old, p_account_id, p_queue_name) then p_old
+  when trunkline._has_authority(p_new, p_account_id, p_queue_name) then p_new
   else p_old
 end;
 
+-- p_has_keys is null outside a server, which alone knows about the root key and keys in another database.
 create or replace function trunkline._has_consent(
   p_queue trunkline.queues,
   p_topic trunkline.topics,
@@ -66,13 +59,13 @@ as $$
 begin
   -- Without keys, policies do not apply to HTTP clients.
   if p_authority in ('open', 'policy') and not p_has_keys
-    or p_authority = 'open' and trunkline._has_authority(p_authority, p_queue.account_id, p_queue.name, p_has_keys)
+    or p_authority = 'open' and p_has_keys is null and not exists (select from trunkline.access_keys)
   then
     return true;
   end if;
   return coalesce(
     case when p_queue.policy is not null then trunkline._queue_policy_effect(p_queue, p_topic) = 'Allow' end,
-    trunkline._has_authority(p_authority, p_queue.account_id, p_queue.name, p_has_keys)
+    trunkline._has_authority(p_authority, p_queue.account_id, p_queue.name)
   );
 end
 $$;

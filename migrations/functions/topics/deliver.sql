@@ -31,7 +31,7 @@ begin
   where topic_id = p_topic.id;
   -- Usually one administrator made all subscriptions, and one check of its grants is enough.
   if v_account_authority is not null
-    and not trunkline._has_authority(v_account_authority, p_topic.account_id, '*', p_has_keys)
+    and not trunkline._has_authority(v_account_authority, p_topic.account_id, '*')
   then
     v_account_authority := null;
   end if;

@@ -11,6 +11,8 @@ interface SubscriptionHealth {
   topic: QueueAddress;
   queue: QueueAddress;
   isShown: boolean;
+  /** Whether a client without an access key chose its queue or its dead-letter queue. */
+  isAnonymous: boolean | null;
   refusal: 'queue_missing' | 'access_denied' | null;
   hasWiderDeduplication: boolean | null;
   sharesFifoQueue: boolean | null;
@@ -42,9 +44,19 @@ export async function checkSubscriptions(database: CheckedDatabase): Promise<Fin
     : [{ level: 'ok', about, text: `${all.length} checked, all active.` }];
 }
 
-/** Finds the subscriptions that fail on a server with access keys. */
-export async function checkSubscriptionsWithKeys(database: CheckedDatabase): Promise<Finding[]> {
-  return describeBroken(await readHealth(database, true));
+/** Returns what to tell whoever creates the first access key: which subscriptions outlast it, and which fail. */
+export async function reviewSubscriptionsWithKeys(database: CheckedDatabase): Promise<string[]> {
+  const all = await readHealth(database, true);
+  const kept = all.filter(({ isAnonymous, refusal }) => isAnonymous && refusal === null);
+  const broken = describeBroken(all).map(
+    ({ text }) => `Queue policies now apply to topics. ${text}`,
+  );
+  if (kept.length === 0) {
+    return broken;
+  }
+  const summary =
+    'These subscriptions were set up without an access key, and keep delivering. End any that you do not want with `trunkline topics unsubscribe`:';
+  return [[summary, ...kept.map(({ label }) => label)].join('\n  '), ...broken];
 }
 
 /** @param hasKeys null to go by the keys that this database stores */
@@ -58,6 +70,7 @@ async function readHealth(
       json_build_object('accountId', topic.account_id, 'name', topic.name) as topic,
       json_build_object('accountId', subscription.queue_account_id, 'name', subscription.queue_name) as queue,
       trunkline._queue_refusal(queue, topic, subscription.authority, $1) as refusal,
+      'open' in (subscription.authority, subscription.dead_letter_authority) as "isAnonymous",
       queue.is_fifo
         and topic.attributes ->> 'FifoThroughputScope' = 'MessageGroup'
         and coalesce(queue.home_columns ->> 'deduplication_scope', queue.deduplication_scope) = 'queue'

@@ -36,16 +36,18 @@ it('reports subscriptions whose queue is missing', async () => {
   );
 });
 
-it('reports anonymous subscriptions that a root key cuts off', async () => {
-  await subscribeNewQueue(pool, await createTopic(pool));
+it("reports an anonymous subscription under a root key only if its queue's policy denies it", async () => {
+  const withRootKey = {
+    TRUNKLINE_ROOT_ACCESS_KEY_ID: rootKey.accessKeyId,
+    TRUNKLINE_ROOT_SECRET_ACCESS_KEY: rootKey.secretAccessKey,
+  };
+  const queue = await subscribeNewQueue(pool, await createTopic(pool));
   await pool.query(`update trunkline.subscriptions set authority = 'open'`);
+  expect(await check(withRootKey)).toMatch(/^ok/);
+  const Statement = { Effect: 'Deny', Principal: '*', Action: 'sqs:SendMessage' };
+  await select(pool, 'set_queue_attributes', queue, { Policy: JSON.stringify({ Statement }) });
   expect(await check()).toMatch(/^ok/);
-  expect(
-    await check({
-      TRUNKLINE_ROOT_ACCESS_KEY_ID: rootKey.accessKeyId,
-      TRUNKLINE_ROOT_SECRET_ACCESS_KEY: rootKey.secretAccessKey,
-    }),
-  ).toMatch(/^problem: .*\(access_denied\)/);
+  expect(await check(withRootKey)).toMatch(/^problem: .*\(access_denied\)/);
 });
 
 it('reports FIFO queues that deduplicate more widely than their topics', async () => {

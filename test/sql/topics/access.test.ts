@@ -161,15 +161,28 @@ describe("A queue's consent", () => {
     expect(await bodies(pool, deadLetters)).toEqual(['dead']);
   });
 
-  it('is implied without access keys, until there is one', async () => {
-    const [topic, queue] = [await createTopic(pool), await createQueue(pool)];
-    await subscribeOverHttp(topic, queue, 'open');
+  it('is implied without access keys, and outlasts the first one unless a policy denies it', async () => {
+    const [topic, queue, dead] = [
+      await createTopic(pool),
+      await createQueue(pool),
+      await createQueue(pool),
+    ];
+    const id = await subscribeOverHttp(topic, queue, 'open');
+    await setPolicy(queue, topic, 'Deny');
     await publish(pool, topic, 'open');
     await pool.query(
       `insert into trunkline.access_keys values ('id', '', '', '', '{}', true, now())`,
     );
     await expectDenied(topic);
-    expect(await bodies(pool, queue)).toEqual(['open']);
+    await select(pool, '_set_subscription_attributes', id, redriveTo(dead), 'open');
+    await publish(pool, topic, 'dead');
+    await setPolicy(queue, 'another-topic');
+    await publish(pool, topic, 'with a key');
+    await select(pool, 'set_queue_attributes', queue, { Policy: '' });
+    await subscribeOverHttp(topic, queue, 'policy');
+    await publish(pool, topic, 'subscribed again');
+    expect(await bodies(pool, queue)).toEqual(['open', 'with a key', 'subscribed again']);
+    expect(await bodies(pool, dead)).toEqual(['dead']);
   });
 });
 
