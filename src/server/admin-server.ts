@@ -1,10 +1,13 @@
 import { randomUUID } from 'node:crypto';
 import fastify, { type FastifyInstance } from 'fastify';
 import { contentType, type Metric, writeMetrics } from '../admin/metrics/metric.ts';
+import { findForeignName } from '../api/http/browsers.ts';
 import { requireAddresses } from '../api/http/connection-limit.ts';
 import { QuietLogController } from '../api/http/log-controller.ts';
 import { describeError } from '../api/http/request-errors.ts';
+import type { AccessSettings } from '../config/access-settings.ts';
 import type { AdminAddress } from '../config/config.ts';
+import { isLoopback } from '../config/setting-values.ts';
 import { listen, throwListenError } from './listen-address.ts';
 
 /** What a server says of itself, in this process or in others. */
@@ -20,6 +23,7 @@ export interface AdminServerOptions {
   /** As of the server itself. */
   trustedProxies: readonly string[];
   keepAliveTimeoutMs?: number;
+  access?: AccessSettings;
   /** Adds routes beside those for metrics and health checks. */
   addRoutes?(app: FastifyInstance): void;
   /** Says in the log where the port can be reached. */
@@ -68,7 +72,7 @@ export class AdminServer {
   #url = '';
   #monitored: MonitoredServer | undefined;
 
-  private constructor(stopping: AbortSignal, options: AdminServerOptions) {
+  private constructor(address: AdminAddress, stopping: AbortSignal, options: AdminServerOptions) {
     this.#app = createAdminApp(options);
     options.addRoutes?.(this.#app);
     addHealthRoutes(this.#app, async () => {
@@ -77,7 +81,16 @@ export class AdminServer {
       }
       await this.#monitored.checkHealth();
     });
-    this.#app.get('/metrics', async (_request, reply) => {
+    // A scraper looks like a web page, and elsewhere it may well use a public name.
+    const isLocal =
+      isLoopback(address.host) && !options.access?.rootKey && !options.access?.encryptionKeys;
+    this.#app.get('/metrics', async (request, reply) => {
+      const name =
+        isLocal && findForeignName(request, [address.url && new URL(address.url).hostname]);
+      if (name) {
+        const refusal = `Without access keys, the metrics cannot be read as ${name}. Use an IP address, or put that name in TRUNKLINE_ADMIN_URL.\n`;
+        return reply.status(403).send(refusal);
+      }
       const metrics = await Promise.all([
         this.#monitored?.collectServerMetrics() ?? [],
         this.#monitored?.collectQueueMetrics() ?? [],
@@ -91,11 +104,12 @@ export class AdminServer {
    * @throws {ListenError}
    */
   static async open(
-    { host, port }: AdminAddress,
+    address: AdminAddress,
     stopping: AbortSignal,
     options: AdminServerOptions,
   ): Promise<AdminServer> {
-    const admin = new AdminServer(stopping, options);
+    const { host, port } = address;
+    const admin = new AdminServer(address, stopping, options);
     admin.#url = await listen(admin.#app, { host, port }, options.describeLocation).catch(
       (error: unknown) =>
         throwListenError(error, { host: 'TRUNKLINE_ADMIN_HOST', port: 'TRUNKLINE_ADMIN_PORT' }),

@@ -1,6 +1,5 @@
-import { isIP } from 'node:net';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
-import { isCrossSite } from '../../api/http/browsers.ts';
+import { findForeignName, isCrossSite } from '../../api/http/browsers.ts';
 import { header } from '../../api/http/request-parts.ts';
 import type { GivenConfig } from '../../config/config.ts';
 import { isLoopback } from '../../config/setting-values.ts';
@@ -52,12 +51,12 @@ export function requireSameSite(request: FastifyRequest): void {
  */
 export function requireOwnHost(request: FastifyRequest, { admin }: GivenConfig): void {
   const host = request.hostname.replace(/^\[|\]$/g, '');
-  const isPublicName = isIP(host) === 0 && /\.(?!localhost$)/.test(host);
+  const foreignName = findForeignName(request, [admin?.host]);
   // Without an admin port the console is on loopback, where no other name has a reason to lead.
-  if (admin === undefined ? !isLoopback(host) : isPublicName && host !== admin.host) {
+  if (admin === undefined ? !isLoopback(host) : foreignName !== undefined) {
     throw new SqsError(
       'AccessDenied',
-      `Without access keys, the console cannot be used as ${host}. Use an IP address, or create an access key.`,
+      `Without access keys, the console cannot be used as ${foreignName ?? host}. Use an IP address, or create an access key.`,
     );
   }
 }

@@ -28,7 +28,7 @@ export async function startAdminPort(
   };
   const pages = new Console(config);
   const admin = await AdminServer.open(
-    { host: '127.0.0.1', port: 0 },
+    { ...config.admin, host: '127.0.0.1', port: 0 },
     new AbortController().signal,
     { ...config, addRoutes: (app) => pages.addTo(app) },
   );
