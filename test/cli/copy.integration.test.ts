@@ -142,7 +142,7 @@ it('moves messages with all that they have, and leaves what nobody can receive',
   expect((await bodiesIn(oldDatabase)).sort()).toEqual(['large'.repeat(1_000), 'later']);
 });
 
-it('copies the other attributes of a queue whose retention the target refuses', async () => {
+it('sets the longest retention that the target allows, and says so', async () => {
   const queueName = 'reminders';
   const attributes = {
     MessageRetentionPeriod: 315_360_000,
@@ -150,12 +150,27 @@ it('copies the other attributes of a queue whose retention the target refuses', 
     DelaySeconds: 5,
   };
   await new Trunkline(oldDatabase.pool).createQueue({ queueName, attributes });
-  const { output } = await copy(queueName);
-  expect(JSON.parse(output).refused).toEqual([
-    expect.stringMatching(/^reminders, MessageRetentionPeriod: /),
-  ]);
-  expect(await new Trunkline(newDatabase.pool).getQueueAttributes({ queueName })).toMatchObject({
-    VisibilityTimeout: '77',
-    DelaySeconds: '5',
-  });
+  const target = new Trunkline(newDatabase.pool);
+  async function expectCopied(seconds: number): Promise<void> {
+    const { output, errors, exitCode } = await copy(queueName);
+    expect([JSON.parse(output).refused, exitCode]).toEqual([[], 0]);
+    expect(errors).toContain(
+      `reminders: MessageRetentionPeriod is ${seconds} instead of 315360000`,
+    );
+    expect(await target.getQueueAttributes({ queueName })).toMatchObject({
+      MessageRetentionPeriod: `${seconds}`,
+      VisibilityTimeout: '77',
+      DelaySeconds: '5',
+    });
+  }
+  await expectCopied(1_209_600);
+
+  const setLimit = (seconds: number) =>
+    newDatabase.pool.query('update trunkline.settings set retention_limit_seconds = $1', [seconds]);
+  await setLimit(5_000_001);
+  await expectCopied(5_000_001);
+
+  // The queue now has more than the API allows, and keeps it.
+  await setLimit(1_209_600);
+  await expectCopied(5_000_001);
 });
