@@ -131,11 +131,12 @@ export async function recordLimits(
   executor: Executor,
   { name, limits, retentionsToRecord }: LimitedQueue,
   accountId: string,
+  fileRetention: object | undefined,
 ): Promise<void> {
   await executor.query(
     `update trunkline.queues
     set declared_limits = coalesce(declared_limits, '{}') || $3::jsonb
     where account_id = $1 and name = $2`,
-    [accountId, name, JSON.stringify({ ...limits, ...retentionsToRecord })],
+    [accountId, name, JSON.stringify({ ...limits, ...retentionsToRecord, ...fileRetention })],
   );
 }
