@@ -389,7 +389,7 @@ describe('advanceTime', () => {
     await step('same');
     expect(await drained('steps.fifo')).toEqual(['same deleted', 'same deleted']);
     await send('old');
-    await database.advanceTime(5 * 86_400);
+    await database.advanceTime(3_651 * 86_400);
     expect(await drained()).toEqual([]);
   });
 

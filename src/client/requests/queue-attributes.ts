@@ -6,7 +6,7 @@ export interface SettableQueueAttributes {
   DelaySeconds?: number;
   /** Bytes, 1 024 to 1 048 576. */
   MaximumMessageSize?: number;
-  /** Seconds, 60 to 315 360 000, which is ten years. */
+  /** Seconds, 60 to 315 360 000, which is ten years and the default. */
   MessageRetentionPeriod?: number;
   /** Seconds, 0 to 20: how long a receive over HTTP waits if it has no WaitTimeSeconds. */
   ReceiveMessageWaitTimeSeconds?: number;

@@ -26,7 +26,7 @@ it('removes expired messages from every queue when no server runs', async () => 
   await trunkline.createQueue({ queueName: 'other' });
   await trunkline.sendMessage({ queueName: 'other', messageBody: 'expired' });
   await database.pool.query(
-    `update trunkline.messages set sent_at = now() - interval '20 days', visible_at = now() - interval '20 days'`,
+    `update trunkline.messages set sent_at = now() - interval '11 years', visible_at = now() - interval '11 years'`,
   );
   const { errors } = await consumeOne();
   await expect

@@ -51,7 +51,9 @@ async function countMessages(): Promise<number> {
   return Number((await trunkline.getQueueAttributes({ queueName })).ApproximateNumberOfMessages);
 }
 
-beforeAll(() => trunkline.createQueue({ queueName }));
+beforeAll(() =>
+  trunkline.createQueue({ queueName, attributes: { MessageRetentionPeriod: 345_600 } }),
+);
 
 describe('A connection inside a request', () => {
   const unconnected = new Client();

@@ -149,7 +149,7 @@ describe.each(['standard', 'FIFO'])('Writers to a %s queue follow the rule', (ty
     const { queue } = await createWithMessage();
     await call('set_archive_retention($1, 3600)', queue);
     await pool.query(
-      `update trunkline.messages set sent_at = sent_at - interval '30 days'
+      `update trunkline.messages set sent_at = sent_at - interval '11 years'
       where queue_id = (select id from trunkline.queues where name = $1)`,
       [queue],
     );

@@ -516,6 +516,7 @@ it('holds each group to its limit, delivers by priority and age, and strands not
       const dead = await TenantQueue.create(first, null, { MessageRetentionPeriod: '1209600' });
       const deadLetterTargetArn = `arn:aws:sqs:us-east-1:000000000000:${dead.name}`;
       const queue = await TenantQueue.create(first, limit, {
+        MessageRetentionPeriod: '345600',
         RedrivePolicy: JSON.stringify({ deadLetterTargetArn, maxReceiveCount }),
       });
       const run = new Run(queue, dead, sessions, limit);

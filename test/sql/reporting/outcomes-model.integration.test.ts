@@ -230,7 +230,7 @@ class World {
         return await this.#repair('redrive_messages', this.#deadLetterQueue, count);
       case 'expire':
         await pool.query(
-          `update trunkline.messages set sent_at = sent_at - interval '20 days'
+          `update trunkline.messages set sent_at = sent_at - interval '11 years'
           where queue_id = (select id from trunkline.queues where name = $1)`,
           [name],
         );
