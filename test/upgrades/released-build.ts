@@ -7,6 +7,7 @@ import { promisify } from 'node:util';
 import { build } from 'vite';
 import type * as Library from '../../src/client/index.ts';
 import { packageDirectory } from '../../src/config/package.ts';
+import type * as Setup from '../../src/setup/migrate.ts';
 import { temporaryDirectory } from '../server/embedded/temporary-directory.ts';
 import type { CompiledServer } from '../support/compiled-server.ts';
 
@@ -21,7 +22,7 @@ export function isInHistory(commit: string): boolean {
   );
 }
 
-export type ReleasedBuild = CompiledServer & { library: typeof Library };
+export type ReleasedBuild = CompiledServer & { library: typeof Library; setup: typeof Setup };
 
 type Afterwards = Parameters<typeof temporaryDirectory>[0];
 
@@ -39,7 +40,12 @@ export async function extractCommit(commit: string, afterwards?: Afterwards): Pr
 export async function buildCommit(commit: string, afterwards?: Afterwards): Promise<ReleasedBuild> {
   const root = await extractCommit(commit, afterwards);
   await symlink(join(packageDirectory, 'node_modules'), join(root, 'node_modules'));
-  const input = { main: 'src/main.ts', command: 'src/cli/main.ts', library: 'src/client/index.ts' };
+  const input = {
+    main: 'src/main.ts',
+    command: 'src/cli/main.ts',
+    library: 'src/client/index.ts',
+    setup: 'src/setup/migrate.ts',
+  };
   await build({
     root,
     configFile: false,
@@ -50,5 +56,6 @@ export async function buildCommit(commit: string, afterwards?: Afterwards): Prom
     main: join(root, 'dist/main.js'),
     command: join(root, 'dist/command.js'),
     library: createRequire(import.meta.url)(join(root, 'dist/library.js')),
+    setup: createRequire(import.meta.url)(join(root, 'dist/setup.js')),
   };
 }

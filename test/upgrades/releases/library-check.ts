@@ -1,6 +1,8 @@
-// Compiles only while a program that uses what 0.16.0 added to the library does.
+// Compiles only while a program that uses the types of the last release's jobs does.
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import type { Knex } from 'knex';
 import type { Pool, PoolClient } from 'pg';
+import type { Sequelize } from 'sequelize';
 import { z } from 'zod';
 import {
   type AnyJob,
@@ -10,6 +12,9 @@ import {
   type DeadLetterOptions,
   type Definition,
   defineTopic,
+  fromKnex,
+  fromSequelize,
+  HandlerAbortedError,
   type InvalidValue,
   type Issue,
   type Job,
@@ -20,6 +25,7 @@ import {
   type JobEntry,
   type JobMessage,
   type JobMiddleware,
+  type JobOptions,
   type JobReports,
   type JobRun,
   type JobSchemas,
@@ -47,16 +53,16 @@ import {
   Worker,
   type WorkerEvents,
   type WorkerOptions,
-} from '../../../../src/client/index.ts';
-import { createConsole } from '../../../../src/mount/console.ts';
+} from '../../../src/client/index.ts';
+import { createConsole } from '../../../src/mount/console.ts';
 import {
   createMetrics,
   type MetricsHandler,
   type MetricsOptions,
   type MetricsRegistry,
-} from '../../../../src/mount/metrics.ts';
-import { migrate } from '../../../../src/setup/migrate.ts';
-import type { TestDatabase, TestDeclarations } from '../../../../src/testing/index.ts';
+} from '../../../src/mount/metrics.ts';
+import { migrate } from '../../../src/setup/migrate.ts';
+import type { TestDatabase, TestDeclarations } from '../../../src/testing/index.ts';
 
 declare const pool: Pool;
 declare const client: PoolClient;
@@ -64,6 +70,10 @@ declare const kysely: KyselyDatabase<KyselyExecutor>;
 declare const database: TestDatabase;
 declare const maintenance: MaintenanceRequest;
 declare const signal: AbortSignal;
+declare const knex: Knex;
+declare const sequelize: Sequelize;
+// biome-ignore lint/suspicious/noExplicitAny: A handler may come from a module without types.
+declare const untypedHandler: any;
 
 const trunkline = new Trunkline(pool);
 const settings: JobSettings = { attempts: 1 };
@@ -213,6 +223,59 @@ send satisfies ToQueueOrTopic<SendMessageRequest, typeof zip, typeof topic>;
 const trusted = trunkline.defineJob<string>('', { handler: ({ key }) => key?.length });
 trunkline.defineJob('', { schema: z.string(), handler() {} }) satisfies typeof trusted;
 
+const thumbnail = trunkline.declareJob<{ file: string }>('thumbnail', {
+  hasOnFailed: true,
+  visibilityTimeout: 600,
+  heartbeatIntervalMs: 1_000,
+});
+
+const render = trunkline.defineJob<string>('render', {
+  heartbeatIntervalMs: 500,
+  handler(_job, { signal }) {
+    const wasRemoved: boolean | undefined =
+      signal.reason instanceof HandlerAbortedError && signal.reason.wasRemoved;
+    if (wasRemoved) {
+      throw new HandlerAbortedError('message lost', { wasRemoved });
+    }
+  },
+});
+
+export const worker: Worker = new Worker([
+  render,
+  thumbnail.withHandler({
+    onFailedOnly: true,
+    heartbeatIntervalMs: 500,
+    async onFailed({ value }, tx) {
+      await tx.query('update photos set has_failed = true where file = $1', [value?.file]);
+    },
+  }),
+]);
+
+export async function cancelImport(group: string, tx: PoolClient): Promise<boolean> {
+  return (await render.cancel({ group })) || (await thumbnail.cancel({ group }, tx));
+}
+
+// A job with a schema and a job without one can take each other's place.
+const schema = z.object({ id: z.number() });
+type Row = { id: number };
+const plain = trunkline.defineJob<Row>('plain', { handler() {} });
+const checked = trunkline.defineJob('checked', { schema, handler() {} });
+const annotated: Job<Row, Row, PoolClient> = checked;
+new Map([['plain', plain]]).set('checked', checked);
+[checked].push(plain);
+[plain].push(annotated, { ...checked, send: async () => '' });
+[plain].push(trunkline.defineJob('', { schema, handler: untypedHandler }));
+[plain].push(trunkline.defineJob<Row>('', { handler: untypedHandler }));
+await trunkline.defineJob('', { transactionalHandler: untypedHandler }).send(1);
+// @ts-expect-error: its values have another type
+[plain].push(trusted);
+
+const onOrms = [
+  new Trunkline(fromKnex(knex)).defineJob('', { handler() {} }),
+  new Trunkline(fromSequelize(sequelize)).defineJob('', { handler() {} }),
+];
+onOrms.map((job) => [job.cancel(''), job.list()]);
+
 // The packages must export each type that the declarations of the following need.
 export function declareWith<Schema extends z.ZodType>(schema: Schema) {
   return trunkline.declareJob('', { schema, result: schema, progress: schema });
@@ -221,3 +284,46 @@ export function defineWith<Schema extends z.ZodType>(schema: Schema) {
   return trunkline.defineJob('', { schema, handler() {} });
 }
 export const copy = { ...zip, ...boundZip['~job'] };
+export function jobWith<Schema extends z.ZodType>(name: string, schema: Schema) {
+  return trunkline.defineJob(name, { schema, handler() {} });
+}
+export function jobFrom<Input, Output>(options: JobOptions<Input, Output, PoolClient>) {
+  return trunkline.defineJob('', { attempts: 3, ...options });
+}
+[plain].push(jobWith('', schema), jobFrom({ schema, handler() {} }));
+export const defineJob = trunkline.defineJob.bind(trunkline);
+
+export const withDefaults: typeof defineJob = (name, options) =>
+  defineJob(name, { attempts: 3, ...options });
+export const annotatedWrapper: typeof defineJob = <Output, Input>(
+  name: string,
+  options: JobOptions<Input, Output, PoolClient>,
+): Job<Input, Output, PoolClient> => defineJob(name, options);
+export class Application extends Trunkline<Pool> {
+  override defineJob<Output, Input>(name: string, options: JobOptions<Input, Output, PoolClient>) {
+    return super.defineJob(name, { attempts: 3, ...options });
+  }
+}
+
+// Only a schema can leave a value undefined, however the job is defined or annotated.
+const trusting: JobOptions<string, string, PoolClient, never> = {
+  handler: untypedHandler,
+  onFailed: ({ value }) => value.length,
+};
+const unchecked = withDefaults<string>('', trusting);
+unchecked satisfies Job<string, string, PoolClient, never>;
+for await (const { value } of unchecked.list()) {
+  value satisfies string;
+}
+const parsed = withDefaults('', {
+  schema: z.string(),
+  handler: untypedHandler,
+  // @ts-expect-error: the schema may reject the body
+  onFailed: ({ value }) => value.length,
+});
+parsed satisfies Job<string, string, PoolClient, undefined>;
+for await (const { value } of parsed.list()) {
+  // @ts-expect-error: the schema may reject the body
+  value satisfies string;
+  value?.length satisfies number | undefined;
+}
