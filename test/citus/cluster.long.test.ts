@@ -1,7 +1,9 @@
-import { execFile } from 'node:child_process';
+import { execFile, execFileSync } from 'node:child_process';
+import { mkdir, symlink } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { version } from '../../src/config/package.ts';
 import { migrate } from '../../src/migrator/migrate.ts';
 import { buildScript } from '../../src/migrator/script.ts';
 import { startTestDatabase } from '../../src/testing/index.ts';
@@ -10,6 +12,7 @@ import { jsonClient } from '../support/clients.ts';
 import { commandsFor } from '../support/command.ts';
 import { freePort } from '../support/pgbouncer-process.ts';
 import { openServer } from '../support/server.ts';
+import { buildCommit, isInHistory } from '../upgrades/released-build.ts';
 import { readFixture, restore } from '../upgrades/releases/0.3.0/fixture.ts';
 import { type CitusNode, citusBin, count, query, storePassword, useCluster } from './cluster.ts';
 import {
@@ -21,6 +24,9 @@ import {
   lastOrderId,
 } from './commits.ts';
 import { prepareWrites, writes } from './writes.ts';
+
+/** The last release that has deploy/citus/set-up.sh. */
+const lastWithScript = '9aa5c77f';
 
 const healthPort = await freePort();
 
@@ -41,12 +47,6 @@ describe.runIf(citusBin)('On Citus', { timeout: 300_000 }, () => {
       `select receipt_handle from trunkline.receive_message('${queue}')`,
     );
     return `select trunkline.delete_message('${queue}', '${message?.receipt_handle}')`;
-  }
-
-  function setUp(database: string, nodes: CitusNode[] = workers): Promise<unknown> {
-    const script = resolve(import.meta.dirname, '../../deploy/citus/set-up.sh');
-    const urls = [coordinator, ...nodes].map((node) => node.url(database));
-    return promisify(execFile)(script, urls, { env: { PATH: `${citusBin}:${process.env.PATH}` } });
   }
 
   describe('with the tables on the coordinator', () => {
@@ -203,11 +203,6 @@ describe.runIf(citusBin)('On Citus', { timeout: 300_000 }, () => {
       expect(await count(database.url, 'trunkline.messages')).toBe(0);
     });
 
-    it('is refused by set-up.sh', async () => {
-      await expect(setUp('app')).rejects.toThrow('would hide their queues');
-      expect(await count(owner(), `pg_namespace where nspname = 'trunkline_workers'`)).toBe(0);
-    });
-
     it.each([
       ['migrator', (url: string) => migrate(url)],
       ['script', async (url: string) => query(url, await buildScript())],
@@ -246,7 +241,7 @@ describe.runIf(citusBin)('On Citus', { timeout: 300_000 }, () => {
     });
   });
 
-  describe('with the queues on the workers', () => {
+  describe.runIf(isInHistory(lastWithScript))('that set-up.sh has set up', () => {
     const administrator = (): string => coordinator.url('routed');
     const application = (node = coordinator): string => node.url('routed', 'application');
     const queueOn = (worker: CitusNode, prefix: string): Promise<string> =>
@@ -254,6 +249,27 @@ describe.runIf(citusBin)('On Citus', { timeout: 300_000 }, () => {
     const messages = (body: string): Promise<number> =>
       count(second.url('routed'), `trunkline.messages where body = '${body}'`);
     let queue = '';
+    let root = '';
+
+    function setUp(database: string, nodes: CitusNode[] = workers): Promise<unknown> {
+      const urls = [coordinator, ...nodes].map((node) => node.url(database));
+      return promisify(execFile)(resolve(root, 'deploy/citus/set-up.sh'), urls, {
+        env: { PATH: `${citusBin}:${process.env.PATH}` },
+      });
+    }
+
+    beforeAll(async () => {
+      let cleanUp = async () => {};
+      const { command } = await buildCommit(lastWithScript, (action) => {
+        cleanUp = action;
+      });
+      root = resolve(command, '../..');
+      const archive = execFileSync('git', ['archive', lastWithScript, 'deploy/citus']);
+      execFileSync('tar', ['-x'], { cwd: root, input: archive });
+      await mkdir(resolve(root, 'dist/cli'));
+      await symlink(command, resolve(root, 'dist/cli/main.js'));
+      return cleanUp;
+    });
 
     beforeAll(async () => {
       await cluster.createDatabase('routed');
@@ -267,7 +283,31 @@ describe.runIf(citusBin)('On Citus', { timeout: 300_000 }, () => {
         );
       }
       queue = await queueOn(second, 'work-');
-      await query(application(), `select trunkline.create_queue('${queue}')`);
+      await query(
+        application(),
+        `select trunkline.create_queue('${queue}')`,
+        `select trunkline.send_message('${queue}', 'stored')`,
+      );
+      for (const worker of workers) {
+        await migrate(worker.url('routed'));
+      }
+    }, 300_000);
+
+    it('serves its stored messages on the coordinator once each worker is migrated', async () => {
+      for (const worker of workers) {
+        const installed = 'select version from trunkline.schema_version';
+        expect(await query(worker.url('routed'), installed)).toEqual([{ version }]);
+      }
+      const [message] = await query(
+        application(),
+        `select * from trunkline.receive_message('${queue}')`,
+      );
+      expect(message?.body).toBe('stored');
+      await query(
+        application(),
+        `select trunkline.delete_message('${queue}', '${message?.receipt_handle}')`,
+      );
+      expect(await messages('stored')).toBe(0);
     });
 
     it('is refused by migrate --cluster', async () => {
@@ -304,12 +344,11 @@ describe.runIf(citusBin)('On Citus', { timeout: 300_000 }, () => {
       expect([await keepsOrder('routed', crash), await messages('handled')]).toEqual([false, 1]);
     });
 
-    it('survives citus_activate_node, and a second run', async () => {
+    it('survives citus_activate_node', async () => {
       const order = insertOrder(await findKey(administrator(), 'orders', 'tenant-', first));
       const send = `select trunkline.send_message('${queue}', 'a')`;
       await query(administrator(), `select citus_activate_node('127.0.0.1', ${second.port})`);
       expect(await countPrepares(application(), 'select from orders', order, send)).toBe(2);
-      await setUp('routed');
       expect(await countPrepares(application(), send)).toBe(1);
     });
 
@@ -318,47 +357,13 @@ describe.runIf(citusBin)('On Citus', { timeout: 300_000 }, () => {
       expect(await query(application(), 'begin read only', read)).toHaveLength(1);
     });
 
-    it('refuses null as the name of a queue', async () => {
-      const send = query(administrator(), `select trunkline.send_message(null::text, 'a')`);
-      await expect(send).rejects.toMatchObject({ code: 'TQ001' });
-    });
-
-    it('creates no twin of a queue that lives on another worker', async () => {
-      const name = await queueOn(second, 'twin-');
-      const create = `select trunkline.create_queue('${name}')`;
-      await query(first.url('routed'), create);
-      await expect(query(application(), create)).rejects.toMatchObject({
-        code: 'TQ009',
-        message: expect.stringContaining(`127.0.0.1:${first.port}`),
-      });
-      expect(await count(second.url('routed'), `trunkline.queues where name = '${name}'`)).toBe(0);
-      // Another account may use the name, and a queue may be replaced in one transaction.
-      await query(
-        administrator(),
-        `set trunkline.account_id = '111111111111'`,
-        create,
-        `select trunkline.delete_queue('${name}'); ${create}`,
-      );
-    });
-
     it('is refused by migrate and the script', async () => {
-      const reason = 'its queues are on the workers';
+      const reason = /its queues are on the workers.*`trunkline migrate` on each worker/;
       await expect(migrate(administrator())).rejects.toThrow(reason);
       await expect(query(administrator(), await buildScript())).rejects.toThrow(reason);
     });
 
-    it('only warns of a coordinator that is not registered', async () => {
-      const url = coordinator.url('unregistered');
-      await cluster.createDatabase('unregistered');
-      await cluster.addCitus('unregistered');
-      await query(url, `select citus_remove_node('127.0.0.1', ${coordinator.port})`);
-      const stderr = expect.stringContaining('citus_set_coordinator_host');
-      expect(await setUp('unregistered')).toMatchObject({ stderr });
-      await query(url, ...createOrders, `select trunkline.create_queue('work')`, String(writes[0]));
-      expect(await count(url, 'pg_dist_node where groupid = 0')).toBe(0);
-    });
-
-    it('protects a new worker before and after it gets a shard', async () => {
+    it('protects a new worker', async () => {
       const url = second.url('extended');
       await cluster.createDatabase('extended');
       await cluster.addCitus('extended', [first]);
@@ -372,9 +377,6 @@ describe.runIf(citusBin)('On Citus', { timeout: 300_000 }, () => {
       await query(url, `select trunkline.create_queue('work')`);
       const send = String(writes[0]);
       expect(await countPrepares(url, insertOrder('a'), send)).toBe(2);
-      await setUp('extended');
-      expect(await countPrepares(url, insertOrder('a'), send)).toBe(1);
-      expect(await countPrepares(url, send)).toBe(0);
     });
   });
 });

@@ -153,7 +153,9 @@ describe.skipIf(process.env.TEST_EXTENSION === 'citus').each([
       create schema trunkline;
       create schema trunkline_workers;
       create function trunkline.send_message() returns integer return 0`);
-    await expect(install(database)).rejects.toThrow(/set-up\.sh .* its queues are on the workers/);
+    await expect(install(database)).rejects.toThrow(
+      /set-up\.sh .* its queues are on the workers.*`trunkline migrate` on each worker/,
+    );
   });
 });
 
