@@ -23,17 +23,6 @@ begin
     join pg_roles as grantee on grantee.oid = granted.grantee and grantee.oid <> function.proowner
     where function.pronamespace = 'trunkline'::regnamespace and function.proname = any (v_changed || v_unchanged)
     group by grantee.rolname
-    union all
-    -- An administrator has shut this role out, and installing the built-in roles must not let it back in.
-    select rolname, '{}'
-    from pg_roles as app
-    where rolname = 'trunkline_app' and not exists (
-      select
-      from pg_proc as function
-      where function.pronamespace = 'trunkline'::regnamespace
-        and function.proname = any (v_changed || v_unchanged)
-        and has_function_privilege(app.oid, function.oid, 'execute')
-    )
   ) as caller;
   perform set_config('trunkline.format_1_readers', coalesce(array_agg(distinct granted.grantee), '{}')::text, true)
   from pg_proc as function

@@ -1,104 +1,133 @@
-import { describe, expect, it } from 'vitest';
+import { join } from 'node:path';
+import { Client } from 'pg';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { temporaryDirectory } from '../server/embedded/temporary-directory.ts';
 import { query, startTestPostgres } from '../server/embedded/test-postgres.ts';
-import { makeRelease } from '../upgrades/made-up-release.ts';
+import { extractCommit, isInHistory } from '../upgrades/released-build.ts';
 import { askDoctor, upgrades } from '../upgrades/team.ts';
 import { reduceToDump } from './scripted.ts';
 
-/** Roles belong to a whole cluster, and that of the other tests has trunkline_app already. */
+/** The last release in which trunkline_app was a built-in role. */
+const commit = '9aa5c77f';
+
+async function installPrevious(url: string): Promise<void> {
+  await upgrades.migrator(url, {
+    version: '1.1.0',
+    oldestServerVersion: '0.5.1',
+    migrationsDirectory: join(await extractCommit(commit), 'migrations'),
+  });
+}
+
+/** Roles belong to a whole cluster, so each test has its own. The owner may not create or change any. */
 async function startCluster() {
   const { connectionString } = await startTestPostgres(await temporaryDirectory());
-  await query(connectionString, `create role owner login password 'secret'`);
+  await query(
+    connectionString,
+    `create role owner login password 'secret'; create role member login password 'secret';
+    create role trunkline_messages; create role trunkline_admin; create role trunkline_report`,
+  );
   await query(connectionString, 'create database app owner owner');
   const superuser = Object.assign(new URL(connectionString), { pathname: '/app' }).href;
   const urlOf = (username: string) =>
     Object.assign(new URL(superuser), { username, password: 'secret' }).href;
-  const owner = urlOf('owner');
-  return {
-    superuser,
-    owner,
-    app: urlOf('trunkline_app'),
-    hasAppRole: async () =>
-      (await query(owner, 'select has_app_role from trunkline.settings'))[0]?.[0],
+  return { superuser, owner: urlOf('owner'), member: urlOf('member') };
+}
+
+const createAppRole = 'create role trunkline_app; grant trunkline_app to member';
+const listGrants = `select queue_name_pattern, privileges from trunkline.list_queue_grants()
+  union all select topic_name_pattern, privileges from trunkline.list_topic_grants()`;
+const converted = [
+  ['*', ['send', 'receive', 'peek', 'manage']],
+  ['*', ['manage', 'publish']],
+];
+
+/** Returns the error code of each call, or `ok`. */
+async function tryCalls(url: string): Promise<Record<string, string>> {
+  const calls = {
+    send: `select trunkline.send_message('orders', 'a')`,
+    receive: `select trunkline.receive_message('orders')`,
+    peek: 'select 1 / count(*) from trunkline.queue_messages',
+    tag: `select trunkline.tag_queue('orders', '{"a": "b"}')`,
+    publish: `select trunkline.publish('news', 'a')`,
+    createTopic: `select trunkline.create_topic('news')`,
+    purge: `select trunkline.purge_queue('orders')`,
+    report: 'table trunkline.queue_backlog',
+    otherAccount: `set trunkline.account_id = '111111111111'; select trunkline.create_queue('a')`,
   };
-}
-
-const createLogin = `create role trunkline_app login password 'secret'`;
-const createQueues = `select trunkline.create_queue(name) from unnest('{mine,secret}'::text[]) as name`;
-const grantMine = `select trunkline.grant_queues('trunkline_app', 'mine', '{send}')`;
-
-async function expectConfined(url: string) {
-  expect(await query(url, `select 1 from trunkline.send_message('mine', 'a')`)).toEqual([[1]]);
-  for (const call of [`send_message('secret', 'a')`, `delete_queue('secret')`]) {
-    await expect(query(url, `select trunkline.${call}`)).rejects.toMatchObject({ code: '42501' });
-  }
-}
-
-describe.each(Object.entries(upgrades))('With the %s', (_, upgrade) => {
-  const aboutApp = (texts: string[]) => texts.filter((text) => text.includes('trunkline_app'));
-
-  it('a login that later gets the name trunkline_app has only its queue grants', async () => {
-    const { superuser, owner, app, hasAppRole } = await startCluster();
-    await upgrade(owner);
-    expect(await hasAppRole()).toBe(false);
-    await query(superuser, reduceToDump);
-    await query(owner, createQueues);
-    expect(await hasAppRole()).toBe(false);
-
-    // Releases before 1.0.0 left the flag set.
-    await query(owner, 'update trunkline.settings set has_app_role = true');
-    await query(superuser, `${createLogin}; grant usage on schema trunkline to trunkline_app`);
-    expect(aboutApp(await upgrade(owner))).toEqual([]);
-    await query(owner, grantMine);
-    await upgrade(owner);
-    await expectConfined(app);
-
-    // The owner could not create these.
-    await upgrade(
-      superuser,
-      await makeRelease({ version: '99.0.0' }, (files) =>
-        files.write('9001_next.sql', 'create table trunkline.later (id integer primary key);'),
-      ),
+  const outcomes: Record<string, string> = {};
+  for (const [name, call] of Object.entries(calls)) {
+    outcomes[name] = await query(url, call).then(
+      () => 'ok',
+      (error: { code: string }) => error.code,
     );
-    expect(
-      await query(
-        owner,
-        `select has_table_privilege('trunkline_report', 'trunkline.queue_backlog', 'select')`,
-      ),
-    ).toEqual([[true]]);
+  }
+  return outcomes;
+}
+
+describe.each(Object.entries(upgrades))('With the %s', { timeout: 120_000 }, (_, upgrade) => {
+  it('a new installation neither creates trunkline_app nor gives it anything', async () => {
+    const { superuser, owner, member } = await startCluster();
+    await upgrade(superuser);
+    await query(superuser, `${createAppRole}; drop schema trunkline cascade`);
+    expect(await upgrade(owner)).toEqual([]);
+    await expect(query(member, 'select trunkline.list_queues()')).rejects.toThrow('denied');
+
+    // A repair replays the migration that once made it a built-in role.
+    await query(owner, `select trunkline.grant_queues('trunkline_app', 'mine', '{send}')`);
+    await query(superuser, reduceToDump);
+    await upgrade(owner);
+    expect(await query(owner, listGrants)).toEqual([]);
+    expect(await query(owner, 'select has_app_role from trunkline.settings')).toEqual([[false]]);
   });
 
-  it('the built-in trunkline_app stays, and is reported once it can log in', async () => {
-    const { superuser, owner, app, hasAppRole } = await startCluster();
-    expect(await upgrade(superuser)).toEqual([]);
-    await query(superuser, 'drop schema trunkline cascade');
-    expect(await upgrade(owner)).toEqual([]);
-    expect(await hasAppRole()).toBe(true);
-    await query(owner, createQueues);
-
-    await query(superuser, createLogin.replace('create', 'alter'));
+  it.runIf(isInHistory(commit))('its members keep their access, as ordinary grants', async () => {
+    const { superuser, owner, member } = await startCluster();
+    await query(superuser, createAppRole);
+    await installPrevious(owner);
     await query(
       owner,
-      `delete from trunkline.initialized_roles where role_name = 'trunkline_admin'`,
+      `select trunkline.create_queue('orders'), trunkline.create_topic('news');
+      select trunkline.grant_queues('trunkline_app', '*', '{send}');
+      revoke execute on function trunkline.purge_queue from trunkline_app`,
     );
-    const remedy = 'update trunkline.settings set has_app_role = false';
-    expect(await upgrade(owner)).toEqual([expect.stringContaining(remedy)]);
-    expect(await askDoctor(owner)).toEqual([expect.stringMatching(`^problem: .*${remedy}`)]);
-    expect(await query(app, `select 1 from trunkline.send_message('secret', 'a')`)).toEqual([[1]]);
+    const before = await tryCalls(member);
+    expect(Object.values(before)).toEqual([...Array(6).fill('ok'), ...Array(3).fill('42501')]);
+    const running = new Client(member);
+    await running.connect();
+    onTestFinished(() => running.end());
+    await running.query('begin isolation level repeatable read; select 1');
 
-    await query(owner, `${grantMine}; ${remedy}`);
     expect(await upgrade(owner)).toEqual([]);
+    // This snapshot does not show the new grants.
+    await running.query(`select trunkline.send_message('orders', 'a'); commit`);
+    expect(await tryCalls(member)).toEqual(before);
+    expect(await query(owner, listGrants)).toEqual(converted);
     expect(await askDoctor(owner)).toEqual([]);
-    await expectConfined(app);
 
-    // The upgrade notes say how to make it the built-in role again.
     await query(
-      superuser,
-      'drop owned by trunkline_app; drop role trunkline_app; create role trunkline_app',
+      owner,
+      `select trunkline.revoke_queues('trunkline_app'), trunkline.revoke_topics('trunkline_app')`,
     );
-    await query(owner, 'update trunkline.settings set has_app_role = true');
     await upgrade(owner);
-    await query(superuser, `set role trunkline_app; select trunkline.delete_queue('secret')`);
-    expect(await query(owner, 'select name from trunkline.queues')).toEqual([['mine']]);
+    expect(new Set(Object.values(await tryCalls(member)))).toEqual(new Set(['42501']));
+  });
+
+  it.runIf(isInHistory(commit))('an old schema-only dump is converted too', async () => {
+    const { superuser, owner } = await startCluster();
+    await query(superuser, createAppRole);
+    await installPrevious(owner);
+    await query(superuser, reduceToDump);
+    await upgrade(owner);
+    expect(await query(owner, listGrants)).toEqual(converted);
+  });
+
+  it.runIf(isInHistory(commit))('a login of that name gains nothing', async () => {
+    const { superuser, owner } = await startCluster();
+    await installPrevious(owner);
+    // Releases before 1.0.0 left the flag set if they could not create the role.
+    await query(owner, 'update trunkline.settings set has_app_role = true');
+    await query(superuser, 'create role trunkline_app login');
+    await upgrade(owner);
+    expect(await query(owner, listGrants)).toEqual([]);
   });
 });

@@ -31,6 +31,11 @@ async function receiveOrders({ pool }: Database): Promise<string[]> {
   return rows.map(({ body }) => body);
 }
 
+async function countAppGrants({ pool }: Database): Promise<number | null> {
+  return (await pool.query(`select from trunkline.queue_grants where role_name = 'trunkline_app'`))
+    .rowCount;
+}
+
 describe('An upgrade with a logical replica', { timeout: 240_000 }, () => {
   it('never interrupts replication when the replica goes first, and the replica can take over', async () => {
     const { primary, replica } = await setUp(clusters);
@@ -42,6 +47,7 @@ describe('An upgrade with a logical replica', { timeout: 240_000 }, () => {
     await expectReplicating(primary, replica);
     expect(await upgrade(primary)).toMatch(/publication everything\. Upgrade each replica first/);
     await refreshAndCompare(primary, replica);
+    expect(await countAppGrants(replica)).toBe(1);
     expect(await upgrade(replica)).not.toMatch(/Installed|Restored|Repaired|not replicated/);
     expect(await askDoctor(primary)).toMatch(/^notice: .*Upgrade each replica first/);
     expect(await askDoctor(replica, 'maintenance')).toMatch(/^ok: .*must not run/);
@@ -108,6 +114,7 @@ describe('An upgrade with a logical replica', { timeout: 240_000 }, () => {
       await replica.pool.query('select trunkline._catch_up_sequences()');
       await deadLetter(replica);
       await upgrade(replica);
+      expect(await countAppGrants(replica)).toBe(1);
 
       const backlog = await replica.pool.query(
         `select dead_letters::integer from trunkline.queue_backlog where queue_name = 'reports'`,

@@ -5,7 +5,7 @@ import { readMigrations } from '../../migrator/numbered-migrations.ts';
 import { describeStrays, withOwners } from '../../migrator/owners.ts';
 import { namesIn } from '../../migrator/relation-locks.ts';
 import { thisRelease } from '../../migrator/release.ts';
-import { describeAppLogin, describeExpiringOwner } from '../../migrator/roles.ts';
+import { describeExpiringOwner } from '../../migrator/roles.ts';
 import { listFiles, readSchemaFiles } from '../../migrator/schema-files.ts';
 import type { CheckedDatabase, Finding } from './finding.ts';
 
@@ -113,11 +113,6 @@ export async function findDamagedObjects(pool: Pool): Promise<string[]> {
 export async function checkExpiringOwner({ pool }: CheckedDatabase): Promise<Finding[]> {
   const text = await readText(pool, describeExpiringOwner);
   return text === undefined ? [] : [{ level: 'notice', about: 'owners', text }];
-}
-
-export async function checkAppLogin({ pool }: CheckedDatabase): Promise<Finding[]> {
-  const text = await readText(pool, describeAppLogin);
-  return text === undefined ? [] : [{ level: 'problem', about: 'roles', text }];
 }
 
 /** This is never a problem, because default privileges may also be how a server or a backup gets the tables. */
