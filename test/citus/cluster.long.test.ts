@@ -310,6 +310,13 @@ describe.runIf(citusBin)('On Citus', { timeout: 300_000 }, () => {
       expect(await messages('stored')).toBe(0);
     });
 
+    it("repeats the grants of a superuser's schema, and refuses new ones", async () => {
+      const grant = (pattern: string) =>
+        query(first.url('routed'), `select trunkline.grant_queues('application', '${pattern}')`);
+      await grant('*');
+      await expect(grant('other')).rejects.toThrow('Change the owner');
+    });
+
     it('is refused by migrate --cluster', async () => {
       for (const url of [administrator(), first.url('routed')]) {
         const refusal = await commandsFor({ url }).runText(['migrate', '--cluster'], {

@@ -62,11 +62,13 @@ describe.runIf(citusBin)('A cluster in operation', { timeout: 400_000 }, () => {
     const log = (line: string) => lines.push(line);
     await migrate(administrator(), { cluster: true, log });
     expect(lines.splice(0).join()).toContain('is a superuser');
-    await query(
-      administrator(),
-      `select trunkline.grant_queues('application')`,
-      'grant create on database passed to trunkline_owner',
-    );
+    const grant = `select trunkline.grant_queues('application')`;
+    for (const node of [coordinator, first]) {
+      for (const statement of [grant, `select trunkline.grant_topics('application')`]) {
+        await expect(query(administrator(node), statement)).rejects.toThrow('Change the owner');
+      }
+    }
+    await query(administrator(), 'grant create on database passed to trunkline_owner');
     const handOver = await example('owner to');
     for (const node of [coordinator, ...workers]) {
       await query(administrator(node), storePassword('trunkline_owner'), handOver);
@@ -82,6 +84,7 @@ describe.runIf(citusBin)('A cluster in operation', { timeout: 400_000 }, () => {
     expect(lines.join()).not.toContain('Warning');
     await query(
       url,
+      grant,
       `select trunkline.create_queue('work', '{}', '{"trunkline:database": "node-1"}')`,
     );
     await query(application(), `select trunkline.send_message('work', 'a')`);

@@ -47,4 +47,50 @@ describe.skipIf(process.env.TEST_EXTENSION === 'citus')('Without Citus itself', 
     ).toMatch(/tables such as .*orders/);
     await session.query('rollback');
   });
+
+  it('a superuser as the owner on Citus can repeat a grant, but add none', async () => {
+    const session = await openSession(database);
+    const [role, owner] = [`grantee_${process.pid}`, `confined_${process.pid}`];
+    const grants = [`grant_queues('${role}', 'a', '{send}')`, `grant_topics('${role}', 'a')`];
+    const additions = [
+      `grant_queues('${role}', 'b', '{send}')`,
+      `grant_queues('${role}', 'a', '{send}', '111111111111')`,
+      ...['receive', 'peek', 'manage', 'send_indirect'].map(
+        (privilege) => `grant_queues('${role}', 'a', '{send,${privilege}}')`,
+      ),
+      `grant_topics('${role}', 'b')`,
+      `grant_topics('${role}', 'a', '{publish,subscribe}')`,
+    ];
+    const call = (text: string) => session.query(`select trunkline.${text}`);
+    await session.query(`begin; create role ${role}`);
+    for (const grant of grants) {
+      await call(grant);
+    }
+    await session.query(`set local allow_system_table_mods = on;
+      create table pg_catalog.pg_dist_node ();
+      savepoint citus`);
+
+    for (const addition of additions) {
+      await expect(call(addition), addition).rejects.toMatchObject({
+        code: '55000',
+        message: expect.stringMatching(/superuser.*Change the owner.*built-in roles are no safer/),
+      });
+      await session.query('rollback to citus');
+    }
+    // The owner itself gains nothing by a grant.
+    for (const harmless of [...grants, 'grant_queues(current_user::text)']) {
+      await call(harmless);
+    }
+
+    await session.query(`create role ${owner};
+      grant all on schema trunkline to ${owner};
+      grant all on all tables in schema trunkline to ${owner};
+      grant all on all routines in schema trunkline to ${owner};
+      alter function trunkline.grant_queues owner to ${owner};
+      alter function trunkline.grant_topics owner to ${owner}`);
+    for (const addition of additions) {
+      await call(addition);
+    }
+    await session.query('rollback');
+  });
 });

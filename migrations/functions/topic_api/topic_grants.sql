@@ -25,6 +25,9 @@ begin
   insert into trunkline.topic_grants (role_name, account_id, topic_name_pattern, privilege)
   select grant_topics.role_name, v_account_id, grant_topics.topic_name_pattern, unnest(privileges)
   on conflict do nothing;
+  if found then
+    perform trunkline._refuse_superuser_owner(role_name);
+  end if;
   perform trunkline._grant_functions(role_name, array(select 'topic_' || unnest(privileges)));
 end
 $$;
