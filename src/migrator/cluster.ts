@@ -52,7 +52,7 @@ export async function requireCitusForCluster(url: string): Promise<void> {
       `select where to_regnamespace('trunkline_workers') is not null`,
     );
     if (script.rows.length > 0) {
-      return 'The script set-up.sh of an earlier release has set up this cluster, and it cannot be converted. To upgrade it, run `trunkline migrate` on each worker, without --cluster. To change over, run `trunkline migrate --cluster` in a new database, and move the queues there with `trunkline copy`.';
+      return "An earlier release's set-up.sh has set up this cluster, and it cannot be converted. To upgrade it, run `trunkline migrate` on each worker, without --cluster. To change over, run `trunkline migrate --cluster` in a new database, and move the queues there with `trunkline copy`.";
     }
     const [main] = nodes;
     if (main?.id !== 0) {

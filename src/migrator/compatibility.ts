@@ -26,7 +26,7 @@ export const isRoutingCoordinator = `to_regnamespace('trunkline_workers') is not
     and not exists (select from pg_class where relnamespace = to_regnamespace('trunkline') and relname = 'queues')`;
 
 export const routingNotice =
-  'The script set-up.sh of an earlier release has set up this Citus coordinator, so its queues are on the workers. To upgrade, run `trunkline migrate` on each worker. The coordinator needs no upgrade, because its functions only pass calls on. Connect servers and commands to the workers.';
+  "An earlier release's set-up.sh has set up this Citus coordinator, so its queues are on the workers. To upgrade, run `trunkline migrate` on each worker. The coordinator needs no upgrade, because its functions only pass calls on. Connect servers and commands to the workers.";
 
 /**
  * Whether another tool has run the numbered migrations. A partial restore looks the same, but has data that must not be
