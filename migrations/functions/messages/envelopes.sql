@@ -50,14 +50,19 @@ parallel safe
 return trunkline._is_envelope(p_body)
   and (
     strpos(p_body, p_text) > 0
-    or trunkline._json_escaped(p_text) <> p_text and strpos(p_body, trunkline._json_escaped(p_text)) > 0
+    or trunkline._json_escaped(p_text) <> p_text and (
+      strpos(p_body, trunkline._json_escaped(p_text)) > 0
+      -- The envelope escapes the escapes of a message in JSON.
+      or strpos(p_body, trunkline._json_escaped(trunkline._json_escaped(p_text))) > 0
+    )
     or strpos(p_body, E'\\u') > 0
     or strpos(p_body, E'\\/') > 0
   );
 
 -- Returns whether the text is part of the published message or subject, or is the whole ID that the publisher got. The
--- rest of an envelope is hidden from users, and its IDs and times would match numbers by chance.
-create or replace function trunkline._envelope_contains(p_body text, p_text text)
+-- rest of an envelope is hidden from users, and its IDs and times would match numbers by chance. The last two
+-- arguments are those of _has_escaped_text.
+create or replace function trunkline._envelope_contains(p_body text, p_text text, p_hints text[], p_pattern text)
 returns boolean
 language plpgsql
 immutable
@@ -71,6 +76,7 @@ begin
     return strpos(p_body, p_text) > 0;
   end if;
   return strpos(v_envelope ->> 'Message', p_text) > 0
+    or trunkline._has_escaped_text(v_envelope ->> 'Message', p_hints, p_pattern)
     or strpos(v_envelope ->> 'Subject', p_text) > 0
     or v_envelope ->> 'MessageId' = p_text;
 end

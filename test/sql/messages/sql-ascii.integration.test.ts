@@ -31,6 +31,18 @@ describe.each(['SQL_ASCII', 'UTF8'])('Shortened text in a %s database', (encodin
     }
   });
 
+  it('is searched by whole characters, whichever way JSON spells them', async () => {
+    await client.query(`select trunkline.create_queue('escaped')`);
+    await client.query(`select trunkline.send('escaped', $1::text)`, [
+      '"\\u00fc \\ud83d\\ude82 東"',
+    ]);
+    const { rows } = await client.query(
+      `select messages from trunkline.search_messages('escaped', '{"text": "ü 🚂 東"}')`,
+    );
+    await client.query(`select trunkline.delete_queue('escaped')`);
+    expect(rows[0].messages).toHaveLength(1);
+  });
+
   /** SQL_ASCII counts bytes, and UTF8 counts characters. */
   function shortened(text: string, limit: number): string {
     return encoding === 'UTF8'
