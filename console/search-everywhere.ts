@@ -57,10 +57,23 @@ export function rarestWord(query: string): string {
 /** UUIDs and other generated IDs, which contain short numbers by chance. */
 const generatedId = /[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}|\b(?=\d*[a-z])[a-z\d]{16,}/g;
 
+/** As in the database, text is found whichever way JSON spells it. */
+function withoutEscapes(text: string): string {
+  return text.replace(/\\(u[\da-fA-F]{4}|["\\/bfnrt])/g, (escaped) => JSON.parse(`"${escaped}"`));
+}
+
 /** Every word must occur. A number must be whole, so that 123 does not find 1230. */
 function hasWords(message: Message, queueName: string, query: string): boolean {
   const { body, lastError, messageGroupId, messageKey } = message;
-  const parts = [sourceOf(message) ?? queueName, body, lastError, messageGroupId, messageKey];
+  // An envelope escapes its message once more.
+  const spellings = [body, withoutEscapes(body), withoutEscapes(withoutEscapes(body))];
+  const parts = [
+    sourceOf(message) ?? queueName,
+    ...spellings,
+    lastError,
+    messageGroupId,
+    messageKey,
+  ];
   const text = parts.join(' ').toLowerCase();
   return wordsOf(query.toLowerCase()).every((word) =>
     /^\d+$/.test(word)

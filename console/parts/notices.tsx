@@ -4,26 +4,50 @@ import { useEffect, useState } from 'preact/hooks';
 
 const said = 'trunkline:said';
 const shownForMs = 6000;
+const shownWithLinksForMs = 20_000;
 
-export function say(text: string): void {
-  dispatchEvent(new CustomEvent(said, { detail: text }));
+export interface NoticeLink {
+  label: string;
+  href: string;
+}
+
+interface Notice {
+  text: string;
+  links: readonly NoticeLink[];
+}
+
+export function say(text: string, links: readonly NoticeLink[] = []): void {
+  dispatchEvent(new CustomEvent<Notice>(said, { detail: { text, links } }));
 }
 
 export function Notices() {
-  const [text, setText] = useState('');
+  const [notice, setNotice] = useState<Notice>();
   useEffect(() => {
     let timer: ReturnType<typeof setTimeout> | undefined;
     const show = (event: Event) => {
       clearTimeout(timer);
-      setText(String((event as CustomEvent).detail));
-      timer = setTimeout(() => setText(''), shownForMs);
+      const { detail } = event as CustomEvent<Notice>;
+      setNotice(detail);
+      timer = setTimeout(
+        () => setNotice(undefined),
+        detail.links.length > 0 ? shownWithLinksForMs : shownForMs,
+      );
     };
     addEventListener(said, show);
     return () => removeEventListener(said, show);
   }, []);
   return (
     <div class="notices" role="status">
-      {text !== '' && <p>{text}</p>}
+      {notice && (
+        <p>
+          <span>{notice.text}</span>
+          {notice.links.map(({ label, href }) => (
+            <a key={href} href={href}>
+              {label}
+            </a>
+          ))}
+        </p>
+      )}
     </div>
   );
 }

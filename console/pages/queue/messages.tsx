@@ -1,17 +1,18 @@
 import { useEffect, useState } from 'preact/hooks';
 import type { ArchiveStatus, Message, Messages } from '../../../src/admin/console/shapes.ts';
-import { isMessageId, ownDeadLetters, queueAddress, useFilters } from '../../addresses.ts';
+import { isMessageId, useFilters } from '../../addresses.ts';
 import { apiPath, withQuery } from '../../api.ts';
 import { SearchProgress } from '../../parts/search.tsx';
 import { useRowKeys, useShortcut } from '../../parts/shortcuts.tsx';
 import { Empty, Failure, Loading } from '../../parts/states.tsx';
 import { filterOf, useSteps } from '../../search.ts';
-import { deadLetterPermissions, mayPeek, useCan } from '../../session.ts';
+import { useCan } from '../../session.ts';
 import { MatchingActions, ReplayButton } from './matching-actions.tsx';
 import { SelectionBar } from './message-actions.tsx';
 import { MessageFilters } from './message-filters.tsx';
 import { MessageList } from './message-list.tsx';
 import { OpenMessage, OpenOldest, OpenRow } from './open-message.tsx';
+import { OtherSearches } from './other-searches.tsx';
 import { ReceiveMessages } from './receive-messages.tsx';
 import type { TabProps } from './tab.ts';
 
@@ -45,16 +46,19 @@ export function MessagesTab({ queue, archive }: TabProps & { archive?: ArchiveSt
     },
   );
   const { steps, status, error, refresh } = search;
-  const [selected, setSelected] = useState<ReadonlySet<string>>(new Set());
+  const [chosen, setSelected] = useState<ReadonlySet<string>>(new Set());
   const [isReceiving, setIsReceiving] = useState(false);
   useShortcut('refresh', refresh);
 
   const messages = steps.flatMap((step) => step.messages);
-  // What is no longer in the list cannot be selected.
+  const known = new Set(messages.map((message) => message.id));
+  const selected = new Set([...chosen].filter((one) => known.has(one)));
+  // A choice lasts while the list is read again, as for a higher limit, but not once its message is gone from it.
   useEffect(() => {
-    const known = new Set(messages.map((message) => message.id));
-    setSelected((before) => new Set([...before].filter((one) => known.has(one))));
-  }, [steps]);
+    if (status !== 'running') {
+      setSelected((before) => new Set([...before].filter((one) => known.has(one))));
+    }
+  }, [steps, status]);
 
   const isFirstWanted = filters['open'] === 'first' || (id && messages.length === 1);
   const firstId = isFirstWanted ? messages[0]?.messageId : undefined;
@@ -118,36 +122,12 @@ export function MessagesTab({ queue, archive }: TabProps & { archive?: ArchiveSt
               : `The ${archive ? 'archive' : 'queue'} has no messages`
           }
         >
-          {conditions['text'] && !hasKey && (
-            <p>
-              <a
-                href={queueAddress(queue.name, archive ? 'archive' : 'messages', {
-                  ...conditions,
-                  text: undefined,
-                  key: conditions['text'],
-                })}
-              >
-                Search for this key
-              </a>
-            </p>
-          )}
-          {isSearch && !archive && (
-            <p>
-              {queue.deadLetterQueue !== null && mayPeek(deadLetterPermissions(queue)) && (
-                <>
-                  <a
-                    href={queueAddress(queue.deadLetterQueue, 'messages', {
-                      ...inAnyState,
-                      ...ownDeadLetters(queue),
-                    })}
-                  >
-                    Search failed messages
-                  </a>
-                  {' · '}
-                </>
-              )}
-              <a href={queueAddress(queue.name, 'archive', inAnyState)}>Search the archive</a>
-            </p>
+          {isSearch && (
+            <OtherSearches
+              queue={queue}
+              conditions={conditions}
+              isArchive={archive !== undefined}
+            />
           )}
           {isFiltered && (
             <button type="button" onClick={() => setFilters(filterOf({}))}>

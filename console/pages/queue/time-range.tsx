@@ -15,7 +15,12 @@ function toUtc(local: FormDataEntryValue | null): string | undefined {
   return local ? new Date(String(local)).toISOString() : undefined;
 }
 
-export function TimeRange({ isArchive }: { isArchive: boolean }) {
+interface TimeRangeProps {
+  isArchive: boolean;
+  isDeadLetterQueue: boolean;
+}
+
+export function TimeRange({ isArchive, isDeadLetterQueue }: TimeRangeProps) {
   const { filters, setFilters } = useFilters();
   const [isOpen, setIsOpen] = useState(false);
   const verb = isArchive ? 'Archived' : 'Sent';
@@ -36,6 +41,9 @@ export function TimeRange({ isArchive }: { isArchive: boolean }) {
             setIsOpen(false);
           }}
         >
+          {isDeadLetterQueue && !isArchive && (
+            <p>The range applies to the send, whereas the list shows when a message failed.</p>
+          )}
           <Field
             {...field}
             label={`${verb} since`}
