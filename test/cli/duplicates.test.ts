@@ -21,3 +21,16 @@ it.each([
   });
   expect((await run(words('2'))).output).toContain(`${verb} the message`);
 });
+
+it('says what subscribing again has changed', async () => {
+  await runJson(['create', 'audit']);
+  await runJson(['topics', 'create', 'news']);
+  const subscribe = async (...options: string[]): Promise<string> =>
+    (await run(['topics', 'subscribe', 'news', 'audit', ...options])).output;
+  expect(await subscribe('--filter-policy', '{"a":["b"]}')).toBe('Subscribed audit to news.\n');
+  expect(await subscribe()).toMatch(
+    /already subscribed.* Nothing changed\.\nIts filter stays: .*"b"/,
+  );
+  expect(await subscribe('--raw')).toMatch(/Changed: RawMessageDelivery\.\nIts filter stays/);
+  expect(await subscribe('--filter-policy', '')).toMatch(/Changed: .*FilterPolicy.*\.\n$/);
+});

@@ -18,6 +18,19 @@ function addressOf(nameOrArn: string, accountId: string): QueueAddress {
   return addressFromArn(nameOrArn) ?? { accountId, name: nameOrArn };
 }
 
+function describeChanges(
+  before: Record<string, string>,
+  after: Record<string, string> = {},
+): string {
+  const changed = Object.keys({ ...before, ...after }).filter(
+    (name) => before[name] !== after[name],
+  );
+  const summary = changed.length > 0 ? `Changed: ${changed.join(', ')}.` : 'Nothing changed.';
+  return after['FilterPolicy'] === undefined || changed.includes('FilterPolicy')
+    ? summary
+    : `${summary}\nIts filter stays: ${after['FilterPolicy']}\nTo remove it, pass --filter-policy ''.`;
+}
+
 export function subscriptionCommands(parser: Argv<{ json: boolean }>): Argv<{ json: boolean }> {
   return parser
     .command(
@@ -53,12 +66,25 @@ export function subscriptionCommands(parser: Argv<{ json: boolean }>): Argv<{ js
             await context.databases.route(located.home, address);
           }
           const request = { topicName: topic, queueName: queue };
-          const subscriptionArn = await trunkline.transaction(async (transaction) => {
-            const arn = await trunkline.subscribe(request, transaction);
-            await trunkline.setSubscriptionAttributes({ ...request, attributes }, transaction);
-            return arn;
-          });
-          report(json, { subscriptionArn }, `Subscribed ${queue} to ${topic}.`);
+          const { subscriptionArn, before, after } = await trunkline.transaction(
+            async (transaction) => {
+              const list = () => trunkline.listSubscriptions({ topicName: topic }, transaction);
+              const earlier = await list();
+              const arn = await trunkline.subscribe(request, transaction);
+              await trunkline.setSubscriptionAttributes({ ...request, attributes }, transaction);
+              const [before, after] = [earlier, await list()].map(
+                (all) => all.find((one) => one.subscriptionArn === arn)?.attributes,
+              );
+              return { subscriptionArn: arn, before, after };
+            },
+          );
+          report(
+            json,
+            { subscriptionArn, isNew: before === undefined },
+            before === undefined
+              ? `Subscribed ${queue} to ${topic}.`
+              : `The queue ${queue} was already subscribed to ${topic}. ${describeChanges(before, after)}`,
+          );
         }),
     )
     .command(
