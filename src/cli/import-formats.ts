@@ -1,9 +1,19 @@
 import Type, { type Static, type TSchema } from 'typebox';
 import Schema from 'typebox/schema';
 import type { MessageToSend } from '../client/requests/requests.ts';
-import { fromStoredAttributes } from '../client/shared/messages/message-attributes.ts';
+import {
+  fromStoredAttributes,
+  type MessageAttributeValues,
+  type StoredAttributes,
+} from '../client/shared/messages/message-attributes.ts';
 import { InputError } from '../config/input/input-error.ts';
 import type { JsonDocument } from '../config/input/json.ts';
+import { isBase64 } from '../sqs/message-attribute-checks.ts';
+import { withoutDeadLetterReason } from './dead-letter-reason.ts';
+
+export interface MessageToImport extends MessageToSend {
+  messageKey?: string | undefined;
+}
 
 const attributes = Type.Record(
   Type.String(),
@@ -11,8 +21,8 @@ const attributes = Type.Record(
     {
       DataType: Type.String(),
       StringValue: Type.Optional(Type.String()),
-      // Buffer.from would silently drop other characters.
-      BinaryValue: Type.Optional(Type.String({ pattern: '^[\\w+/\\r\\n-]*(={1,2}\\s*)?$' })),
+      // Buffer.from would silently drop what is not base64.
+      BinaryValue: Type.Optional(Type.Refine(Type.String(), isBase64, () => 'must be base64')),
       // SQS reserves these, and some responses include them.
       StringListValues: Type.Optional(Type.Array(Type.String(), { maxItems: 0 })),
       BinaryListValues: Type.Optional(Type.Array(Type.String(), { maxItems: 0 })),
@@ -21,7 +31,7 @@ const attributes = Type.Record(
   ),
 );
 
-/** What `export` prints: the parameters of SendMessage, without the queue. */
+/** What `export` prints: the parameters of SendMessage, without the queue, and the key and the due time. */
 const exported = Type.Object(
   {
     MessageBody: Type.String(),
@@ -30,6 +40,8 @@ const exported = Type.Object(
     MessageGroupId: Type.Optional(Type.String()),
     MessageDeduplicationId: Type.Optional(Type.String()),
     DelaySeconds: Type.Optional(Type.Integer({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER })),
+    MessageKey: Type.Optional(Type.String()),
+    SendAt: Type.Optional(Type.String({ format: 'date-time' })),
     // The console's downloads have these. They are not imported.
     Errors: Type.Optional(Type.Unknown()),
   },
@@ -45,7 +57,7 @@ const received = Type.Object({
 });
 
 /** @throws {InputError} */
-export function messagesIn(document: JsonDocument, isFifo: boolean): MessageToSend[] {
+export function messagesIn(document: JsonDocument, isFifo: boolean): MessageToImport[] {
   const isResponse = has(document.value, 'Messages');
   const content = contentOf(document);
   const items: unknown[] = Array.isArray(content) ? content : [content];
@@ -71,19 +83,26 @@ function has<Name extends string>(value: unknown, name: Name): value is Record<N
   return typeof value === 'object' && value !== null && name in value;
 }
 
-function fromExported(value: unknown, location: string): MessageToSend {
+function fromExported(value: unknown, location: string): MessageToImport {
   const input = check(
     exported,
     value,
     `${location} does not have the parameters of SendMessage, such as {"MessageBody":"hello"}`,
   );
+  if (input.MessageKey !== undefined && input.MessageDeduplicationId !== undefined) {
+    throw new InputError(`${location} cannot have both a MessageKey and a MessageDeduplicationId.`);
+  }
   return {
     messageBody: input.MessageBody,
-    delaySeconds: input.DelaySeconds,
-    messageAttributes: input.MessageAttributes && fromStoredAttributes(input.MessageAttributes),
+    // The delay dates from the export, so the message would be late by as long as the file has waited.
+    ...(input.SendAt === undefined
+      ? { delaySeconds: input.DelaySeconds }
+      : { sendAt: new Date(input.SendAt) }),
+    messageAttributes: toAttributes(input.MessageAttributes),
     messageGroupId: input.MessageGroupId,
     messageDeduplicationId: input.MessageDeduplicationId,
     traceHeader: input.MessageSystemAttributes?.['AWSTraceHeader']?.StringValue,
+    messageKey: input.MessageKey,
   };
 }
 
@@ -97,7 +116,7 @@ function fromReceived(value: unknown, location: string, isFifo: boolean): Messag
   }
   return {
     messageBody: input.Body,
-    messageAttributes: input.MessageAttributes && fromStoredAttributes(input.MessageAttributes),
+    messageAttributes: toAttributes(input.MessageAttributes),
     messageGroupId: MessageGroupId,
     traceHeader: AWSTraceHeader,
     // As in `export`: distinct messages may share a deduplication ID, and the delay is already over.
@@ -105,6 +124,10 @@ function fromReceived(value: unknown, location: string, isFifo: boolean): Messag
       ? { messageDeduplicationId: input.MessageId ?? MessageDeduplicationId }
       : { delaySeconds: 0 }),
   };
+}
+
+function toAttributes(stored: StoredAttributes | undefined): MessageAttributeValues | undefined {
+  return stored && fromStoredAttributes(withoutDeadLetterReason(stored));
 }
 
 function check<const Shape extends TSchema>(
@@ -127,5 +150,5 @@ function check<const Shape extends TSchema>(
 
 const plainCauses: Partial<Record<string, string>> = {
   boolean: 'is not allowed',
-  pattern: 'must be base64',
+  format: 'must be a time with a time zone, such as 2030-01-31T09:30:00Z',
 };

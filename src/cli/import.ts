@@ -1,16 +1,20 @@
 import { fstatSync } from 'node:fs';
 import { addAbortSignal, type Readable } from 'node:stream';
 import type { Argv } from 'yargs';
-import type { MessageToSend } from '../client/requests/requests.ts';
-import { type ErrorCode, TrunklineError } from '../client/shared/errors/error.ts';
 import { priorityCaseWarning } from '../client/shared/messages/priority.ts';
-import { Trunkline } from '../client/trunkline/trunkline.ts';
 import { InputError, standardInput } from '../config/input/input-error.ts';
 import { readJsonDocuments } from '../config/input/json.ts';
 import { readLines } from '../config/input/text.ts';
 import { withDatabases } from './command-database.ts';
 import { CommandError, explain } from './command-error.ts';
 import { host } from './host.ts';
+import {
+  findInvalid,
+  type ImportedMessage,
+  isAboutMessage,
+  sendBatch,
+  Tally,
+} from './import-batch.ts';
 import { locationIn, messagesIn } from './import-formats.ts';
 import { queueName, wholeNumber } from './options.ts';
 import { clearProgress, remark, report, showProgress } from './output.ts';
@@ -28,28 +32,23 @@ export function importCommand(parser: Argv<{ json: boolean }>) {
         .example('$0 import orders < orders.ndjson', ''),
     ({ queue, skip = 0, json }) =>
       withDatabases({ queue }, async ({ pool }) => {
-        const trunkline = new Trunkline(pool);
         const size = sizeOfInput();
-        let sent = 0;
+        const tally = new Tally();
         let linesSent = skip;
         let hasWarned = false;
         const send = async ({ lastLine, entries }: Batch) => {
           hasWarned = hasWarned || warnOfPriorityCase(entries);
           try {
-            await trunkline.sendMessageBatch({
-              queueName: queue,
-              entries: entries.map(({ message }) => message),
-            });
+            tally.add(entries, await sendBatch(pool, queue, entries));
           } catch (error) {
             const invalid = isAboutMessage(error)
-              ? await findInvalid(trunkline, queue, entries)
+              ? await findInvalid(pool, queue, entries)
               : undefined;
             const location = invalid?.location ?? `Lines ${linesSent + 1} to ${lastLine}`;
             throw new CommandError(
-              `${location} could not be sent: ${explain(invalid?.error ?? error)}\n${howToGoOn(linesSent + 1)}`,
+              `${location} could not be sent: ${explain(invalid?.error ?? error)}\n${howToGoOn(linesSent, tally)}`,
             );
           }
-          sent += entries.length;
           linesSent = lastLine;
           showProgress(`${linesSent} lines are sent`, size && (host().stdin.bytesRead ?? 0) / size);
         };
@@ -63,16 +62,17 @@ export function importCommand(parser: Argv<{ json: boolean }>) {
             }
           } catch (error) {
             if (error instanceof InputError) {
-              throw new CommandError(`${error.message}\n${howToGoOn(linesSent + 1)}`);
+              throw new CommandError(`${error.message}\n${howToGoOn(linesSent, tally)}`);
             }
             throw signal.aborted && !(error instanceof CommandError)
-              ? new CommandError(`The import was stopped. ${howToGoOn(linesSent + 1)}`)
+              ? new CommandError(`The import was stopped. ${howToGoOn(linesSent, tally)}`)
               : error;
           } finally {
             clearProgress();
           }
         });
-        report(json, { sent }, `Messages sent: ${sent}.`);
+        const lines = [`Messages sent: ${tally.counts.sent}.`, ...tally.describeOmissions()];
+        report(json, tally.counts, lines.join('\n'));
       }),
   );
 }
@@ -90,44 +90,6 @@ function warnOfPriorityCase(entries: readonly ImportedMessage[]): boolean {
   return false;
 }
 
-const messageErrors: readonly ErrorCode[] = [
-  'InvalidMessageContents',
-  'InvalidParameterValue',
-  'MissingParameter',
-];
-
-function isAboutMessage(error: unknown): boolean {
-  return error instanceof TrunklineError && messageErrors.includes(error.code);
-}
-
-/** Finds the first message that the queue rejects, by bisection in transactions that are rolled back. */
-async function findInvalid(
-  trunkline: Trunkline,
-  queueName: string,
-  entries: readonly ImportedMessage[],
-): Promise<{ location: string; error: unknown } | undefined> {
-  const trySending = (some: readonly ImportedMessage[]): Promise<unknown> =>
-    trunkline
-      .transaction(async (transaction) => {
-        await trunkline.sendMessageBatch(
-          { queueName, entries: some.map(({ message }) => message) },
-          transaction,
-        );
-        throw new Error('Rolls the transaction back.');
-      })
-      .catch((error: unknown) => error);
-
-  let suspects = entries;
-  while (suspects.length > 1) {
-    const half = suspects.slice(0, suspects.length / 2);
-    suspects = isAboutMessage(await trySending(half)) ? half : suspects.slice(half.length);
-  }
-  const error = await trySending(suspects);
-  return suspects[0] && isAboutMessage(error)
-    ? { location: suspects[0].location, error }
-    : undefined;
-}
-
 /** Returns undefined for what another program writes. */
 function sizeOfInput(): number | undefined {
   const { fd } = host().stdin;
@@ -136,11 +98,6 @@ function sizeOfInput(): number | undefined {
 }
 
 const sentAtOnce = { messages: 500, characters: 4 * 1024 * 1024 };
-
-interface ImportedMessage {
-  location: string;
-  message: MessageToSend;
-}
 
 interface Batch {
   /** Counted from 1. */
@@ -177,8 +134,10 @@ async function* readBatches(input: Readable, skip: number, isFifo: boolean): Asy
 }
 
 /** Tells what is sent after a failure. A batch is sent as a whole or not at all. */
-function howToGoOn(firstLine: number): string {
-  return firstLine === 1
-    ? 'Nothing was sent.'
-    : `The lines before ${firstLine} were sent. To continue, add --skip ${firstLine - 1}.`;
+function howToGoOn(linesSent: number, tally: Tally): string {
+  const advice =
+    linesSent === 0
+      ? 'Nothing was sent.'
+      : `The lines before ${linesSent + 1} were sent. To continue, add --skip ${linesSent}.`;
+  return [advice, ...tally.describeOmissions()].join('\n');
 }

@@ -2,6 +2,7 @@ import type { MessageAttributeValues } from '../client/shared/messages/message-a
 import type { Priority } from '../client/shared/messages/priority.ts';
 import { standardInput } from '../config/input/input-error.ts';
 import { readVerbatim } from '../config/input/text.ts';
+import { isBase64 } from '../sqs/message-attribute-checks.ts';
 import { CommandError } from './command-error.ts';
 import { host } from './host.ts';
 
@@ -44,6 +45,9 @@ export function readAttributes(given: readonly string[]): MessageAttributeValues
         /^([^:=]+)(?::([^=]+))?=(.*)$/s.exec(text) ?? [];
       if (name === '') {
         throw new CommandError(`--attribute must be name=value or name:type=value, not ${text}`);
+      }
+      if (dataType.startsWith('Binary') && !isBase64(value)) {
+        throw new CommandError(`The value of the attribute ${name} is not valid base64.`);
       }
       return [
         name,

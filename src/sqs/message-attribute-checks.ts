@@ -76,7 +76,7 @@ function isPriority(attribute: MessageAttribute): boolean {
 const base64Characters = /^[A-Za-z0-9+/]*={0,2}$/;
 
 /** A pattern with a group for each four characters would overflow the stack for a text of some megabytes. */
-function isBase64(text: string): boolean {
+export function isBase64(text: string): boolean {
   return text.length % 4 === 0 && base64Characters.test(text);
 }
 

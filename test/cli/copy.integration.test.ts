@@ -91,6 +91,26 @@ it('copies queues with attributes and tags, and what their policies name', async
   target.destroy();
 });
 
+it('moves a dead letter whose reason is an eleventh attribute', async () => {
+  const old = new Trunkline(oldDatabase.pool);
+  const RedrivePolicy = { deadLetterTargetArn: 'rejected', maxReceiveCount: 1 };
+  await old.createQueue({ queueName: 'rejected' });
+  await old.createQueue({ queueName: 'stock', attributes: { RedrivePolicy } });
+  const messageAttributes = Object.fromEntries(
+    Array.from({ length: 10 }, (_, n) => [`h${n}`, { dataType: 'String', stringValue: 'v' }]),
+  );
+  await old.sendMessage({ queueName: 'stock', messageBody: 'a', messageAttributes });
+  await oldDatabase.pool.query(
+    `select trunkline.dead_letter_message('stock', receipt_handle, 'No stock') from trunkline.receive_message('stock')`,
+  );
+  await copy('rejected');
+  expect(JSON.parse((await copy('rejected', '--move-messages')).output)).toMatchObject({
+    moved: 1,
+  });
+  const [moved] = await new Trunkline(newDatabase.pool).receiveMessages({ queueName: 'rejected' });
+  expect(moved?.messageAttributes).toEqual(messageAttributes);
+});
+
 it('moves messages with all that they have, and leaves what nobody can receive', async () => {
   const old = new Trunkline(oldDatabase.pool);
   const attributes = { FifoQueue: true };

@@ -4,6 +4,7 @@ import { abortable } from '../../client/shared/timers.ts';
 import { escapeControls } from '../../config/terminal-text.ts';
 import { CommandError } from '../command-error.ts';
 import { isRefusal, openEndpoint } from '../copy/endpoint.ts';
+import { withoutDeadLetterReason } from '../dead-letter-reason.ts';
 import { type Target, UnavailableError } from './target.ts';
 
 const maxReasonLength = 500;
@@ -60,10 +61,12 @@ function isFaultOfCredentials(error: unknown): boolean {
 }
 
 function toRequest(message: Message, queueUrl: string, isFifo: boolean): SendMessageRequest {
-  const attributes = Object.entries(message.messageAttributes).map(([name, value]) => [
-    name,
-    { DataType: value.dataType, StringValue: value.stringValue, BinaryValue: value.binaryValue },
-  ]);
+  const attributes = Object.entries(withoutDeadLetterReason(message.messageAttributes)).map(
+    ([name, value]) => [
+      name,
+      { DataType: value.dataType, StringValue: value.stringValue, BinaryValue: value.binaryValue },
+    ],
+  );
   return {
     QueueUrl: queueUrl,
     MessageBody: message.body,

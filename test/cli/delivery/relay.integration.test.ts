@@ -42,6 +42,24 @@ it('keeps attributes, groups and order, and deduplicates by the ID of the messag
   ]);
 });
 
+it('leaves the reason of a dead letter behind', async () => {
+  await fill('rejected', []);
+  const tenant = { dataType: 'String', stringValue: 'a' };
+  await trunkline.sendMessage({
+    queueName: 'rejected',
+    messageBody: 'a',
+    messageAttributes: {
+      tenant,
+      DeadLetterReason: { dataType: 'String', stringValue: 'No stock' },
+    },
+  });
+  await target.fill('again', []);
+  start(['relay', 'rejected', '--to', urlOf('again')]);
+  await emptied('rejected');
+  const [relayed] = await target.trunkline.receiveMessages({ queueName: 'again' });
+  expect(relayed?.messageAttributes).toEqual({ tenant });
+});
+
 it('waits for a missing target, applies its delay, and dead-letters only what is too large', async () => {
   await fill('outbox', ['x'.repeat(2_000), ...numbers(20)], { maxReceiveCount: 1 });
   const { output } = start(['relay', 'outbox', '--to', urlOf('late')]);
