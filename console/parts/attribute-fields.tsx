@@ -5,22 +5,24 @@ import { Choice, Field, TextField } from './field.tsx';
 
 const dataTypes = { String: 'String', Number: 'Number', Binary: 'Binary, in base64' };
 
+type Attribute = { DataType: string; StringValue?: string; BinaryValue?: string };
+
 interface AttributeFieldsProps {
   /** Offers the priority as a choice of its own. */
   hasPriority?: boolean;
   moreTypes?: Record<string, string>;
-  initial?:
-    | Record<string, { DataType: string; StringValue?: string; BinaryValue?: string }>
-    | undefined;
+  /** Only the first value counts. */
+  initial?: Record<string, Attribute> | undefined;
   onRemove?(): void;
 }
 
 export function AttributeFields({
   hasPriority,
   moreTypes,
-  initial = {},
+  initial: given = {},
   onRemove,
 }: AttributeFieldsProps) {
+  const [initial] = useState(given);
   const priority = hasPriority ? readPriority(initial[priorityAttribute]) : 0;
   const entries = Object.entries(initial).filter(
     ([name]) => name !== priorityAttribute || priority === 0,
@@ -83,7 +85,17 @@ export function AttributeFields({
  *
  * @throws {ApiError} if a name is repeated, which the server could not notice
  */
-export function readAttributeFields(form: FormData): Record<string, unknown> {
+export function readAttributeFields(form: FormData): Record<string, Attribute> {
+  const attributes = listAttributeFields(form);
+  const names = attributes.map(([name]) => name);
+  const repeated = names.find((name, index) => names.indexOf(name) !== index);
+  if (repeated !== undefined) {
+    throw new ApiError(400, 'InvalidParameterValue', `Two attributes are named ${repeated}.`);
+  }
+  return Object.fromEntries(attributes);
+}
+
+export function listAttributeFields(form: FormData): [name: string, Attribute][] {
   const all = (name: string) => form.getAll(name).map(String);
   const [names, types, values] = [all('name'), all('type'), all('value')];
   const priority = String(form.get('priority') ?? '0');
@@ -92,18 +104,14 @@ export function readAttributeFields(form: FormData): Record<string, unknown> {
     types.push('Number');
     values.push(priority);
   }
-  const attributes = names.map((name, index) => {
-    if (names.indexOf(name) !== index) {
-      throw new ApiError(400, 'InvalidParameterValue', `Two attributes are named ${name}.`);
-    }
-    const DataType = types[index];
-    const value = values[index];
+  return names.map((name, index) => {
+    const DataType = types[index] ?? '';
+    const value = values[index] ?? '';
     return [
       name,
-      DataType?.startsWith('Binary')
+      DataType.startsWith('Binary')
         ? { DataType, BinaryValue: value }
         : { DataType, StringValue: value },
     ];
   });
-  return Object.fromEntries(attributes);
 }

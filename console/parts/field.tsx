@@ -78,7 +78,7 @@ export function Choice({
         id={id}
         {...(initial !== undefined && {
           value: chosen,
-          onChange: (event) => choose(event.currentTarget.value),
+          onInput: (event) => choose(event.currentTarget.value),
         })}
         {...select}
       >

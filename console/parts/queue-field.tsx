@@ -12,6 +12,8 @@ interface QueueFieldProps {
   /** Only queues of this type are suggested. */
   type?: QueueSummary['type'];
   defaultValue?: string;
+  /** For a form that keeps the value itself. */
+  value?: string;
   isOptional?: boolean;
   autofocus?: boolean;
   onChange?(queueName: string): void;
@@ -21,11 +23,13 @@ interface QueueFieldProps {
 export function QueueField({
   type,
   defaultValue = '',
+  value,
   isOptional = false,
   onChange,
   ...field
 }: QueueFieldProps) {
-  const [name, setName] = useState(defaultValue);
+  const [typed, setName] = useState(defaultValue);
+  const name = value ?? typed;
   const { data } = useLive<QueueList>(withQuery('queues', { search: name, show: type, limit: 30 }));
   const listId = useId();
   return (

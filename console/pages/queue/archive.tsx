@@ -1,10 +1,11 @@
-import { useState } from 'preact/hooks';
+import { useLayoutEffect, useState } from 'preact/hooks';
 import type { ArchiveStatus } from '../../../src/admin/console/shapes.ts';
-import { change } from '../../api.ts';
+import { call, change } from '../../api.ts';
 import { formatBytes, formatDuration, plural } from '../../format.ts';
 import { useLive } from '../../live.ts';
-import { FormDialog } from '../../parts/dialog.tsx';
+import { useEdits } from '../../parts/edits.ts';
 import { Choice } from '../../parts/field.tsx';
+import { type Destruction, LossDialog, readLosses } from '../../parts/losses.tsx';
 import { say } from '../../parts/notices.tsx';
 import { Empty, Failure, Loading, NoPeeking } from '../../parts/states.tsx';
 import { mayPeek, useCan } from '../../session.ts';
@@ -61,7 +62,8 @@ export function ArchiveTab({ queue }: TabProps) {
       {archive && isEditing && (
         <RetentionDialog
           path={path}
-          current={archive.retentionSeconds}
+          queueName={queue.name}
+          archive={archive}
           onClose={() => setIsEditing(false)}
         />
       )}
@@ -71,41 +73,57 @@ export function ArchiveTab({ queue }: TabProps) {
 
 interface RetentionDialogProps {
   path: string;
-  current: number;
+  queueName: string;
+  archive: ArchiveStatus;
   onClose(): void;
 }
 
-function RetentionDialog({ path, current, onClose }: RetentionDialogProps) {
-  const [seconds, setSeconds] = useState(current || day);
-  const options = [...retentions, current].map((one) => [one, one ? formatDuration(one) : 'Off']);
+const inWords = (seconds: number): string => (seconds === 0 ? 'Off' : formatDuration(seconds));
+
+function RetentionDialog({ path, queueName, archive, onClose }: RetentionDialogProps) {
+  const label = 'Keep messages for';
+  const edits = useEdits({
+    stored: archive,
+    read: () => call<ArchiveStatus>('GET', path),
+    toValues: ({ retentionSeconds }) => ({ seconds: String(retentionSeconds) }),
+    labels: () => ({ seconds: label }),
+    show: (seconds) => inWords(Number(seconds)),
+    // This dialog already shows the losses of a retention that it knows to be lower.
+    findLosses: async (): Promise<string[]> => (isLower ? [] : await readLosses(destruction)),
+  });
+  useLayoutEffect(() => edits.set('seconds', String(archive.retentionSeconds || day)), []);
+  const { seconds } = edits.values;
+  const destruction: Destruction = { queueName, change: 'archive-retention', seconds };
+  const isLower: boolean = Number(seconds) < archive.retentionSeconds;
+  const options = [...retentions, archive.retentionSeconds, Number(seconds)];
   return (
-    <FormDialog
-      title="Archive retention"
-      action="Save"
-      isDangerous={seconds < current}
-      onClose={onClose}
-      onSubmit={async () => {
-        await change(path, { retentionSeconds: seconds });
-        say('Saved the archive retention.');
-        onClose();
-      }}
-    >
-      <Choice
-        label="Keep messages for"
-        options={Object.fromEntries(options)}
-        value={seconds}
-        onChange={(event) => setSeconds(Number(event.currentTarget.value))}
-      />
-      {seconds < current ? (
-        <p class="dead">
-          {seconds === 0 ? 'All' : 'Older'} archived messages will be permanently deleted.
-        </p>
-      ) : (
+    <>
+      <LossDialog
+        title="Archive retention"
+        action="Save"
+        destruction={isLower ? destruction : undefined}
+        isDisabled={!edits.hasChanges}
+        onClose={onClose}
+        onSubmit={() =>
+          edits.save(async () => {
+            await change(path, { retentionSeconds: Number(seconds) });
+            say('Saved the archive retention.');
+            onClose();
+          })
+        }
+      >
+        <Choice
+          label={label}
+          options={Object.fromEntries(options.map((one) => [one, inWords(one)]))}
+          {...edits.field('seconds')}
+        />
         <p>
-          Archived messages take disk space, and anyone who may receive from the queue can read
-          them.
+          {isLower
+            ? `${seconds === '0' ? 'All' : 'Older'} archived messages will be permanently deleted.`
+            : 'Archived messages take disk space, and anyone who may receive from the queue can read them.'}
         </p>
-      )}
-    </FormDialog>
+      </LossDialog>
+      {edits.dialog}
+    </>
   );
 }

@@ -1,34 +1,29 @@
-import { useState } from 'preact/hooks';
-import { act } from '../../api.ts';
+import type { QueueDetails } from '../../../src/admin/console/shapes.ts';
+import { parseDuration } from '../../../src/admin/duration.ts';
+import { queueNameOf } from '../../addresses.ts';
+import { ApiError, act } from '../../api.ts';
 import { formatBytes, formatDuration } from '../../format.ts';
+import { useEdits, type Values } from '../../parts/edits.ts';
 import { Choice, Field } from '../../parts/field.tsx';
+import { readLosses } from '../../parts/losses.tsx';
 import { say } from '../../parts/notices.tsx';
 import { QueueField } from '../../parts/queue-field.tsx';
-import { Failure } from '../../parts/states.tsx';
-import { useTask } from '../../parts/task.ts';
 import { useCan } from '../../session.ts';
 import { readRedrivePolicy } from './dead-letters.tsx';
+import { defaultMaxReceiveCount, explainRedrivePolicy, toRedrivePolicy } from './redrive-policy.ts';
 import { RetentionWarning } from './retention-warning.tsx';
+import { readAgain, SettingsForm } from './settings-form.tsx';
 import type { TabProps } from './tab.ts';
 
-const inWords = (value: string) => (Number(value) >= 60 ? formatDuration(Number(value)) : '');
+const durations: Record<string, string> = {
+  VisibilityTimeout: 'Visibility timeout, seconds',
+  MessageRetentionPeriod: 'Retention, seconds',
+  DelaySeconds: 'Delay of new messages, seconds',
+  ReceiveMessageWaitTimeSeconds: 'Wait time of a receive, seconds',
+};
 
 /** Attributes with a number. The server knows their limits, and says them when a value is outside. */
-const numbers: { name: string; label: string; explain(value: string): string }[] = [
-  { name: 'VisibilityTimeout', label: 'Visibility timeout, seconds', explain: inWords },
-  { name: 'MessageRetentionPeriod', label: 'Retention, seconds', explain: inWords },
-  { name: 'DelaySeconds', label: 'Delay of new messages, seconds', explain: inWords },
-  {
-    name: 'ReceiveMessageWaitTimeSeconds',
-    label: 'Wait time of a receive, seconds',
-    explain: inWords,
-  },
-  {
-    name: 'MaximumMessageSize',
-    label: 'Largest message, bytes',
-    explain: (value) => formatBytes(Number(value)),
-  },
-];
+const numbers = { ...durations, MaximumMessageSize: 'Largest message, bytes' };
 
 const fifoChoices = {
   ContentBasedDeduplication: {
@@ -45,115 +40,123 @@ const fifoChoices = {
   },
 };
 
-export function AttributesForm({ queue }: TabProps) {
-  // As they were when the form was opened: a refresh must not change what somebody types.
-  const [saved, setSaved] = useState(() => toValues(queue.attributes));
-  const [values, setValues] = useState(saved);
-  const { run, isRunning, error } = useTask();
-  const canChange = useCan(queue)('SetQueueAttributes');
+const attributeLabels: Values<string> = {
+  ...numbers,
+  ...Object.fromEntries(Object.entries(fifoChoices).map(([name, { label }]) => [name, label])),
+};
+const targetLabel = 'Dead-letter queue';
+const countLabel = 'Receives before a message moves there';
 
-  const changed = Object.entries(values).filter(([name, value]) => value !== saved[name]);
-  const retentionSeconds = Number(values['MessageRetentionPeriod']);
-  const set = (name: string) => (value: string) =>
-    setValues((before) => ({ ...before, [name]: value }));
-  const save = () =>
-    run(async () => {
-      const Attributes = toAttributes(Object.fromEntries(changed), values, queue.arn);
-      await act('SetQueueAttributes', { QueueUrl: queue.url, Attributes });
-      setSaved(values);
-      say('The attributes are saved.');
-    });
+export function AttributesForm({ queue }: TabProps) {
+  const canChange = useCan(queue)('SetQueueAttributes');
+  const edits = useEdits({
+    stored: queue,
+    read: () => readAgain(queue),
+    toValues,
+    labels: ({ target }) => ({
+      ...attributeLabels,
+      target: targetLabel,
+      ...(target && { count: countLabel }),
+    }),
+    tidy,
+    // The server refuses any other retention, with its reason.
+    findLosses: async ({ MessageRetentionPeriod: seconds = '' }) =>
+      /^[1-9]\d{0,8}$/.test(seconds)
+        ? await readLosses({ queueName: queue.name, change: 'retention', seconds })
+        : [],
+  });
+  const target = edits.field('target').value;
   return (
     <section>
       <h2>Attributes</h2>
       <RetentionWarning queue={queue} />
-      <form
-        onSubmit={(event) => {
-          event.preventDefault();
-          void save();
+      <SettingsForm
+        edits={edits}
+        action="Save attributes"
+        canChange={canChange}
+        write={async (changes, stored) => {
+          const Attributes = toAttributes(changes, stored);
+          await act('SetQueueAttributes', { QueueUrl: queue.url, Attributes }).catch(
+            explainRedrivePolicy,
+          );
+          say('The attributes are saved.');
         }}
       >
         <fieldset class="fields columns" disabled={!canChange}>
-          {numbers.map(({ name, label, explain }) => (
+          {Object.entries(numbers).map(([name, label]) => (
             <Field
               key={name}
               label={label}
               inputMode="numeric"
-              value={values[name]}
-              onInput={(event) => set(name)(event.currentTarget.value)}
-              hint={explain(values[name] ?? '')}
+              {...edits.field(name)}
+              hint={explain(edits.field(name).value, name)}
             />
           ))}
           {queue.type === 'fifo' &&
             Object.entries(fifoChoices).map(([name, choice]) => (
-              <Choice
-                key={name}
-                {...choice}
-                value={values[name]}
-                onChange={(event) => set(name)(event.currentTarget.value)}
-              />
+              <Choice key={name} {...choice} {...edits.field(name)} />
             ))}
           <QueueField
-            label="Dead-letter queue"
+            label={targetLabel}
             type={queue.type}
             isOptional
-            defaultValue={values[deadLetterQueue] ?? ''}
-            onChange={set(deadLetterQueue)}
+            value={target}
+            onChange={(name) => edits.set('target', name)}
             hint="Empty: none. Its type has to be the same."
           />
-          {values[deadLetterQueue] !== '' && (
-            <Field
-              label="Receives before a message moves there"
-              inputMode="numeric"
-              value={values[maxReceiveCount]}
-              onInput={(event) => set(maxReceiveCount)(event.currentTarget.value)}
-            />
+          {target !== '' && (
+            <Field label={countLabel} inputMode="numeric" {...edits.field('count')} />
           )}
         </fieldset>
-        {retentionSeconds > 0 && retentionSeconds < Number(saved['MessageRetentionPeriod']) && (
-          <p class="notice problem" role="status">
-            Saving deletes all messages that were sent more than {formatDuration(retentionSeconds)}{' '}
-            ago, including delayed ones that are not due yet.
-          </p>
-        )}
-        {error && <Failure error={error} />}
-        {canChange && (
-          <button type="submit" class="primary" disabled={isRunning || changed.length === 0}>
-            Save attributes
-          </button>
-        )}
-      </form>
+      </SettingsForm>
     </section>
   );
 }
 
-const deadLetterQueue = 'deadLetterQueue';
-const maxReceiveCount = 'maxReceiveCount';
+function tidy(value: string, name: string): string {
+  const text = value.trim();
+  return String((name in durations ? parseDuration(text) : undefined) ?? text);
+}
+
+function explain(value: string, name: string): string {
+  const number = Number(tidy(value, name));
+  if (Number.isNaN(number)) {
+    return `Enter a whole number${name in durations ? ', or a duration such as 5m, 12h or 7d' : ''}.`;
+  }
+  if (name in durations) {
+    return number >= 60 ? formatDuration(number) : '';
+  }
+  return formatBytes(number);
+}
 
 /** The redrive policy has two fields of its own; all others are attributes. */
-function toValues(attributes: Record<string, string>): Record<string, string> {
+function toValues({ attributes }: QueueDetails): Values<string> {
   const policy = readRedrivePolicy(attributes);
-  const names = [...numbers.map(({ name }) => name), ...Object.keys(fifoChoices)];
   return {
-    ...Object.fromEntries(names.map((name) => [name, attributes[name] ?? ''])),
-    [deadLetterQueue]: policy?.deadLetterTargetArn.replace(/^.*:/, '') ?? '',
-    [maxReceiveCount]: String(policy?.maxReceiveCount ?? 5),
+    ...Object.fromEntries(
+      Object.keys(attributeLabels).map((name) => [name, attributes[name] ?? '']),
+    ),
+    target: policy ? queueNameOf(policy.deadLetterTargetArn) : '',
+    count: String(policy?.maxReceiveCount ?? defaultMaxReceiveCount),
   };
 }
 
+/** @throws {ApiError} */
 function toAttributes(
-  changed: Record<string, string>,
-  values: Record<string, string>,
-  queueArn: string,
-): Record<string, string> {
-  const { [deadLetterQueue]: newTarget, [maxReceiveCount]: newCount, ...attributes } = changed;
+  changes: Partial<Values<string>>,
+  stored: QueueDetails,
+): Partial<Values<string>> {
+  const { target: newTarget, count: newCount, ...attributes } = changes;
   if (newTarget === undefined && newCount === undefined) {
     return attributes;
   }
-  const target = values[deadLetterQueue] ?? '';
-  const policy = {
-    deadLetterTargetArn: queueArn.replace(/[^:]*$/, target),
-    maxReceiveCount: Number(values[maxReceiveCount]),
-  };
-  return { ...attributes, RedrivePolicy: target === '' ? '' : JSON.stringify(policy) };
+  const { target = '', count = '' } = { ...toValues(stored), ...changes };
+  if (newTarget === undefined && target === '') {
+    throw new ApiError(
+      400,
+      'InvalidParameterValue',
+      'The queue no longer has a dead-letter queue.',
+    );
+  }
+  return { ...attributes, RedrivePolicy: toRedrivePolicy(stored.arn, target, count) };
 }

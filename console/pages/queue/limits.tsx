@@ -1,12 +1,11 @@
-import { useLayoutEffect, useState } from 'preact/hooks';
 import { queueAddress } from '../../addresses.ts';
 import { change } from '../../api.ts';
 import { plural } from '../../format.ts';
+import { useEdits } from '../../parts/edits.ts';
 import { Choice, Field } from '../../parts/field.tsx';
 import { say } from '../../parts/notices.tsx';
-import { Failure } from '../../parts/states.tsx';
-import { useTask } from '../../parts/task.ts';
 import { useCan } from '../../session.ts';
+import { readAgain, SettingsForm } from './settings-form.tsx';
 import type { TabProps } from './tab.ts';
 
 const unitSeconds = { second: 1, minute: 60, hour: 3600 };
@@ -66,109 +65,100 @@ function toValues({ maxInFlight, maxPerSecond, maxInFlightPerGroup }: TabProps['
   return {
     inFlight: String(maxInFlight ?? ''),
     perGroup: String(maxInFlightPerGroup ?? ''),
-    rate: maxPerSecond === null ? '' : String(count),
-    unit,
+    // A number means nothing without its unit, so they are one value.
+    rate: `${maxPerSecond === null ? '' : count} per ${unit}`,
   };
 }
 
-export function LimitsForm({ queue }: TabProps) {
-  const [saved, setSaved] = useState(() => toValues(queue));
-  const [values, setValues] = useState(saved);
-  const { run, isRunning, error } = useTask();
-  const canChange = useCan(queue)('SetQueueAttributes');
-  const { inFlight, perGroup, rate, unit } = values;
+function splitRate(text: string): { rate: string; unit: Unit } {
+  const [rate = '', unit = 'second'] = text.split(' per ');
+  return { rate, unit: unit as Unit };
+}
 
-  // An untouched limit is left out, so that it is neither rounded nor reset after another user's change.
-  const changes = {
-    ...(inFlight !== saved.inFlight && { maxInFlight: inFlight === '' ? null : Number(inFlight) }),
-    ...(perGroup !== saved.perGroup && {
-      maxInFlightPerGroup: perGroup === '' ? null : Number(perGroup),
-    }),
-    ...((rate !== saved.rate || (rate !== '' && unit !== saved.unit)) && {
-      // The division can round the lowest rate down.
-      maxPerSecond:
-        rate === '' ? null : Math.max(Number(rate) / unitSeconds[unit], lowestPerSecond),
-    }),
-  };
-  // Another user's change must show, but not replace what somebody is typing.
-  useLayoutEffect(() => {
-    const present = toValues(queue);
-    setSaved(present);
-    setValues({
-      ...present,
-      ...('maxInFlight' in changes && { inFlight }),
-      ...('maxInFlightPerGroup' in changes && { perGroup }),
-      ...('maxPerSecond' in changes && { rate, unit }),
-    });
-  }, [queue.maxInFlight, queue.maxPerSecond, queue.maxInFlightPerGroup]);
-  const save = () =>
-    run(async () => {
-      await change(`queues/${encodeURIComponent(queue.name)}/limits`, changes);
-      setSaved(values);
-      say('Saved the limits.');
-    });
+function toPerSecond(text: string): number {
+  const { rate, unit } = splitRate(text);
+  // The division can round the lowest rate down.
+  return Math.max(Number(rate) / unitSeconds[unit], lowestPerSecond);
+}
+
+function toLimit(text: string | undefined, parse: (text: string) => number = Number) {
+  if (text === undefined) {
+    return undefined;
+  }
+  return text === '' ? null : parse(text);
+}
+
+const labels = {
+  inFlight: 'Messages in flight, at most',
+  perGroup: 'In flight per group, at most',
+  rate: 'Messages received, at most',
+};
+
+export function LimitsForm({ queue }: TabProps) {
+  const canChange = useCan(queue)('SetQueueAttributes');
+  const edits = useEdits({
+    stored: queue,
+    read: () => readAgain(queue),
+    toValues,
+    labels: () => labels,
+    tidy: (value) => (splitRate(value).rate === '' ? '' : value),
+  });
+  const { rate, unit } = splitRate(edits.values.rate);
   return (
     <section>
       <h2>Limits</h2>
-      <form
-        onSubmit={(event) => {
-          event.preventDefault();
-          void save();
+      <SettingsForm
+        edits={edits}
+        action="Save limits"
+        canChange={canChange}
+        write={async (changes) => {
+          await change(`queues/${encodeURIComponent(queue.name)}/limits`, {
+            maxInFlight: toLimit(changes.inFlight),
+            maxInFlightPerGroup: toLimit(changes.perGroup),
+            maxPerSecond: toLimit(changes.rate, toPerSecond),
+          });
+          say('Saved the limits.');
         }}
       >
         <fieldset class="fields columns" disabled={!canChange}>
           <Field
-            label="Messages in flight, at most"
+            label={labels.inFlight}
             type="number"
             min={1}
             max={highestLimit}
-            value={inFlight}
-            onInput={(event) => setValues({ ...values, inFlight: event.currentTarget.value })}
+            {...edits.field('inFlight')}
             hint="Across all consumers. Empty: no limit."
           />
           {queue.type !== 'fifo' && (
             <Field
-              label="In flight per group, at most"
+              label={labels.perGroup}
               type="number"
               min={1}
               max={highestPerGroup}
-              value={perGroup}
-              onInput={(event) => setValues({ ...values, perGroup: event.currentTarget.value })}
+              {...edits.field('perGroup')}
               hint="For each message group, or tenant. Empty: no limit."
             />
           )}
           <div class="rate">
             <Field
-              label="Messages received, at most"
+              label={labels.rate}
               type="number"
               min={Number((lowestPerSecond * unitSeconds[unit]).toPrecision(7))}
               max={highestLimit * unitSeconds[unit]}
               step="any"
               value={rate}
-              onInput={(event) => setValues({ ...values, rate: event.currentTarget.value })}
+              onInput={(event) => edits.set('rate', `${event.currentTarget.value} per ${unit}`)}
               hint="Empty: no limit."
             />
             <Choice
               label="Per"
               options={{ second: 'second', minute: 'minute', hour: 'hour' }}
               value={unit}
-              onChange={(event) =>
-                setValues({ ...values, unit: event.currentTarget.value as Unit })
-              }
+              onChange={(event) => edits.set('rate', `${rate} per ${event.currentTarget.value}`)}
             />
           </div>
         </fieldset>
-        {error && <Failure error={error} />}
-        {canChange && (
-          <button
-            type="submit"
-            class="primary"
-            disabled={isRunning || Object.keys(changes).length === 0}
-          >
-            Save limits
-          </button>
-        )}
-      </form>
+      </SettingsForm>
     </section>
   );
 }

@@ -1,11 +1,14 @@
 import { useState } from 'preact/hooks';
 import type { PolicyAnswer } from '../../../src/admin/console/shapes.ts';
 import { ApiError, act, call } from '../../api.ts';
+import { useEdits } from '../../parts/edits.ts';
 import { Choice, Field, TextField } from '../../parts/field.tsx';
+import { readLosses } from '../../parts/losses.tsx';
 import { say } from '../../parts/notices.tsx';
 import { Failure } from '../../parts/states.tsx';
 import { useTask } from '../../parts/task.ts';
 import { useCan } from '../../session.ts';
+import { readAgain, SettingsForm } from './settings-form.tsx';
 import type { TabProps } from './tab.ts';
 
 /** A policy to begin with: one user of the account may send. */
@@ -38,47 +41,45 @@ function requireJson(policy: string): void {
 }
 
 export function PolicyForm({ queue }: TabProps) {
-  const [text, setText] = useState(() => indent(queue.attributes['Policy'] ?? ''));
-  const { run, isRunning, error } = useTask();
   const canChange = useCan(queue)('SetQueueAttributes');
-  const save = () =>
-    run(async () => {
-      requireJson(text);
-      await act('SetQueueAttributes', { QueueUrl: queue.url, Attributes: { Policy: text } });
-      say(text === '' ? 'The policy is removed.' : 'The policy is saved.');
-    });
+  const edits = useEdits({
+    stored: queue,
+    read: () => readAgain(queue),
+    toValues: ({ attributes }) => ({ Policy: indent(attributes['Policy'] ?? '') }),
+    labels: () => ({ Policy: 'Policy' }),
+    findLosses: async ({ Policy }) =>
+      Policy === '' ? await readLosses({ queueName: queue.name, change: 'remove-policy' }) : [],
+  });
+  const isEmpty = edits.values.Policy === '';
   return (
     <section>
       <h2>Policy</h2>
-      <form
-        onSubmit={(event) => {
-          event.preventDefault();
-          void save();
+      <SettingsForm
+        edits={edits}
+        action="Save policy"
+        canChange={canChange}
+        write={async ({ Policy = '' }) => {
+          requireJson(Policy);
+          await act('SetQueueAttributes', { QueueUrl: queue.url, Attributes: { Policy } });
+          say(Policy === '' ? 'The policy is removed.' : 'The policy is saved.');
         }}
+        moreButtons={
+          isEmpty && (
+            <button type="button" onClick={() => edits.set('Policy', examplePolicy(queue.arn))}>
+              Begin with an example
+            </button>
+          )
+        }
       >
         <TextField
           label="Who may do what with this queue"
           class="code"
-          rows={text === '' ? 3 : 14}
+          rows={isEmpty ? 3 : 14}
           readOnly={!canChange}
-          value={text}
-          onInput={(event) => setText(event.currentTarget.value)}
+          {...edits.field('Policy')}
           hint="Empty: only what the policies of access keys allow."
         />
-        {error && <Failure error={error} />}
-        {canChange && (
-          <div class="buttons">
-            <button type="submit" class="primary" disabled={isRunning}>
-              Save policy
-            </button>
-            {text === '' && (
-              <button type="button" onClick={() => setText(examplePolicy(queue.arn))}>
-                Begin with an example
-              </button>
-            )}
-          </div>
-        )}
-      </form>
+      </SettingsForm>
       {queue.allowedActions.includes('SetQueueAttributes') && (
         <Explanation queueName={queue.name} />
       )}
@@ -110,7 +111,7 @@ function Explanation({ queueName }: { queueName: string }) {
         void run(async () => {
           setAnswer(
             await call<PolicyAnswer>('POST', 'policy/explain', {
-              accessKeyId: String(form.get('key')) || null,
+              accessKeyId: String(form.get('key')).trim() || null,
               action: String(form.get('action')),
               queue: queueName,
             }),

@@ -1,14 +1,17 @@
 import { act } from '../../api.ts';
 import { Field } from '../../parts/field.tsx';
+import { useSaveQuestion } from '../../parts/save-question.tsx';
 import { Failure } from '../../parts/states.tsx';
 import { useTask } from '../../parts/task.ts';
 import { useCan } from '../../session.ts';
+import { readAgain } from './settings-form.tsx';
 import type { TabProps } from './tab.ts';
 
 const finishWithin = 'trunkline:finish-within';
 
 export function TagsForm({ queue }: TabProps) {
   const { run, isRunning, error } = useTask();
+  const { ask, dialog } = useSaveQuestion();
   const can = useCan(queue);
   const QueueUrl = queue.url;
   const tags = Object.entries(queue.tags);
@@ -20,11 +23,14 @@ export function TagsForm({ queue }: TabProps) {
   const add = (form: HTMLFormElement) =>
     run(async () => {
       const fields = new FormData(form);
-      await act('TagQueue', {
-        QueueUrl,
-        Tags: { [String(fields.get('key'))]: String(fields.get('value')) },
-      });
-      form.reset();
+      const key = String(fields.get('key')).trim();
+      const yours = String(fields.get('value')).trim();
+      const theirs = new Map(Object.entries((await readAgain(queue)).tags)).get(key) ?? yours;
+      const conflicts = [{ label: `The tag ${key}`, theirs, yours }];
+      if (theirs === yours || (await ask({ conflicts, losses: [] }))) {
+        await act('TagQueue', { QueueUrl, Tags: { [key]: yours } });
+        form.reset();
+      }
     });
   return (
     <section>
@@ -71,6 +77,7 @@ export function TagsForm({ queue }: TabProps) {
           </button>
         </form>
       )}
+      {dialog}
       {error && <Failure error={error} />}
       {can('TagQueue') && (
         <p class="hint">

@@ -1,20 +1,33 @@
-import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { useRef, useState } from 'preact/hooks';
 import type {
   Schedule,
   ScheduleFields,
   StoredSchedule,
 } from '../../../src/admin/console/schedule-shapes.ts';
-import { change, withQuery } from '../../api.ts';
+import { call, change, withQuery } from '../../api.ts';
 import { formatTime } from '../../format.ts';
-import { useLive } from '../../live.ts';
-import { AttributeFields, readAttributeFields } from '../../parts/attribute-fields.tsx';
+import {
+  AttributeFields,
+  listAttributeFields,
+  readAttributeFields,
+} from '../../parts/attribute-fields.tsx';
 import { FormDialog } from '../../parts/dialog.tsx';
+import { useEdits } from '../../parts/edits.ts';
 import { Choice, Field, TextField } from '../../parts/field.tsx';
 import { say } from '../../parts/notices.tsx';
 import { QueueField } from '../../parts/queue-field.tsx';
 import { Failure, Loading } from '../../parts/states.tsx';
+import { useUncached } from '../../parts/uncached.ts';
 import { useCan } from '../../session.ts';
 import { CronFields, SendAtField } from './timing-fields.tsx';
+import {
+  describeAttributes,
+  type FieldName,
+  keepUntouched,
+  labels,
+  type ScheduleEdits,
+  toValues,
+} from './values.ts';
 
 interface EditorProps {
   /** Undefined to create one. */
@@ -32,37 +45,63 @@ export function useTargetKinds(): Record<string, string> {
   };
 }
 
-export function ScheduleEditor({ schedule, onWarnings, onClose }: EditorProps) {
-  const { data, error } = useLive<ScheduleFields>(
-    schedule &&
-      withQuery('schedules/fields', {
-        name: schedule.name,
-        database: schedule.database ?? undefined,
-      }),
-  );
-  const initial = schedule ? data : {};
-  // Inputs normalize line breaks and round times, so changes are measured against what the form first held.
-  const opened = useRef<Record<string, unknown>>({});
+const blank: ScheduleFields = {};
 
-  async function save(form: FormData): Promise<void> {
+/** The fields that belong to each choice of a target and of a timing. */
+const fieldsOf: Record<string, FieldName[]> = {
+  queue: ['queueName'],
+  topic: ['topicName', 'subject'],
+  cron: ['cron', 'timeZone', 'missedRuns'],
+  once: ['sendAt'],
+};
+
+interface Choices {
+  kind: string;
+  repeats: string;
+}
+
+export function ScheduleEditor({ schedule, onWarnings, onClose }: EditorProps) {
+  const key = { name: schedule?.name, database: schedule?.database ?? undefined };
+  const path = schedule && withQuery('schedules/fields', key);
+  const { data, error } = useUncached<ScheduleFields>(path);
+  const stored = data ?? blank;
+  const isLoaded = !schedule || data !== undefined;
+  const kinds = useTargetKinds();
+  const [chosen, setChosen] = useState<Partial<Choices>>({});
+  const choices: Choices = {
+    kind: stored.topicName || !kinds['queue'] ? 'topic' : 'queue',
+    repeats: stored.sendAt ? 'once' : 'cron',
+    ...chosen,
+  };
+  const hidden = Object.entries(fieldsOf).flatMap(([choice, names]): string[] =>
+    Object.values(choices).includes(choice) ? [] : names,
+  );
+  const edits = useEdits({
+    stored,
+    read: async () => (path ? await call<ScheduleFields>('GET', path) : blank),
+    toValues,
+    labels: () =>
+      Object.fromEntries(Object.entries(labels).filter(([name]) => !hidden.includes(name))),
+    tidy: (value, name) => (name === 'messageBody' ? value : value.trim()),
+  });
+
+  async function write(
+    form: FormData,
+    { sendAt, messageAttributes, ...texts }: Partial<Record<FieldName, string>>,
+    latest: ScheduleFields,
+  ): Promise<void> {
     const name = schedule?.name ?? String(form.get('scheduleName')).trim();
-    const fields = Object.entries(readForm(form)).filter(([field, value]) =>
-      schedule
-        ? JSON.stringify(value) !== JSON.stringify(opened.current[field] ?? '')
-        : value !== '',
-    );
-    const changes = Object.fromEntries(fields);
-    // Attributes are saved together, so the untouched ones need their stored line breaks back.
-    const edited = (changes['messageAttributes'] ?? {}) as Record<string, unknown>;
-    const shown = (opened.current['messageAttributes'] ?? {}) as Record<string, unknown>;
-    for (const [attribute, stored] of Object.entries(initial?.messageAttributes ?? {})) {
-      if (JSON.stringify(edited[attribute]) === JSON.stringify(shown[attribute])) {
-        edited[attribute] = stored;
-      }
-    }
     const { nextRunAt, warnings } = await change<StoredSchedule>(
       schedule ? 'schedules/update' : 'schedules/create',
-      { name, database: schedule?.database ?? undefined, ...changes },
+      {
+        ...key,
+        name,
+        ...texts,
+        ...(sendAt && { sendAt: new Date(sendAt).toISOString() }),
+        ...(messageAttributes !== undefined && {
+          messageAttributes: keepUntouched(readAttributeFields(form), latest.messageAttributes),
+        }),
+      },
     );
     const next =
       schedule?.status === 'paused' ? 'It is still paused.' : `Next run: ${formatTime(nextRunAt)}.`;
@@ -72,113 +111,113 @@ export function ScheduleEditor({ schedule, onWarnings, onClose }: EditorProps) {
   }
 
   return (
-    <FormDialog
-      title={schedule ? `Edit ${schedule.name}` : 'Create a schedule'}
-      action={schedule ? 'Save' : 'Create schedule'}
-      isWide
-      isDisabled={initial === undefined}
-      onClose={onClose}
-      onSubmit={save}
-    >
-      {!schedule && (
-        <Field
-          label="Schedule name"
-          name="scheduleName"
-          required
-          autofocus
-          maxLength={256}
-          pattern=".*\S.*"
-          title="A name needs more than spaces."
-        />
-      )}
-      {error && <Failure error={error} />}
-      <Loading data={initial} error={error} />
-      {initial && (
-        <Fields
-          initial={initial}
-          onShown={(form) => {
-            opened.current = readForm(form);
-          }}
-        />
-      )}
-    </FormDialog>
+    <>
+      <FormDialog
+        title={schedule ? `Edit ${schedule.name}` : 'Create a schedule'}
+        action={schedule ? 'Save' : 'Create schedule'}
+        isWide
+        isDisabled={!isLoaded}
+        onClose={onClose}
+        onSubmit={(form) => edits.save((changes, latest) => write(form, changes, latest))}
+      >
+        {!schedule && (
+          <Field
+            label="Schedule name"
+            name="scheduleName"
+            required
+            autofocus
+            maxLength={256}
+            pattern=".*\S.*"
+            title="A name needs more than spaces."
+          />
+        )}
+        {error && <Failure error={error} />}
+        {schedule && <Loading data={data} error={error} />}
+        {isLoaded && (
+          <Fields
+            edits={edits}
+            attributes={stored.messageAttributes}
+            choices={choices}
+            onChoose={(choice) => setChosen({ ...chosen, ...choice })}
+          />
+        )}
+      </FormDialog>
+      {edits.dialog}
+    </>
   );
 }
 
-function Fields({ initial, onShown }: { initial: ScheduleFields; onShown(form: FormData): void }) {
-  const kinds = useTargetKinds();
-  const [kind, setKind] = useState(initial.topicName || !kinds['queue'] ? 'topic' : 'queue');
-  const [repeats, setRepeats] = useState(initial.sendAt ? 'once' : 'cron');
+interface FieldsProps {
+  edits: ScheduleEdits;
+  attributes: ScheduleFields['messageAttributes'];
+  choices: Choices;
+  onChoose(choice: Partial<Choices>): void;
+}
+
+function Fields({ edits, attributes, choices: { kind, repeats }, onChoose }: FieldsProps) {
+  const { field } = edits;
   const inside = useRef<HTMLDivElement>(null);
-  useLayoutEffect(() => onShown(new FormData(inside.current?.closest('form') ?? undefined)), []);
+  const noteAttributes = () => {
+    const form = new FormData(inside.current?.closest('form') ?? undefined);
+    edits.set('messageAttributes', describeAttributes(listAttributeFields(form)));
+  };
+  // Typing in a field settles the choice that shows it, so that another user's change cannot hide the edit.
   return (
     <>
       <div class="columns" ref={inside}>
         <Choice
           label="Sends to"
-          options={kinds}
+          options={useTargetKinds()}
           value={kind}
-          onChange={(event) => setKind(event.currentTarget.value)}
+          onChange={(event) => onChoose({ kind: event.currentTarget.value })}
         />
-        {kind === 'queue' ? (
-          <QueueField label="Queue" name="queueName" defaultValue={initial.queueName ?? ''} />
-        ) : (
-          <Field label="Topic" name="topicName" required defaultValue={initial.topicName} />
-        )}
+        <div onInput={() => onChoose({ kind })}>
+          {kind === 'queue' ? (
+            <QueueField
+              label={labels.queueName}
+              name="queueName"
+              value={edits.values.queueName}
+              onChange={(name) => edits.set('queueName', name)}
+            />
+          ) : (
+            <Field label={labels.topicName} name="topicName" required {...field('topicName')} />
+          )}
+        </div>
         <Choice
           label="Runs"
           options={{ cron: 'Repeatedly', once: 'Once' }}
           value={repeats}
-          onChange={(event) => setRepeats(event.currentTarget.value)}
+          onChange={(event) => onChoose({ repeats: event.currentTarget.value })}
         />
       </div>
-      {repeats === 'cron' ? <CronFields initial={initial} /> : <SendAtField initial={initial} />}
+      <div class="fields inner" onInput={() => onChoose({ repeats })}>
+        {repeats === 'cron' ? <CronFields field={field} /> : <SendAtField field={field} />}
+      </div>
       <TextField
-        label="Body"
+        label={labels.messageBody}
         name="messageBody"
         required
         rows={4}
-        defaultValue={initial.messageBody}
+        {...field('messageBody')}
       />
       <div class="columns">
         <Field
-          label="Message group"
+          label={labels.messageGroupId}
           name="messageGroupId"
-          defaultValue={initial.messageGroupId}
+          {...field('messageGroupId')}
           hint="Required for a FIFO queue or topic."
         />
-        {kind === 'topic' && (
-          <Field label="Subject" name="subject" defaultValue={initial.subject} />
-        )}
+        {kind === 'topic' && <Field label={labels.subject} name="subject" {...field('subject')} />}
       </div>
-      <AttributeFields
-        hasPriority
-        initial={initial.messageAttributes}
-        moreTypes={kind === 'topic' ? { 'String.Array': 'String.Array, in JSON' } : {}}
-      />
+      <div class="fields inner" onInput={noteAttributes}>
+        <AttributeFields
+          key={edits.seen('messageAttributes')}
+          hasPriority
+          initial={attributes}
+          moreTypes={kind === 'topic' ? { 'String.Array': 'String.Array, in JSON' } : {}}
+          onRemove={() => setTimeout(noteAttributes)}
+        />
+      </div>
     </>
   );
-}
-
-const textFields = [
-  'queueName',
-  'topicName',
-  'cron',
-  'timeZone',
-  'missedRuns',
-  'messageBody',
-  'messageGroupId',
-  'subject',
-];
-
-/** Returns the fields that the form currently shows. */
-function readForm(form: FormData): Record<string, unknown> {
-  const sendAt = form.get('sendAt');
-  return {
-    ...Object.fromEntries(
-      textFields.filter((name) => form.has(name)).map((name) => [name, form.get(name)]),
-    ),
-    ...(sendAt && { sendAt: new Date(String(sendAt)).toISOString() }),
-    messageAttributes: readAttributeFields(form),
-  };
 }

@@ -37,7 +37,7 @@ export function TopicActions(props: { name: string; topic: TopicPage }) {
 }
 
 export function UnsubscribeButton({ subscription }: { subscription: SubscriptionSummary }) {
-  const { queueName, subscriptionArn } = subscription;
+  const { queueName, subscriptionArn, filterPolicy } = subscription;
   const [isOpen, setIsOpen] = useState(false);
   const close = () => setIsOpen(false);
   return (
@@ -58,6 +58,11 @@ export function UnsubscribeButton({ subscription }: { subscription: Subscription
           }}
         >
           <p>The queue keeps its messages, but gets no more from this topic.</p>
+          {filterPolicy !== null && (
+            <p>
+              Its filter will be deleted: <code>{filterPolicy}</code>
+            </p>
+          )}
         </FormDialog>
       )}
     </>

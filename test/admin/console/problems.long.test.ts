@@ -149,18 +149,11 @@ describe.skipIf(!hasBrowser)('Problems in the console', () => {
   });
 });
 
-it.skipIf(!hasBrowser)(
-  'saves a retention of ten years, and warns before it is shortened',
-  async () => {
-    const page = await browser.open(`${await consoleUrl(database)}queues/batch/settings`);
-    const retention = page.getByLabel('Retention, seconds');
-    await retention.fill('315360000');
-    await page.getByText('10 y', { exact: true }).waitFor();
-    await page.getByRole('button', { name: 'Save attributes' }).click();
-    await page.getByText('The attributes are saved.').waitFor();
-    await retention.fill('3600');
-    await page.getByText('Saving deletes all messages that were sent more than 1 h ago').waitFor();
-    await retention.clear();
-    await page.getByText('Saving deletes').waitFor({ state: 'detached' });
-  },
-);
+it.skipIf(!hasBrowser)('saves a retention of ten years', async () => {
+  const page = await browser.open(`${await consoleUrl(database)}queues/batch/settings`);
+  const retention = page.getByLabel('Retention, seconds');
+  await retention.fill('315360000');
+  await page.getByText('10 y', { exact: true }).waitFor();
+  await page.getByRole('button', { name: 'Save attributes' }).click();
+  await page.getByText('The attributes are saved.').waitFor();
+});

@@ -1,0 +1,18 @@
+import { queueAddress } from '../../addresses.ts';
+import { useLive } from '../../live.ts';
+import type { TabProps } from './tab.ts';
+
+const pauseMs = 2000;
+
+export function MissingDeadLetterQueue({ queue }: TabProps) {
+  const { name, deadLetterQueue: target, deadLetterQueueDetails: details } = queue;
+  // The details are also absent if the key may not view the target, or if its database is down.
+  const path = target && !details ? `queues/${encodeURIComponent(target)}` : undefined;
+  const { error } = useLive(path, pauseMs);
+  return error?.code === 'QueueDoesNotExist' ? (
+    <p class="notice problem">
+      The dead-letter queue <b>{target}</b> does not exist, so failing messages are retried until
+      they expire. Create it again, or <a href={queueAddress(name, 'settings')}>choose another</a>.
+    </p>
+  ) : null;
+}

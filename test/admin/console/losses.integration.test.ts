@@ -1,0 +1,119 @@
+import type { Page } from 'playwright-core';
+import { describe, expect, it } from 'vitest';
+import { hasBrowser, useBrowser } from '../../support/browser.ts';
+import { useDatabase } from '../../support/database.ts';
+import { send } from '../../support/sql-api-calls.ts';
+import { createEntangledQueue } from '../losses.ts';
+import { consoleUrl, createQueue, expectNoBarriers } from './pages.ts';
+
+const database = useDatabase();
+const { pool } = database;
+const browser = useBrowser();
+
+async function open(name: string, tab = 'settings'): Promise<Page> {
+  await createEntangledQueue(pool, name);
+  return await browser.open(`${await consoleUrl(database)}queues/${name}/${tab}`);
+}
+
+function press(page: Page, name: string): Promise<void> {
+  return page.getByRole('button', { name, exact: true }).click();
+}
+
+async function readLosses(page: Page): Promise<string[]> {
+  const list = page.getByRole('dialog').getByRole('list', { name: 'What will be lost' });
+  await list.waitFor();
+  return await list.getByRole('listitem').allTextContents();
+}
+
+async function readColumn(name: string, column: string): Promise<unknown> {
+  const query = `select ${column} as value from trunkline.queues where name = $1`;
+  return (await pool.query(query, [name])).rows[0].value;
+}
+
+describe.skipIf(!hasBrowser)('A confirmation in the console', () => {
+  it('names all that a deletion destroys, and keeps counting', async () => {
+    const page = await open('orders');
+    await press(page, 'Delete the queue');
+    expect(await readLosses(page)).toEqual([
+      '2 messages will be deleted, including 1 scheduled.',
+      '3 archived messages will be deleted.',
+      '1 queue will be left without a dead-letter queue: orders-source.',
+      '1 subscription to a topic will fail to deliver: orders-news.',
+      '1 schedule will fail to send: orders-nightly.',
+    ]);
+    await expectNoBarriers(page);
+    await send(pool, 'orders', 'from another user');
+    await page.getByText('3 messages will be deleted').waitFor();
+    await press(page, 'Delete orders');
+    await page.getByText('orders is deleted.').waitFor();
+  });
+
+  it('comes before a lower retention, even on Enter', async () => {
+    const page = await open('reports');
+    const retention = page.getByLabel('Retention, seconds');
+    await retention.fill('300');
+    await retention.press('Enter');
+    expect(await readLosses(page)).toEqual([
+      '1 message older than 5m will be deleted.',
+      '1 scheduled message will expire before becoming due.',
+    ]);
+    await page.keyboard.press('Enter');
+    await page.getByRole('dialog').waitFor({ state: 'detached' });
+    expect(await readColumn('reports', 'message_retention_seconds')).toBe(1_209_600);
+    await retention.press('Enter');
+    await press(page, 'Save anyway');
+    await page.getByText('The attributes are saved.').waitFor();
+    expect(await readColumn('reports', 'message_retention_seconds')).toBe(300);
+  });
+
+  it('counts what a shorter archive, or none, would lose', async () => {
+    const page = await open('mail', 'archive');
+    await press(page, 'Change retention');
+    await page.getByLabel('Keep messages for').selectOption('86400');
+    expect(await readLosses(page)).toEqual(['1 archived message older than 1d will be deleted.']);
+    await page.getByLabel('Keep messages for').selectOption('0');
+    await page.getByText('3 archived messages will be deleted.').waitFor();
+    await pool.query(`select trunkline.set_archive_retention('mail', 30 * 86400)`);
+    await press(page, 'Save');
+    await page.getByText('Stored now30 d').waitFor();
+    await press(page, 'Save anyway');
+    await page.getByText('The archive is off').waitFor();
+  });
+
+  it('names the statements of a policy that is removed', async () => {
+    const page = await open('billing');
+    await pool.query('select trunkline.set_queue_attributes($1, $2::jsonb)', [
+      'billing',
+      {
+        Policy: JSON.stringify({
+          Statement: { Sid: 'Shop', Effect: 'Allow', Principal: '*', Action: 'sqs:SendMessage' },
+        }),
+      },
+    ]);
+    const policy = page.getByLabel('Who may do what with this queue');
+    await expect.poll(() => policy.inputValue(), { timeout: 30_000 }).toContain('Shop');
+    expect(await page.getByRole('button', { name: 'Save policy' }).isDisabled()).toBe(true);
+    await policy.clear();
+    await press(page, 'Save policy');
+    expect(await readLosses(page)).toEqual([
+      '1 statement will be deleted with the policy: Shop.',
+      '1 subscription to a topic may no longer be allowed to deliver: billing-news.',
+    ]);
+    await press(page, 'Save anyway');
+    await page.getByText('The policy is removed.').waitFor();
+    expect(await readColumn('billing', 'policy')).toBeNull();
+  });
+
+  it('fits a phone, whatever the length of the name', async () => {
+    const name = 'w'.repeat(80);
+    await createQueue(pool, name);
+    const url = `${await consoleUrl(database)}queues/${name}/settings`;
+    const page = await browser.open(url, { width: 360 });
+    await press(page, 'Purge');
+    expect(await readLosses(page)).toEqual(['0 messages will be deleted.']);
+    for (const button of await page.getByRole('dialog').getByRole('button').all()) {
+      const { x = -1, width = 0 } = (await button.boundingBox()) ?? {};
+      expect([x >= 0, x + width <= 360]).toEqual([true, true]);
+    }
+  });
+});
