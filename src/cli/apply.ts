@@ -4,13 +4,14 @@ import { applyQueuesFile } from '../admin/declared-queues/apply-queues-file.ts';
 import { storeConfigEverywhere } from '../postgres/stores/resolve-config.ts';
 import { describeDifferences, readStoredSettings } from '../postgres/stores/stored-settings.ts';
 import { withDatabases } from './command-database.ts';
+import { confirm } from './confirm.ts';
 import { remark, report } from './output.ts';
 
 /** The command that makes queues as a file describes them. */
 export function applyCommand(parser: Argv<{ json: boolean }>) {
   return parser.command(
     'apply <file>',
-    'Create and change queues, topics and schedules as a file in YAML or JSON says. It deletes nothing',
+    'Create and change queues, topics and schedules as a file in YAML or JSON says. It deletes none of them',
     (options) =>
       options
         .positional('file', { type: 'string', demandOption: true, describe: 'The file' })
@@ -20,8 +21,13 @@ export function applyCommand(parser: Argv<{ json: boolean }>) {
           type: 'boolean',
           default: false,
           describe: 'Only show what would change',
+        })
+        .option('yes', {
+          type: 'boolean',
+          default: false,
+          describe: 'Do not ask, even if a lower retention deletes messages',
         }),
-    ({ file, 'dry-run': isDryRun, json }) =>
+    ({ file, 'dry-run': isDryRun, yes, json }) =>
       withDatabases(
         'main',
         async ({ given, connectionString, pool }) => {
@@ -33,10 +39,13 @@ export function applyCommand(parser: Argv<{ json: boolean }>) {
               `Would change the stored setting ${difference}. This dry run uses the stored value.`,
             );
           }
+          const onLosses = async (losses: string[]): Promise<void> =>
+            isDryRun ? remark(losses.join('\n')) : await confirm('Apply the file?', losses);
           const changes = await applyQueuesFile(file, config, connectionString, {
             isDryRun,
             warnsOfMaintenance: true,
             overridesLimits: true,
+            onLosses: yes && !isDryRun ? undefined : onLosses,
             log: remark,
           });
           const text = changes.map(describeChange).join('\n') || 'The queues are as the file says.';

@@ -2,6 +2,7 @@ import type { Argv } from 'yargs';
 import { readArchiveStatus } from '../admin/archive-status.ts';
 import type { ArchiveStatus } from '../admin/console/shapes.ts';
 import { duration, parseDuration } from '../admin/duration.ts';
+import { lossesOfArchiveRetention } from '../admin/losses.ts';
 import { withDatabases } from './command-database.ts';
 import { CommandError } from './command-error.ts';
 import { confirm } from './confirm.ts';
@@ -32,7 +33,10 @@ export function archiveCommands(parser: Argv<{ json: boolean }>) {
             const before = await readArchiveStatus(databases, queue);
             if (retention < before.retentionSeconds && !yes) {
               const which = retention === 0 ? '' : ` older than ${duration(retention)}`;
-              await confirm(`Permanently delete all archived messages of ${name}${which}?`);
+              await confirm(
+                `Permanently delete all archived messages of ${name}${which}?`,
+                await lossesOfArchiveRetention(databases, queue, retention),
+              );
             }
             await queue.home.store.setArchiveRetention(queue, retention, actor);
           }

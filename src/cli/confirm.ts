@@ -1,10 +1,16 @@
 import { createInterface } from 'node:readline/promises';
-import { escapeControlsInLines } from '../config/terminal-text.ts';
+import { escapeControls, escapeControlsInLines } from '../config/terminal-text.ts';
 import { CommandError } from './command-error.ts';
 import { host } from './host.ts';
 
-/** @throws {CommandError} when the user does not agree, or cannot be asked */
-export async function confirm(question: string): Promise<void> {
+/**
+ * @param losses what the change would destroy, which is shown even if nobody can be asked
+ * @throws {CommandError} when the user does not agree, or cannot be asked
+ */
+export async function confirm(question: string, losses: readonly string[] = []): Promise<void> {
+  for (const loss of losses) {
+    host().stderr.write(`${escapeControls(loss)}\n`);
+  }
   if (!host().stdin.isTTY) {
     throw new CommandError(
       'Cannot ask for confirmation without a terminal. To proceed anyway, add --yes.',

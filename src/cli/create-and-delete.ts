@@ -1,4 +1,5 @@
 import type { Argv } from 'yargs';
+import { lossesOfQueueDeletion } from '../admin/losses.ts';
 import { withDatabases } from './command-database.ts';
 import { confirm } from './confirm.ts';
 import { queueName } from './options.ts';
@@ -30,7 +31,7 @@ export function createAndDeleteCommands(parser: Argv<{ json: boolean }>): Argv<{
     )
     .command(
       'delete <queue>',
-      'Delete a queue and its messages',
+      'Delete a queue, its messages and its archive',
       (options) =>
         options
           .positional('queue', queueName)
@@ -39,7 +40,8 @@ export function createAndDeleteCommands(parser: Argv<{ json: boolean }>): Argv<{
         withDatabases({ queue }, async ({ databases, findQueue, actor }) => {
           const located = await findQueue(queue);
           if (!yes) {
-            await confirm(`Delete the queue ${queue} and all its messages?`);
+            const losses = await lossesOfQueueDeletion(databases, located);
+            await confirm(`Delete the queue ${queue}?`, losses);
           }
           await databases.deleteQueue(located, actor);
           report(json, { queueName: queue }, `Deleted the queue ${queue}.`);

@@ -1,4 +1,5 @@
 import type { Argv } from 'yargs';
+import { lossesOfPurge } from '../admin/losses.ts';
 import { Trunkline } from '../client/trunkline/trunkline.ts';
 import { watchForDuplicates } from '../postgres/stores/duplicates.ts';
 import { cancelCommand } from './cancel.ts';
@@ -94,7 +95,8 @@ export function messageCommands(parser: Argv<{ json: boolean }>) {
         withDatabases({ queue }, async ({ databases, findQueue, actor }) => {
           const located = await findQueue(queue);
           if (!yes) {
-            await confirm(`Remove all messages of ${queue}, for good?`);
+            const losses = await lossesOfPurge(databases, located);
+            await confirm(`Remove all messages of ${queue}, for good?`, losses);
           }
           await databases.purgeQueue(located, actor);
           report(json, { queueName: queue }, `All messages of ${queue} are removed.`);

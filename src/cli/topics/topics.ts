@@ -1,4 +1,5 @@
 import type { Argv } from 'yargs';
+import { lossesOfTopicDeletion } from '../../admin/losses.ts';
 import { listTopics, readTopicDetails } from '../../admin/topics/reports.ts';
 import type { TopicDetails, TopicSummary } from '../../admin/topics/shapes.ts';
 import { Trunkline } from '../../client/trunkline/trunkline.ts';
@@ -72,9 +73,10 @@ function topicCommands(parser: Argv<{ json: boolean }>): Argv<{ json: boolean }>
           .option('yes', { type: 'boolean', default: false, describe: 'Do not ask' }),
       ({ topic, yes, json }) =>
         withDatabases('main', async (context) => {
-          const { trunkline } = await findTopic(context, topic);
+          const { trunkline, located } = await findTopic(context, topic);
           if (!yes) {
-            await confirm(`Delete the topic ${topic} and all its subscriptions?`);
+            const losses = await lossesOfTopicDeletion(context.databases, located);
+            await confirm(`Delete the topic ${topic}?`, losses);
           }
           await trunkline.deleteTopic({ topicName: topic });
           report(json, { topicName: topic }, `Deleted the topic ${topic}.`);
