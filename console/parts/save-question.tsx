@@ -42,7 +42,7 @@ export function useSaveQuestion(): SaveQuestion {
         {open.conflicts.map(({ label, theirs, yours }) => (
           <section key={label} class="conflict">
             <h3>{label}</h3>
-            <dl class="columns">
+            <dl>
               {Object.entries({ 'Stored now': theirs, Yours: yours }).map(([whose, value]) => (
                 <div key={whose}>
                   <dt class="muted">{whose}</dt>

@@ -59,6 +59,10 @@ export function AttributesForm({ queue }: TabProps) {
       ...(target && { count: countLabel }),
     }),
     tidy,
+    show: (value, name) =>
+      name in durations && Number(tidy(value, name)) >= 60
+        ? `${tidy(value, name)} (${explain(value, name)})`
+        : tidy(value, name),
     // The server refuses any other retention, with its reason.
     findLosses: async ({ MessageRetentionPeriod: seconds = '' }) =>
       /^[1-9]\d{0,8}$/.test(seconds)

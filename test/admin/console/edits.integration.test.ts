@@ -79,12 +79,12 @@ describe.skipIf(!hasBrowser)('A form, while another user makes changes', () => {
     await page.getByLabel('Retention, seconds').fill('604800');
     await setElsewhere('reports', { MessageRetentionPeriod: 1_209_600 });
     await press(page, 'Save attributes');
-    await expectConflict(page, '1209600', '604800');
+    await expectConflict(page, '1209600 (14 d)', '604800 (7 d)');
     await page.getByText('1 message older than 7d will be deleted.').waitFor();
     await expectNoBarriers(page);
     await setElsewhere('reports', { MessageRetentionPeriod: 2_000_000 });
     await press(page, 'Save anyway');
-    await expectConflict(page, '2000000', '604800');
+    await expectConflict(page, '2000000 (23 d 3 h)', '604800 (7 d)');
     await press(page, 'Cancel');
     await press(page, 'Undo edits');
     await expectValue(page.getByLabel('Retention, seconds'), '2000000');

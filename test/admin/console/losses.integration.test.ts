@@ -33,6 +33,7 @@ async function readColumn(name: string, column: string): Promise<unknown> {
 describe.skipIf(!hasBrowser)('A confirmation in the console', () => {
   it('names all that a deletion destroys, and keeps counting', async () => {
     const page = await open('orders');
+    const url = new URL('/console/', page.url());
     await press(page, 'Delete the queue');
     expect(await readLosses(page)).toEqual([
       '2 messages will be deleted, including 1 scheduled.',
@@ -46,6 +47,8 @@ describe.skipIf(!hasBrowser)('A confirmation in the console', () => {
     await page.getByText('3 messages will be deleted').waitFor();
     await press(page, 'Delete orders');
     await page.getByText('orders is deleted.').waitFor();
+    await page.goto(new URL('queues/orders-source/dead-letters', url).href);
+    await page.getByText('The dead-letter queue orders does not exist').waitFor();
   });
 
   it('comes before a lower retention, even on Enter', async () => {
