@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { RetryLaterError } from '../../../src/client/index.ts';
+import { pass } from '../../sql/reporting/passing-time.ts';
 import { commandsFor } from '../../support/command.ts';
 import { useDatabase } from '../../support/database.ts';
 import { until } from '../../support/server-events.ts';
@@ -84,6 +85,39 @@ describe('The library', () => {
       await until(() => seen.includes('done'));
       expect(seen).not.toContain('held');
       expect(await pausesOf(job)).toEqual({ a: 10 });
+    },
+  );
+
+  it.each(['', '.fifo'])(
+    'reports a group that a handler has paused as late, until an operator pauses it, in queue%s',
+    async (suffix) => {
+      const handler = () => Promise.reject(new RetryLaterError(3_600, { wholeGroup: true }));
+      const job = await deploy({ finishWithin: '15m', handler }, suffix);
+      const read = async (text: string) => (await database.pool.query(text, [job.name])).rows;
+      const problems = () =>
+        read(`select problem, detail from trunkline.queue_problems
+          where queue_name = $1 and severity = 'problem' and problem <> 'maintenance_overdue'`);
+      await job.send('refused', { messageGroupId: 'a' });
+      const worker = work([job], { maintenance: false });
+      await until(async () => 'a' in (await pausesOf(job)));
+      await worker.stop();
+      await job.send('held', { messageGroupId: 'a' });
+      expect(await problems()).toEqual([]);
+
+      await pass(database.pool, 1_000);
+      expect(await problems()).toEqual([
+        {
+          problem: 'behind',
+          detail: expect.stringMatching(
+            /16 minutes, and a handler has paused its group.*allows 15m/,
+          ),
+        },
+      ]);
+      expect(
+        await read('select paused_by from trunkline.paused_groups where queue_name = $1'),
+      ).toEqual([{ paused_by: expect.stringMatching(/. \(RetryLaterError\)$/) }]);
+      await job.pauseGroup('a', { seconds: 600 });
+      expect(await problems()).toEqual([]);
     },
   );
 

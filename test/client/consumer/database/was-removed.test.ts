@@ -68,6 +68,20 @@ describe.each([{}, { FifoQueue: true }])('on a queue with %j', (type) => {
     expect(await aborted).toMatchObject(lost(true));
   });
 
+  it('is false after a move, which gives the message a new ID', async () => {
+    const [queueName, parked] = [await openQueue(type), await openQueue(type)];
+    const { aborted } = await hold(queueName);
+    const move = `
+      select trunkline._move_selected_messages(source, target, array[message.id], true) as outcomes
+      from trunkline.queues as source, trunkline.queues as target, trunkline.messages as message
+      where source.name = $1 and target.name = $2 and message.queue_id = source.id`;
+    // A heartbeat may hold the message for a moment.
+    await expect
+      .poll(async () => (await database.pool.query(move, [queueName, parked])).rows)
+      .toEqual([{ outcomes: ['done'] }]);
+    expect(await aborted).toMatchObject(lost(false));
+  });
+
   it.each([1, 2])('is false if someone else fails the first of %i attempts', async (attempts) => {
     const queueName = await openWithAttempts(attempts, type);
     const { message, aborted } = await hold(queueName);
