@@ -141,9 +141,14 @@ it.runIf(hasBrowser)('shows that a list is loading', async () => {
 it.runIf(hasBrowser)(
   'lists the workers of the jobs that a key may view, longest first',
   async () => {
-    const { deploy } = jobHarness(database);
+    const { deploy, start } = jobHarness(database);
     const [old, recent, hidden] = [await deploy(), await deploy(), await deploy()];
     const ids = [await old.send('hung'), await recent.send('busy'), await hidden.send('secret')];
+    await Promise.all([old, recent, hidden].map((job) => start(job)));
+    await pool.query(
+      `update trunkline.messages set received_at = now() - interval '3 hours' where message_id = any ($1)`,
+      [ids],
+    );
     // A real worker would take ten seconds to report these.
     await pool.query(
       `insert into trunkline.worker_reports (id, started_at, seen_at, pid, is_stopping, account_id, role_name, host, label, jobs)

@@ -35,7 +35,7 @@ beforeAll(() => {
 
 const database = useDatabase();
 const proxy = useDatabaseProxy(database);
-const { deploy, work } = jobHarness(database);
+const { trunkline, deploy, work, start } = jobHarness(database);
 
 const handler = () => {};
 const reported = () => expect.poll(() => pauses.size, { interval: 5 }).toBe(1);
@@ -168,6 +168,60 @@ it('hides crashed workers, and removes their rows at the next start', async () =
   work([job]);
   await reported();
   expect(await rowsOf('worker_reports', 'crashed')).toEqual([]);
+});
+
+it('counts no delivery that has ended since the report', async () => {
+  const label = randomUUID();
+  const job = await deploy();
+  const report = async (host: string, message_ids: string[], running = message_ids.length) => {
+    const durations_ms = message_ids.map(() => 0);
+    const jobs = [{ queue_name: job.name, concurrency: 30, running, message_ids, durations_ms }];
+    await database.pool.query('select trunkline._record_worker(gen_random_uuid(), $1)', [
+      { host, pid: 1, label, uptimeMs: 0, isStopping: false, jobs },
+    ]);
+  };
+  const expectRunning = async (host: string, running: number, ids: string[]) => {
+    const own = (rows: { host: string }[]) => rows.filter((row) => row.host === host);
+    expect(own(await rowsOf('workers', label))).toMatchObject([{ running }]);
+    expect(own(await rowsOf('worker_jobs', label))).toMatchObject([
+      { running, running_message_ids: ids, running_since: ids.map(() => expect.any(Date)) },
+    ]);
+  };
+  const [done, doneAttempt] = [await job.send('a'), await start(job)];
+  const [failed, failedAttempt] = [await job.send('b'), await start(job)];
+  const [lost, lostAttempt] = [await job.send('c'), await start(job)];
+  await report('killed', [done, failed, lost], 25);
+  await expectRunning('killed', 25, [done, failed, lost]);
+
+  await trunkline.deleteMessage({ queueName: job, receiptHandle: doneAttempt.receiptHandle });
+  await failedAttempt();
+  await expectRunning('killed', 23, [lost]);
+  const { receiptHandle } = lostAttempt;
+  await trunkline.changeMessageVisibility({ queueName: job, receiptHandle, visibilityTimeout: 0 });
+  await expectRunning('killed', 0, []);
+
+  await start(job);
+  await report('successor', [lost]);
+  await expectRunning('killed', 0, []);
+  await expectRunning('successor', 1, [lost]);
+});
+
+it('shows a running job that was retried under its ID', async () => {
+  const label = randomUUID();
+  let finish = (): void => {};
+  const finished = new Promise<void>((resolve) => {
+    finish = resolve;
+  });
+  const job = await deploy({ attempts: 1, handler: () => finished });
+  const id = await job.send('a');
+  await (await start(job))();
+  await job.retry(id);
+  work([job], { label });
+  await expect.poll(async () => (await job.status(id)).phase).toBe('running');
+  await expect
+    .poll(() => sample().then(() => rowsOf('worker_jobs', label)))
+    .toMatchObject([{ running_message_ids: [id] }]);
+  finish();
 });
 
 it('stores any string as a label, and rejects other values', async () => {

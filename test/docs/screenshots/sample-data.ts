@@ -96,7 +96,9 @@ async function addWorkers({ pool, trunkline }: TestDatabase): Promise<void> {
           select array(select message_id::uuid from trunkline.receive_message(name, greatest(count, 1), 900) where count > 0) as ids
         ) as received
       )
-    from generate_series(1, 2) as number`);
+    from generate_series(1, 2) as number;
+    update trunkline.messages set received_at = received_at - interval '13 minutes'
+    where message_id in (select unnest(job.message_ids) from trunkline.worker_reports, unnest(jobs) as job)`);
 }
 
 async function addTraffic(
