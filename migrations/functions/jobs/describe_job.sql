@@ -1,6 +1,6 @@
 -- Returns what the last migrate has declared for a job: MigratedJob in src/client/worker/differences.ts. An operator's
 -- change of a limit does not show. Returns null for a queue that is missing or not the caller's, because a worker asks
--- about all its jobs in one statement.
+-- about all its jobs in one statement. failuresIn names the dead-letter queues in which a list finds its failed jobs.
 create or replace function trunkline._describe_job(p_queue_name text)
 returns jsonb
 language plpgsql
@@ -25,6 +25,11 @@ begin
   return jsonb_build_object(
     'attempts', v_job.max_receive_count,
     'hasOnFailed', trunkline._hook_queue_name(v_job) is not null,
+    'failuresIn', array(
+      select holder.name
+      from trunkline._dead_letter_holders(v_job.account_id, v_job.name, v_job.dead_letter_target_arn) as holder
+      where trunkline._dead_letters_from(holder.id, v_job.name) > 0 and trunkline._may_peek(holder.account_id, holder.name)
+    ),
     'limits', v_job.declared_limits,
     'cron', v_schedule.cron,
     'timeZone', v_schedule.time_zone,

@@ -12,6 +12,12 @@ begin
   if not trunkline._may_peek(split_part(p_dead_letter_queue_arn, ':', 5), split_part(p_dead_letter_queue_arn, ':', 6)) then
     return false;
   end if;
-  return coalesce(trunkline._report_dead_letters(p_dead_letter_queue_arn, p_job_name), 0) > 0;
+  return exists (
+    select
+    from trunkline.queues as holder
+    where holder.account_id = split_part(p_dead_letter_queue_arn, ':', 5)
+      and holder.name = split_part(p_dead_letter_queue_arn, ':', 6)
+      and trunkline._dead_letters_from(holder.id, p_job_name) > 0
+  );
 end
 $$;

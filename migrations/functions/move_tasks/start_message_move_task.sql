@@ -54,7 +54,8 @@ begin
     from trunkline.queues as queue
     where split_part(queue.dead_letter_target_arn, ':', 5) = v_source.account_id
       and split_part(queue.dead_letter_target_arn, ':', 6) = v_source.name
-  ) then
+  -- Failures can still be redriven after their source has been given another dead-letter queue.
+  ) and not exists (select from json_object_keys(trunkline._dead_letters_by_source(v_source.id))) then
     raise exception 'Source queue must be configured as a Dead Letter Queue.' using errcode = 'TQ012';
   end if;
   -- So that the queue is not deleted before the task is committed. Its tasks are deleted with it.

@@ -207,6 +207,11 @@ export function addQueueRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): voi
             : [],
           allowedActions: allowedOnQueue(access, queue),
           deadLetterQueueDetails: share?.queue ?? null,
+          formerDeadLetterQueues: (share?.former ?? []).map(({ holder, ...counts }) => ({
+            name: holder.name,
+            ...counts,
+            allowedActions: allowedOnQueue(access, holder),
+          })),
           deadLetterQueueAllowedActions: found.deadLetterQueue
             ? allowedOnQueue(access, found.deadLetterQueue)
             : null,
@@ -284,14 +289,15 @@ export function addQueueRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): voi
   );
 }
 
-/** Leaves out the queues whose dead-letter queue the caller may not see. */
+/** Leaves out the dead-letter queues that the caller may not see. */
 async function findShares(
   { deadLetterShares }: ConsoleDatabase,
   access: Access,
   queues: readonly QueueStats[],
 ): Promise<Map<string, DeadLetterShare>> {
-  const permitted = await keepAllowed(queues, (queue) => mayViewDeadLetters(access, queue));
-  return await deadLetterShares.of(access.accountId, permitted);
+  return await deadLetterShares.of(access.accountId, queues, (deadLetterQueue) =>
+    isAllowed(access, 'GetQueueAttributes', deadLetterQueue),
+  );
 }
 
 function mayViewDeadLetters(access: Access, { deadLetterQueue }: QueueStats): boolean {

@@ -18,13 +18,8 @@ import type {
   ScheduleTarget,
 } from './schedule-shapes.ts';
 import { scheduleTasks } from './schedule-shapes.ts';
-import {
-  forEachInSlices,
-  type KeyViewer,
-  keepAllowed,
-  keyOfTarget,
-  readViewer,
-} from './visibility.ts';
+import { forEachInSlices } from './slices.ts';
+import { type KeyViewer, keepAllowed, keyOfTarget, readViewer } from './visibility.ts';
 
 type ListedSchedule = Omit<Schedule, 'allowedTasks' | keyof LastRun> &
   Pick<LastRun, 'lastRunMessageId'>;
@@ -256,6 +251,10 @@ export function explain(error: unknown): unknown {
   // ISO 8601 allows years and offsets that PostgreSQL does not.
   if (isDatabaseError(error) && /^2200[789]$/.test(error.code ?? '')) {
     return new SqsError('InvalidParameterValue', `The time is not valid: ${error.message}.`);
+  }
+  // A subscriber of the schedule's topic cannot take the message. SNS has no such error, since it would drop it.
+  if (isDatabaseError(error) && error.code === 'TQ106') {
+    return new SqsError('InvalidParameterValue', `${error.message} ${error.hint}`);
   }
   // The schedule's creator may no longer send.
   return isDatabaseError(error) && error.code === '42501'

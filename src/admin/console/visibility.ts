@@ -1,25 +1,8 @@
-import { setImmediate } from 'node:timers/promises';
 import type { Access, Resource } from '../../access/access.ts';
 import type { Databases } from '../../engine/routing/databases.ts';
 import type { Target, Viewer } from '../viewer.ts';
 import { isAllowed } from './console-app.ts';
-
-const maxBusyMs = 5;
-
-/** Works in slices, because the console runs inside a server, which thousands of policies must not stall. */
-export async function forEachInSlices<Item>(
-  items: readonly Item[],
-  work: (item: Item) => void,
-): Promise<void> {
-  let startedAtMs = performance.now();
-  for (const item of items) {
-    work(item);
-    if (performance.now() - startedAtMs > maxBusyMs) {
-      await setImmediate();
-      startedAtMs = performance.now();
-    }
-  }
-}
+import { forEachInSlices } from './slices.ts';
 
 export async function keepAllowed<Item>(
   items: readonly Item[],
