@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks';
 import { useLocation } from 'preact-iso';
 import { queueAddress } from '../addresses.ts';
-import { act } from '../api.ts';
+import { actAnew } from '../api.ts';
 import { FormDialog } from '../parts/dialog.tsx';
 import { Choice, Field } from '../parts/field.tsx';
 
@@ -17,10 +17,14 @@ export function CreateQueue({ onClose }: { onClose(): void }) {
       action="Create queue"
       onClose={onClose}
       onSubmit={async () => {
-        await act('CreateQueue', {
-          QueueName: fullName,
-          Attributes: isFifo ? { FifoQueue: 'true', ContentBasedDeduplication: 'true' } : {},
-        });
+        await actAnew(
+          'CreateQueue',
+          {
+            QueueName: fullName,
+            Attributes: isFifo ? { FifoQueue: 'true', ContentBasedDeduplication: 'true' } : {},
+          },
+          () => `A queue named ${fullName} already exists.`,
+        );
         onClose();
         route(queueAddress(fullName, 'settings'));
       }}

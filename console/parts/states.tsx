@@ -1,12 +1,17 @@
 import type { ComponentChildren } from 'preact';
 import type { ApiError } from '../api.ts';
 
-/** What to do about errors whose text does not say it. */
+/** What to do about errors whose text does not say it, by their text or their code. */
 const nextSteps: Record<string, string> = {
-  NoAnswer: 'Check that Trunkline runs. Until then the page shows what it last knew.',
+  NoAnswer: 'Check your network, and that Trunkline is running.',
   AccessDenied:
     'If this names a database role, grant it the privilege. If it names an access key, sign in with one whose policy allows it.',
   QueueDoesNotExist: 'Check the spelling of its name. It may also have been deleted.',
+  RequestThrottled: 'There were too many requests or wrong secrets. Wait a minute, and try again.',
+  'Invalid parameter: Topic Name':
+    'Use up to 256 letters, digits, hyphens and underscores. Only the name of a FIFO topic ends in .fifo.',
+  'Invalid parameter: Attributes Reason: Subscription already exists with different attributes':
+    'The subscription has not changed. To change it, unsubscribe the queue first.',
 };
 
 export function Failure({ error }: { error: ApiError }) {
@@ -14,7 +19,7 @@ export function Failure({ error }: { error: ApiError }) {
     <div class="notice problem" role="alert">
       <p>{error.message}</p>
       <p class="muted">
-        {nextSteps[error.code]} <code>{error.code}</code>
+        {nextSteps[error.code] ?? nextSteps[error.message]} <code>{error.code}</code>
       </p>
     </div>
   );

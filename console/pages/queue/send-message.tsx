@@ -1,5 +1,5 @@
 import type { QueueDetails } from '../../../src/admin/console/shapes.ts';
-import { act } from '../../api.ts';
+import { deliver } from '../../api.ts';
 import { AttributeFields, readAttributeFields } from '../../parts/attribute-fields.tsx';
 import { FormDialog } from '../../parts/dialog.tsx';
 import { Field, TextField } from '../../parts/field.tsx';
@@ -14,8 +14,7 @@ export function SendMessage({ queue, onClose }: { queue: QueueDetails; onClose()
       isWide
       onClose={onClose}
       onSubmit={async (form) => {
-        const { MessageId } = await act<{ MessageId: string }>('SendMessage', toInput(queue, form));
-        say(`Sent as ${MessageId}.`);
+        say(`Sent as ${await deliver('SendMessage', toInput(queue, form))}.`);
         onClose();
       }}
     >

@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks';
 import { useFilters } from '../../addresses.ts';
-import { act } from '../../api.ts';
+import { actAnew } from '../../api.ts';
 import { FormDialog } from '../../parts/dialog.tsx';
 import { Choice, Field } from '../../parts/field.tsx';
 
@@ -16,10 +16,14 @@ export function CreateTopic({ onClose }: { onClose(): void }) {
       action="Create topic"
       onClose={onClose}
       onSubmit={async () => {
-        await act('CreateTopic', {
-          Name: fullName,
-          Attributes: isFifo ? { FifoTopic: 'true', ContentBasedDeduplication: 'true' } : {},
-        });
+        await actAnew(
+          'CreateTopic',
+          {
+            Name: fullName,
+            Attributes: isFifo ? { FifoTopic: 'true', ContentBasedDeduplication: 'true' } : {},
+          },
+          () => `A topic named ${fullName} already exists.`,
+        );
         onClose();
         setFilters({ prefix: undefined, topic: fullName });
       }}

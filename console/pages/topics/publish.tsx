@@ -1,5 +1,5 @@
 import type { TopicPage } from '../../../src/admin/topics/shapes.ts';
-import { act } from '../../api.ts';
+import { deliver } from '../../api.ts';
 import { AttributeFields, readAttributeFields } from '../../parts/attribute-fields.tsx';
 import { FormDialog } from '../../parts/dialog.tsx';
 import { Field, TextField } from '../../parts/field.tsx';
@@ -14,7 +14,7 @@ interface PublishProps {
 export function Publish({ name, topic, onClose }: PublishProps) {
   async function publish(form: FormData): Promise<void> {
     const field = (key: string) => form.get(key) || undefined;
-    const { MessageId } = await act<{ MessageId: string }>('Publish', {
+    const messageId = await deliver('Publish', {
       TopicArn: topic.topicArn,
       Message: field('message'),
       Subject: field('subject'),
@@ -22,7 +22,7 @@ export function Publish({ name, topic, onClose }: PublishProps) {
       MessageDeduplicationId: field('deduplication'),
       MessageAttributes: readAttributeFields(form),
     });
-    say(`Published as ${MessageId}.`);
+    say(`Published as ${messageId}.`);
     onClose();
   }
 

@@ -30,11 +30,13 @@ export function Subscribe({ name, topic, onClose }: SubscribeProps) {
   async function subscribe(form: FormData): Promise<void> {
     const field = (key: string) => String(form.get(key) ?? '').trim();
     const [queueName, filter, deadLetterQueue] = [field('queue'), field('filter'), field('dead')];
-    // SNS accepts a queue that does not exist, so look for typos here. A key may lack the permission to look.
-    const names = form.has('allow') || !session?.userName ? [queueName, deadLetterQueue] : [];
-    const queues = await Promise.all([...new Set(names)].filter(Boolean).map(readNamedQueue));
+    // SNS accepts a queue that does not exist, so look for typos here.
+    const names = [...new Set([queueName, deadLetterQueue])].filter(Boolean);
+    const found = await Promise.all(names.map((one) => readNamedQueue(one, form.has('allow'))));
+    const queues = found.filter((queue) => queue !== undefined);
     const changed: QueueDetails[] = [];
     let isRequested = false;
+    let answer: { IsRepeat?: true };
     try {
       // The policies come first, so that no message is refused in between.
       for (const queue of form.has('allow') ? queues : []) {
@@ -44,7 +46,7 @@ export function Subscribe({ name, topic, onClose }: SubscribeProps) {
         }
       }
       isRequested = true;
-      await act('Subscribe', {
+      answer = await act('Subscribe', {
         TopicArn: topic.topicArn,
         Protocol: 'sqs',
         Endpoint: arnOf(queueName),
@@ -66,6 +68,15 @@ export function Subscribe({ name, topic, onClose }: SubscribeProps) {
       const kept = isInUse ? changed : await restorePolicies(changed, topic.topicArn);
       const notes = kept.map((queue) => `The policy of ${queue.name} may now allow this topic.`);
       throw new ApiError(error.status, error.code, [error.message, ...notes].join(' '));
+    }
+    // This is outside the block above, because the existing subscription needs the statements too.
+    if (answer.IsRepeat) {
+      const notes = changed.map((queue) => ` The policy of ${queue.name} now allows this topic.`);
+      throw new ApiError(
+        409,
+        'NothingChanged',
+        `The queue ${queueName} is already subscribed, and its filter and dead-letter queue have not changed. To change them, unsubscribe it first.${notes.join('')}`,
+      );
     }
     say(`Subscribed ${queueName}.`);
     onClose();
@@ -114,9 +125,16 @@ export function Subscribe({ name, topic, onClose }: SubscribeProps) {
   );
 }
 
-/** The form has two queues, and the server's error does not say which one is missing. */
-function readNamedQueue(name: string): Promise<QueueDetails> {
+/**
+ * The form has two queues, and the server's error does not say which one is missing.
+ *
+ * @param isNeeded otherwise a queue that the key may not view gives undefined
+ */
+function readNamedQueue(name: string, isNeeded: boolean): Promise<QueueDetails | undefined> {
   return readQueue(name).catch((error: unknown) => {
+    if (!isNeeded && error instanceof ApiError && error.code === 'AccessDenied') {
+      return undefined;
+    }
     throw error instanceof ApiError && error.code === 'QueueDoesNotExist'
       ? new ApiError(error.status, error.code, `The queue ${name} does not exist.`)
       : error;

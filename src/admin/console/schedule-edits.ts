@@ -1,22 +1,39 @@
 import type { PoolClient } from 'pg';
 import { Trunkline } from '../../client/index.ts';
+import { schedulePrefix } from '../../client/jobs/names.ts';
 import type { QueueDatabase } from '../../engine/queue-database.ts';
 import { type Actor, actingFor } from '../../postgres/stores/actor.ts';
 import { SqsError } from '../../sqs/errors.ts';
 import { withWarnings } from '../schedules/sql-warnings.ts';
-import type { ScheduleFields, ScheduleTarget, StoredSchedule } from './schedule-shapes.ts';
+import type {
+  EditedSchedule,
+  ScheduleFields,
+  ScheduleTarget,
+  StoredSchedule,
+} from './schedule-shapes.ts';
 import { explain, type ScheduleKey, scheduleDoesNotExist } from './schedules.ts';
 
 /** Each function here acts only on a schedule that still has the target for which the caller was authorized. */
 
 const hasKeyAndTarget = 'account_id = $1 and name = $2 and (queue_name = $3 or topic_name = $4)';
 
+/** A job's own schedule is marked. Only its events show that a schedule comes from a file. */
+const isDeclared = `is_job and name = '${schedulePrefix}' || queue_name or (
+  select action <> 'delete_schedule'
+  from trunkline.event_log as event
+  where (event.queue_name = schedule.queue_name or event.queue_name is null)
+    and event.account_id = schedule.account_id and details ->> 'schedule_name' = schedule.name
+    and (source = 'queues_file' or action = 'delete_schedule')
+  order by occurred_at desc
+  limit 1
+)`;
+
 /** @throws {SqsError} ResourceNotFoundException */
 export async function readFields(
   { statements }: QueueDatabase,
   { accountId, name, queueName, topicName }: ScheduleKey & ScheduleTarget,
-): Promise<ScheduleFields> {
-  const [row] = await statements.run<{ fields: ScheduleFields }>(
+): Promise<EditedSchedule> {
+  const [row] = await statements.run<{ fields: EditedSchedule }>(
     `select json_strip_nulls(json_build_object(
       'queueName', queue_name,
       'topicName', topic_name,
@@ -27,9 +44,10 @@ export async function readFields(
       'messageBody', body,
       'messageGroupId', group_id,
       'subject', subject,
-      'messageAttributes', attributes
+      'messageAttributes', attributes,
+      'isDeclared', case when ${isDeclared} then true end
     )) as fields
-    from trunkline.schedules
+    from trunkline.schedules as schedule
     where ${hasKeyAndTarget}`,
     [accountId, name, queueName, topicName],
   );
@@ -67,22 +85,27 @@ export function nameIsTaken(name: string): SqsError {
   return new SqsError('InvalidParameterValue', `A schedule named ${name} already exists.`);
 }
 
-export function updateSchedule(
+export async function updateSchedule(
   home: QueueDatabase,
   present: ScheduleKey & ScheduleTarget,
   fields: ScheduleFields,
   actor: Actor,
 ): Promise<StoredSchedule> {
   const { accountId, name, queueName, topicName } = present;
-  return store(home, 'update_schedule', present, fields, actor, async (client) => {
-    const { rowCount } = await client.query(
-      `select from trunkline.schedules where ${hasKeyAndTarget} for update`,
+  const warnings: string[] = [];
+  const stored = await store(home, 'update_schedule', present, fields, actor, async (client) => {
+    const { rows } = await client.query<{ isDeclared: boolean | null }>(
+      `select ${isDeclared} as "isDeclared" from trunkline.schedules as schedule where ${hasKeyAndTarget} for update`,
       [accountId, name, queueName, topicName],
     );
-    if (rowCount === 0) {
+    if (rows[0] === undefined) {
       throw scheduleDoesNotExist(name);
     }
+    if (rows[0].isDeclared) {
+      warnings.push('It is declared in code, so the next deploy will undo this change.');
+    }
   });
+  return { ...stored, warnings: [...warnings, ...stored.warnings] };
 }
 
 async function store(

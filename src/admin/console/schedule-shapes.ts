@@ -88,6 +88,12 @@ export const scheduleFields = Type.Object({
   messageAttributes: Type.Optional(messageAttributes),
 });
 
+export const editedSchedule = Type.Object({
+  ...scheduleFields.properties,
+  /** Present if a job's definition or a queues file declares the schedule, so that a deploy undoes edits. */
+  isDeclared: Type.Optional(Type.Boolean()),
+});
+
 export const scheduleRequest = Type.Object({
   ...scheduleAddress.properties,
   ...scheduleFields.properties,
@@ -100,6 +106,7 @@ export const cronQuery = Type.Object({ cron: Type.String({ pattern: storable }),
 export const cronTimes = Type.Object({ times: Type.Array(time), warning: nullableString });
 
 export type ScheduleFields = Static<typeof scheduleFields>;
+export type EditedSchedule = Static<typeof editedSchedule>;
 export type StoredSchedule = Static<typeof storedSchedule>;
 export type CronTimes = Static<typeof cronTimes>;
 export type ScheduleQuery = Static<typeof scheduleQuery>;
