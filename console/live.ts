@@ -1,5 +1,6 @@
 import { useCallback, useEffect, useState } from 'preact/hooks';
 import { ApiError, call, changed, isOutage, retryPauseMs } from './api.ts';
+import { useAge } from './parts/age.tsx';
 
 /** The latest answers, so that a page that was open before shows its figures at once. */
 const latest = new Map<string, unknown>();
@@ -39,7 +40,7 @@ export function forgetAnswers(): void {
 }
 
 export interface Live<Answer> {
-  /** Undefined until the first answer. It stays while later calls fail, unless the server refuses them. */
+  /** Undefined until the first answer. While later calls fail, it stays and the page gives its age. A refusal ends it. */
   data: Answer | undefined;
   error: ApiError | undefined;
   refresh(): void;
@@ -48,9 +49,17 @@ export interface Live<Answer> {
 /** A call that takes long is repeated less often: at most a tenth of the time goes into it. */
 const pausePerDuration = 9;
 
+/** An answer counts as current until its successor is this late. */
+const lateMs = 5000;
+
+interface Reading<Answer> {
+  data: Answer;
+  readAtMs: number;
+}
+
 interface State<Answer> {
   key: string | undefined;
-  data: Answer | undefined;
+  reading: Reading<Answer> | undefined;
   error: ApiError | undefined;
 }
 
@@ -81,7 +90,7 @@ export function useRepeated<Answer>(
 ): Live<Answer> {
   const [state, setState] = useState<State<Answer>>({
     key: undefined,
-    data: undefined,
+    reading: undefined,
     error: undefined,
   });
   const [round, setRound] = useState(0);
@@ -95,6 +104,7 @@ export function useRepeated<Answer>(
     let timer: ReturnType<typeof setTimeout> | undefined;
     let isFirst = true;
     let isDown = false;
+    let earlierDurationMs = 0;
     const repeat = async () => {
       const begin = performance.now();
       // A page that is opened in the background is there when somebody comes to it.
@@ -102,33 +112,35 @@ export function useRepeated<Answer>(
         isFirst = false;
         await loadOnce();
       }
-      const nextMs = pauseMs ?? (isDown ? retryPauseMs : undefined);
+      // An outage also makes a call slow, so only two slow answers in a row show that it is costly.
+      const durationMs = isDown ? 0 : performance.now() - begin;
+      const restMs = Math.min(durationMs, earlierDurationMs) * pausePerDuration;
+      earlierDurationMs = durationMs;
+      const nextMs = isDown ? Math.min(pauseMs ?? retryPauseMs, retryPauseMs) : pauseMs;
       if (nextMs !== undefined && !signal.aborted) {
-        timer = setTimeout(
-          repeat,
-          Math.max(nextMs, (performance.now() - begin) * pausePerDuration),
-        );
+        timer = setTimeout(repeat, Math.max(nextMs, restMs));
       }
     };
     const loadOnce = async () => {
       isDown = false;
       try {
-        const data = await load(signal);
+        const reading = { data: await load(signal), readAtMs: Date.now() };
         if (pauseMs !== undefined) {
-          remember(key, data);
+          remember(key, reading);
         }
-        setState({ key, data, error: undefined });
+        setState({ key, reading, error: undefined });
       } catch (error) {
         if (error instanceof ApiError) {
           isDown = isOutage(error);
-          // Somebody else has signed in, or a policy has changed.
-          const isRefused = error.status === 401 || error.status === 403;
+          // Somebody else has signed in, a policy has changed, or the thing has been deleted.
+          const isRefused =
+            [401, 403, 404].includes(error.status) || error.code === 'QueueDoesNotExist';
           if (isRefused) {
             latest.delete(key);
           }
           setState((before) => ({
             key,
-            data: before.key === key && !isRefused ? before.data : undefined,
+            reading: before.key === key && !isRefused ? before.reading : undefined,
             error,
           }));
         } else if (!signal.aborted) {
@@ -148,10 +160,14 @@ export function useRepeated<Answer>(
     addEventListener(changed, refresh);
     return () => removeEventListener(changed, refresh);
   }, [refresh]);
-  const isCurrent = state.key === key;
-  return {
-    data: (isCurrent ? state.data : undefined) ?? (latest.get(key ?? '') as Answer | undefined),
-    error: isCurrent ? state.error : undefined,
-    refresh,
-  };
+  useEffect(() => {
+    const catchUp = () => pauseMs !== undefined && !document.hidden && refresh();
+    document.addEventListener('visibilitychange', catchUp);
+    return () => document.removeEventListener('visibilitychange', catchUp);
+  }, [pauseMs, refresh]);
+
+  const own = state.key === key ? state : undefined;
+  const reading = own?.reading ?? (latest.get(key ?? '') as Reading<Answer> | undefined);
+  useAge(reading?.readAtMs, own?.error ? 0 : (pauseMs ?? Number.POSITIVE_INFINITY) + lateMs);
+  return { data: reading?.data, error: own?.error, refresh };
 }

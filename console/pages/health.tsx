@@ -32,7 +32,9 @@ export function HealthPage() {
       </div>
       {error && <Failure error={error} />}
       <Loading data={data} error={error} />
+      {/* A check that passed before an outage says nothing about the present. */}
       {data &&
+        !error &&
         levels.map(({ level, title, mark }) => {
           const findings = data.findings.filter((finding) => finding.level === level);
           return (

@@ -1,9 +1,8 @@
-import { call } from '../api.ts';
-import { forgetAnswers } from '../live.ts';
 import { Field } from '../parts/field.tsx';
 import { Failure } from '../parts/states.tsx';
 import { useTask } from '../parts/task.ts';
 import { useTitle } from '../parts/title.ts';
+import { signIn } from '../session.ts';
 
 export function SignInPage({ onSignedIn }: { onSignedIn(): void }) {
   useTitle('Sign in');
@@ -15,8 +14,7 @@ export function SignInPage({ onSignedIn }: { onSignedIn(): void }) {
           event.preventDefault();
           const key = Object.fromEntries(new FormData(event.currentTarget));
           void run(async () => {
-            await call('POST', 'session', key);
-            forgetAnswers();
+            await signIn(key);
             onSignedIn();
           });
         }}

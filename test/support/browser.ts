@@ -12,8 +12,12 @@ const executablePath = existsSync(headlessShell) ? headlessShell : '/usr/bin/chr
 export const hasBrowser = prerequisite(executablePath, existsSync(executablePath));
 
 export interface TestBrowser {
-  /** Opens a page, which may write no error to its console. */
-  open(url: string, options?: { width?: number }): Promise<Page>;
+  /**
+   * Opens a page, which may write no error to its console.
+   *
+   * @param options.beside makes it another tab of that page's user
+   */
+  open(url: string, options?: { width?: number; beside?: Page }): Promise<Page>;
 }
 
 /** Starts a browser before the tests of a file and closes it after them. */
@@ -27,11 +31,13 @@ export function useBrowser(): TestBrowser {
   afterAll(() => browser?.close());
 
   return {
-    async open(url, { width = 1280 } = {}) {
+    async open(url, { width = 1280, beside } = {}) {
       if (browser === undefined) {
         throw new Error('There is no browser.');
       }
-      const page = await browser.newPage({ viewport: { width, height: 800 } });
+      const context =
+        beside?.context() ?? (await browser.newContext({ viewport: { width, height: 800 } }));
+      const page = await context.newPage();
       // Others may be busy on the machine.
       page.setDefaultTimeout(60_000);
       const errors: string[] = [];
@@ -43,7 +49,7 @@ export function useBrowser(): TestBrowser {
         }
       });
       onTestFinished(async () => {
-        await page.close();
+        await context.close();
         if (errors.length > 0) {
           throw new Error(`The page wrote errors:\n${errors.join('\n')}`);
         }

@@ -3,18 +3,20 @@ import { queueAddress } from '../../addresses.ts';
 import { formatCount, formatDuration, plural } from '../../format.ts';
 import { useLive } from '../../live.ts';
 import { Failure, Loading } from '../../parts/states.tsx';
+import { useEmptyTitle } from '../../session.ts';
 
 /** Counting the groups of a large queue is costly. */
 const pauseMs = 15_000;
 
 export function Backlogs() {
   const { data, error } = useLive<TenantBacklogs>('tenants/backlogs', pauseMs);
+  const emptyTitle = useEmptyTitle('backlogs', 'No tenant has queued messages');
   return (
     <section class="backlogs" aria-labelledby="backlogs">
       <h2 id="backlogs">Largest backlogs</h2>
       {error && <Failure error={error} />}
       <Loading data={data} error={error} />
-      {data?.tenants.length === 0 && <p class="muted">No tenant has queued messages.</p>}
+      {data?.tenants.length === 0 && <p class="muted">{emptyTitle}.</p>}
       {data && data.tenants.length > 0 && (
         <table class="groups cards tenants">
           <thead>

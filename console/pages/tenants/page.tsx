@@ -13,7 +13,7 @@ import { Pager, useOffset } from '../../parts/pager.tsx';
 import { useShortcut } from '../../parts/shortcuts.tsx';
 import { Empty, Failure, Loading } from '../../parts/states.tsx';
 import { useTitle } from '../../parts/title.ts';
-import { useIsReadOnly } from '../../session.ts';
+import { useEmptyTitle, useIsReadOnly } from '../../session.ts';
 import { Backlogs } from './backlogs.tsx';
 import { Outcome, useTenantTask } from './outcome.tsx';
 import { describeRetention, PauseForm } from './pause-form.tsx';
@@ -34,7 +34,9 @@ export function TenantsPage() {
     pauseMs,
   );
   const isReadOnly = useIsReadOnly();
-  const pausable = useLive<TenantQueues>(isReadOnly ? undefined : 'tenants/queues');
+  const pausable = useLive<TenantQueues>(isReadOnly ? undefined : 'tenants/queues', pauseMs);
+  const emptyTitle = useEmptyTitle('paused tenants', 'No tenant is paused');
+  const noMatchTitle = useEmptyTitle('matching tenants', 'No paused tenant matches');
   const task = useTenantTask();
   const [resumed, setResumed] = useState<PausedTenant>();
   const searchField = useRef<HTMLInputElement>(null);
@@ -51,9 +53,7 @@ export function TenantsPage() {
       </div>
       {failure && <Failure error={failure} />}
       {(data?.isComplete === false || pausable.data?.isComplete === false) && (
-        <p class="notice problem">
-          A database is not responding, so its queues are missing here. Reload when it is back.
-        </p>
+        <p class="notice problem">A database is not responding, so its queues are missing here.</p>
       )}
       {pausable.data && pausable.data.queues.length > 0 && (
         <PauseForm queues={pausable.data.queues} task={task} />
@@ -75,7 +75,7 @@ export function TenantsPage() {
       </div>
       <Loading data={data} error={error} />
       {data?.tenants.length === 0 && offset === 0 && (
-        <Empty title={search ? 'No paused tenant matches' : 'No tenant is paused'} />
+        <Empty title={search ? noMatchTitle : emptyTitle} />
       )}
       {data && data.tenants.length > 0 && (
         <table class="groups cards tenants">

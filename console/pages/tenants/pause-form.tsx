@@ -1,10 +1,13 @@
 import { useState } from 'preact/hooks';
 import { longestPauseSeconds } from '../../../src/admin/console/tenant-rules.ts';
-import type { TenantQueue } from '../../../src/admin/console/tenant-shapes.ts';
+import type { TenantQueue, TenantQueues } from '../../../src/admin/console/tenant-shapes.ts';
 import { isMessageIdentifier } from '../../../src/sqs/text.ts';
 import { useFilters } from '../../addresses.ts';
+import { call } from '../../api.ts';
 import { formatDuration, formatNames, plural } from '../../format.ts';
 import { Choice, Field } from '../../parts/field.tsx';
+import { Failure } from '../../parts/states.tsx';
+import { useTask } from '../../parts/task.ts';
 import { pauseDurations } from '../queue/group-pauses.tsx';
 import type { TenantTask } from './outcome.tsx';
 import { QueueChoice } from './queue-choice.tsx';
@@ -20,10 +23,13 @@ export function PauseForm({ queues, task }: { queues: readonly TenantQueue[]; ta
   const [scope, setScope] = useState(jobs.length > 0 && !linked ? 'jobs' : 'chosen');
   const [chosen, setChosen] = useState<ReadonlySet<string>>(new Set(linked ? [linked] : []));
   const [duration, setDuration] = useState('');
+  const submission = useTask();
 
   const name = text.trim();
   const seconds = Number(duration) || undefined;
-  const wanted = scope === 'jobs' ? jobs : queues.filter((queue) => chosen.has(queue.name));
+  const isWanted = (queue: TenantQueue): boolean =>
+    scope === 'jobs' ? queue.isJob : chosen.has(queue.name);
+  const wanted = queues.filter(isWanted);
   const canHaveGroup = ({ hasKeyGroups }: TenantQueue): boolean =>
     hasKeyGroups || name === '' || isMessageIdentifier(name);
   const targets = wanted.filter(canHaveGroup);
@@ -31,14 +37,23 @@ export function PauseForm({ queues, task }: { queues: readonly TenantQueue[]; ta
   const expiring = targets.filter(
     ({ secondsToExpiry }) => secondsToExpiry <= (seconds ?? longestPauseSeconds),
   );
+  const pause = async (): Promise<void> => {
+    // A job may have been deployed since the list was read.
+    const current =
+      scope === 'jobs' ? (await call<TenantQueues>('GET', 'tenants/queues')).queues : queues;
+    const queueNames = current
+      .filter(isWanted)
+      .filter(canHaveGroup)
+      .map((queue) => queue.name);
+    await task.run({ action: 'pause', name, queueNames, seconds });
+  };
   return (
     <form
       class="pause-tenant"
       aria-labelledby="pause-tenant"
       onSubmit={(event) => {
         event.preventDefault();
-        const queueNames = targets.map((queue) => queue.name);
-        void task.run({ action: 'pause', name, queueNames, seconds });
+        void submission.run(pause);
       }}
     >
       <h2 id="pause-tenant">Pause a tenant</h2>
@@ -91,10 +106,11 @@ export function PauseForm({ queues, task }: { queues: readonly TenantQueue[]; ta
           {formatNames(expiring.map(describeRetention))}.
         </p>
       )}
+      {submission.error && <Failure error={submission.error} />}
       <button
         type="submit"
         class="primary"
-        disabled={task.isRunning || name === '' || targets.length === 0}
+        disabled={task.isRunning || submission.isRunning || name === '' || targets.length === 0}
       >
         Pause in {plural(targets.length, scope === 'jobs' ? 'job' : 'queue')}
       </button>

@@ -8,6 +8,8 @@ import { Failure, Loading } from '../../parts/states.tsx';
 import type { TenantTask } from './outcome.tsx';
 import { QueueChoice } from './queue-choice.tsx';
 
+const pauseMs = 5000;
+
 interface ResumeDialogProps {
   tenant: PausedTenant;
   task: TenantTask;
@@ -15,7 +17,10 @@ interface ResumeDialogProps {
 }
 
 export function ResumeDialog({ tenant: { name }, task, onClose }: ResumeDialogProps) {
-  const { data, error } = useLive<TenantQueues>(withQuery('tenants/queues', { paused: name }));
+  const { data, error } = useLive<TenantQueues>(
+    withQuery('tenants/queues', { paused: name }),
+    pauseMs,
+  );
   const names = data?.queues.map((queue) => queue.name) ?? [];
   const [chosen, setChosen] = useState<ReadonlySet<string>>();
   const queueNames = names.filter((one) => chosen?.has(one) ?? true);

@@ -16,6 +16,7 @@ import { limit, pauseMs, Topic } from './topic.tsx';
 export function TopicsPage() {
   useTitle('Topics');
   const emptyTitle = useEmptyTitle('topics');
+  const noMatchTitle = useEmptyTitle('matching topics', 'No matching topics');
   useRowKeys();
   const { filters, setFilters } = useFilters();
   const { prefix, topic, page } = filters;
@@ -77,7 +78,7 @@ export function TopicsPage() {
         </nav>
         {selected && <Topic key={selected} name={selected} onTest={setTested} />}
         {data && !selected && offset === 0 && (
-          <Empty title={prefix ? 'No matching topics' : emptyTitle}>
+          <Empty title={prefix ? noMatchTitle : emptyTitle}>
             <p>A topic copies each message to the queues that subscribe to it.</p>
           </Empty>
         )}
