@@ -45,7 +45,7 @@ describe.runIf(hasBrowser)('The console reports only what has happened', () => {
     await field(page, 'Body').fill('same');
     await field(page, 'Message group').fill('b');
     const { rows } = await pool.query(
-      `select trunkline.send_message('steps.fifo', 'same', message_group_id => 'a') as id`,
+      `select message_id as id from trunkline.send_message('steps.fifo', 'same', message_group_id => 'a')`,
     );
     expect(await refusalOf(page)).toContain(`dropped as a duplicate of ${rows[0].id}`);
 
