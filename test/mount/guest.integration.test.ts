@@ -58,7 +58,7 @@ it("works with the manual's grants, and records the user's name", async () => {
   expect(await (await call('queues')).text()).toContain('must own the schema');
 
   const manual = await readFile(join(packageDirectory, 'docs/reference/console.md'), 'utf8');
-  const grants = manual.match(/^grant .* to jobs_console;$/gm) ?? [];
+  const grants = manual.match(/^(grant|select) .*jobs_console.*;$/gm) ?? [];
   await pool.query(grants.join('').replaceAll('jobs_console', role));
   await pool.query(`select trunkline.create_queue('other');
     select trunkline.create_schedule('of-the-owner', queue_name => 'other', cron => '0 0 * * *', message_body => '{}')`);
