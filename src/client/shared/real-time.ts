@@ -2,11 +2,17 @@ import { performance } from 'node:perf_hooks';
 import * as timers from 'node:timers';
 
 // An application's tests may fake the global timers and clock, but the database goes on in real time.
-const real = { ...timers };
+const real = { ...timers, nextTick: process.nextTick };
 
 /** Like `performance.now()`, which a test may have stopped or advanced. */
 export function realNowMs(): number {
   return performance.now();
+}
+
+/** Resolves once the pending promises have got as far as they can without I/O or a timer. */
+export function afterMicrotasks(): Promise<void> {
+  // Outside a microtask, the tick would come first.
+  return Promise.resolve().then(() => new Promise((resolve) => real.nextTick(resolve)));
 }
 
 /** Keeps the process alive until the returned function is called. */

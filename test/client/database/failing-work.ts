@@ -43,6 +43,17 @@ export function waysToFail(trunkline: Trunkline<DatabaseLike>): Way[] {
   ];
 }
 
+/** Returns the ways to commit work in a transaction that Trunkline opens. */
+export function waysToCommit(trunkline: Trunkline<DatabaseLike>): Way[] {
+  return [
+    ['trunkline.transaction', (work) => trunkline.transaction((each) => work(each as never))],
+    [
+      'a transactional handler',
+      async (work) => (await handleOrder(trunkline, work)).saw('deleted order'),
+    ],
+  ];
+}
+
 /** Leaves a handler hanging where the work rejects, until the consumer abandons it, as it does after a timeout. */
 export async function abandon(trunkline: Trunkline<DatabaseLike>, work: Work): Promise<void> {
   const stuck = gate();

@@ -1,15 +1,23 @@
 import { randomUUID } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { Trunkline } from '../../../src/client/index.ts';
+import { beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { z } from 'zod';
+import { defineQueue, Trunkline } from '../../../src/client/index.ts';
 import { packageDirectory } from '../../../src/config/package.ts';
 import { temporaryRole } from '../../sql/access/temporary-role.ts';
 import { gate } from '../../support/consuming.ts';
 import { useDatabase } from '../../support/database.ts';
 import { clientVersions, listedClients } from './client-versions.ts';
 import type { Query } from './clients.ts';
-import { abandon, handleOrder, roleHint, runJob, waysToFail } from './failing-work.ts';
+import {
+  abandon,
+  handleOrder,
+  roleHint,
+  runJob,
+  waysToCommit,
+  waysToFail,
+} from './failing-work.ts';
 
 const database = useDatabase();
 const { pool } = database;
@@ -59,20 +67,22 @@ describe.each(listedClients)('On $title', ({ library, title, use }) => {
   const client = use(database);
   const { trunkline, adapt, begin, nest, query } = client;
   const ways = waysToFail(trunkline);
+  const commits = waysToCommit(trunkline);
 
   async function order(transaction: unknown): Promise<void> {
     await query(transaction, insert(1));
     await trunkline.sendMessage(message(), transaction as never);
   }
 
-  /** Fails when the branch calls `pause`, which resolves while the next transaction is open. */
+  /** Ends the work when the branch calls `pause`, which resolves while the next transaction is open. */
   async function expectKeptOut(
-    fail: (typeof ways)[number][1],
+    run: (typeof ways)[number][1],
     branch: (transaction: unknown, pause: () => Promise<void>) => Promise<unknown>,
+    end: () => unknown = outOfStock,
   ) {
     const [paused, resume] = [gate(), gate()];
     let outcome: Promise<unknown> | undefined;
-    await fail((transaction) => {
+    await run((transaction) => {
       const running = branch(transaction, () => {
         paused.open();
         return resume.opened;
@@ -81,7 +91,7 @@ describe.each(listedClients)('On $title', ({ library, title, use }) => {
         () => 'fulfilled',
         () => 'rejected',
       );
-      return paused.opened.then(outOfStock);
+      return paused.opened.then(end);
     });
     await begin(async (next) => {
       await query(next, insert(9));
@@ -211,6 +221,62 @@ describe.each(listedClients)('On $title', ({ library, title, use }) => {
       } else {
         expect(lastError).toBe('Declined');
       }
+    });
+  });
+
+  describe.each(commits)('the commit of %s', (_name, commit) => {
+    const expectRefused = (branch: Parameters<typeof expectKeptOut>[1]) =>
+      expectKeptOut(commit, branch, () => {});
+
+    it('refuses a later statement', () =>
+      expectRefused((each, pause) => pause().then(() => query(each, insert(1)))));
+
+    it('refuses a later send', () =>
+      expectRefused((each, pause) =>
+        pause().then(() => trunkline.sendMessage(message(), each as never)),
+      ));
+
+    it('includes the typed sends that have begun, although nothing awaits them', async () => {
+      const queue = defineQueue(queueName, { schema: z.number() });
+      let sent: Promise<unknown> | undefined;
+      await commit(async (each) => {
+        const send = () => trunkline.sendMessage({ queueName: queue, messageBody: 7 }, each);
+        sent = Promise.all([send(), send(), send()]);
+      });
+      await sent;
+      expect(await stored()).toEqual({ items: [], bodies: ['7', '7', '7'] });
+    });
+
+    if (nest) {
+      it('refuses a nested transaction that resumes later', () =>
+        expectRefused((each, pause) =>
+          nest(each, (nested) => pause().then(() => query(nested, insert(1)))),
+        ));
+
+      it('refuses a nested transaction that starts later', () =>
+        expectRefused((each, pause) =>
+          pause().then(() => nest(each, (nested) => query(nested, insert(1)))),
+        ));
+    }
+
+    it('refuses a statement that starts during it', async () => {
+      const other = await pool.connect();
+      onTestFinished(() => other.release());
+      // The check of the deferred key waits for this transaction.
+      await other.query(`begin; ${insert(1)}`);
+      const resume = gate();
+      let late: Promise<unknown> | undefined;
+      const committed = commit((each) => {
+        late = resume.opened.then(() => query(each, insert(2)));
+        return query(each, insert(1));
+      });
+      const waiters = `select from pg_stat_activity where datname = current_database() and wait_event = 'transactionid'`;
+      await expect.poll(async () => (await pool.query(waiters)).rowCount).toBe(1);
+      const results = Promise.allSettled([late, committed]);
+      resume.open();
+      await other.query('rollback');
+      expect(await results).toMatchObject([{ status: 'rejected' }, { status: 'fulfilled' }]);
+      expect(await stored()).toEqual({ items: [1], bodies: [] });
     });
   });
 

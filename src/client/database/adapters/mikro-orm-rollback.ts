@@ -1,4 +1,4 @@
-import { failureReason, has } from './driver.ts';
+import { endReason, failureReason, has } from './driver.ts';
 import { isRepaired } from './kysely.ts';
 
 type Method = (...values: unknown[]) => unknown;
@@ -6,10 +6,11 @@ type Method = (...values: unknown[]) => unknown;
 /** The transaction that Trunkline has opened, which may itself be a savepoint. */
 interface Root {
   readonly context: unknown;
-  hasEnded: boolean;
+  /** Why it accepts no more statements, once it has ended. */
+  refusal?: string;
 }
 
-const commands = ['savepoint', 'releaseSavepoint', 'rollbackToSavepoint', 'rollback'];
+const commands = ['savepoint', 'releaseSavepoint', 'rollbackToSavepoint', 'rollback', 'commit'];
 const copiers = [
   'withPlugin',
   'withoutPlugins',
@@ -21,17 +22,14 @@ const copiers = [
 ];
 
 /**
- * Makes a transaction of MikroORM 7, and those derived from it, refuse statements once its rollback begins.
+ * Makes a transaction of MikroORM 7, and those derived from it, refuse statements once its rollback or commit begins.
  *
  * Before 7.2.16, MikroORM pins a Kysely that accepts statements during a rollback, and those of a nested transaction
  * even after it. They would commit on their own, or join the next transaction on that connection. Later versions
  * still accept them after a rollback to a savepoint. MikroORM ends the object that it has opened, so a copy cannot take
  * its place. It stays unchanged if it needs no repair, or if its internals are not as expected.
  */
-export function refuseFromRollback(
-  context: unknown,
-  root: Root = { context, hasEnded: false },
-): void {
+export function refuseFromRollback(context: unknown, root: Root = { context }): void {
   const transaction = Object(context);
   const executor = Object(transaction.getExecutor?.());
   const isKnown =
@@ -41,8 +39,8 @@ export function refuseFromRollback(
     return;
   }
   const requireOpen = (): void => {
-    if (root.hasEnded) {
-      throw new Error(failureReason);
+    if (root.refusal !== undefined) {
+      throw new Error(root.refusal);
     }
   };
   const guarded = (derived: unknown): unknown => {
@@ -57,9 +55,9 @@ export function refuseFromRollback(
   intercept(transaction, commands, (original, name, savepoint) => ({
     async execute(): Promise<unknown> {
       const isOwn = context === root.context && savepoint === transaction.savepointName;
-      if (isOwn && name.startsWith('rollback')) {
-        root.hasEnded = true;
-        // The rollback would overtake the statements that are queued.
+      if (isOwn && (name === 'commit' || name.startsWith('rollback'))) {
+        root.refusal = name === 'commit' ? endReason : failureReason;
+        // The command would overtake the statements that are queued.
         await executor.provideConnection(async () => {});
       } else {
         requireOpen();

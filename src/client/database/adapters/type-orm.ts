@@ -1,6 +1,6 @@
 import type { Connection, Executor } from '../../shared/executor.ts';
 import { pooledBy } from '../pools.ts';
-import { type Driver, has } from './driver.ts';
+import { type Driver, endReason, has } from './driver.ts';
 import { rowsOf } from './rows.ts';
 
 /** An `EntityManager` or a `DataSource` of TypeORM for PostgreSQL. */
@@ -67,6 +67,7 @@ function revoke(manager: object, signal: AbortSignal): object {
   let rollback: Promise<unknown> | undefined;
   let isRolledBack = false;
   let isReleasing = false;
+  let isCommitting = false;
   const rollBack = (): Promise<unknown> => {
     rollback ??= query('ROLLBACK');
     return rollback;
@@ -85,7 +86,17 @@ function revoke(manager: object, signal: AbortSignal): object {
     if (text.startsWith('START TRANSACTION')) {
       rollback = undefined;
     }
-    return await query(text, ...rest);
+    // A statement that is queued behind the commit would be stored on its own, even if the commit fails.
+    if (isCommitting) {
+      throw new Error(endReason);
+    }
+    if (text !== 'COMMIT') {
+      return await query(text, ...rest);
+    }
+    isCommitting = true;
+    return await query(text, ...rest).finally(() => {
+      isCommitting = false;
+    });
   };
   const release = runner.release.bind(runner);
   runner.release = async () => {
