@@ -135,18 +135,31 @@ it('cancels a running job, except that under a limit it keeps the key until its 
   expect(await listed(job)).toEqual([]);
 });
 
-it('leaves the released keyed functions as they were', async () => {
-  const queueName = await deploy();
-  const request = { queueName, messageKey: key, onConflict: 'replace' } as const;
-  await queueName.send('a', { key });
-  const fail = await start(queueName);
-  expect(await trunkline.sendKeyedMessage({ ...request, messageBody: 'b' })).toMatchObject({
-    outcome: 'sent',
+describe.each(['keep', 'replace'] as const)('sendKeyedMessage with %s', (onConflict) => {
+  const sendNew = (queueName: AnyJob) =>
+    trunkline.sendKeyedMessage({ queueName, messageKey: key, messageBody: 'new', onConflict });
+
+  it.each(['runs', 'waits for a retry'])('supersedes a job that %s', async (state) => {
+    const job = await deploy();
+    await job.send('old', { key });
+    const fail = await start(job);
+    if (state !== 'runs') {
+      await fail();
+    }
+    expect(await sendNew(job)).toMatchObject({ outcome: 'sent' });
+    if (state === 'runs') {
+      await fail();
+    }
+    expect(await listed(job)).toEqual(['new queued']);
   });
-  await fail();
-  await failNext(queueName);
-  expect(await trunkline.cancelKeyedMessage({ queueName, messageKey: key })).toBe(false);
-  expect(await listed(queueName)).toEqual(['a retrying', 'b retrying']);
+
+  it('waits for the running job of its key under a limit per group', async () => {
+    const job = await deploy({ limits: { maxInFlightPerGroup: 1 } });
+    await job.send('old', { key });
+    await start(job);
+    await sendNew(job);
+    expect(await trunkline.receiveMessages({ queueName: job })).toEqual([]);
+  });
 });
 
 it('never runs a key twice at once under a limit of one per group', async () => {
