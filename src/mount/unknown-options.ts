@@ -1,9 +1,7 @@
-/** Warns instead of throwing, because a working program may pass options that have no effect. */
-export function warnOfUnknownOptions(caller: string, options: object, known: string[]): void {
+export function refuseUnknownOptions(caller: string, options: object, known: string[]): void {
   for (const [name, value] of Object.entries(options)) {
     if (value !== undefined && !known.includes(name)) {
-      const text = `${caller} ignores the option ${name}. It takes ${known.join(', ')}.`;
-      process.emitWarning(text, 'TrunklineWarning');
+      throw new TypeError(`${caller} has no option ${name}. It takes ${known.join(', ')}.`);
     }
   }
 }

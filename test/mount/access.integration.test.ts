@@ -152,11 +152,10 @@ it('accepts changes from the option origin, and from no other site', async () =>
   expect(await refusal.text()).toContain(`That option is now ${origin}.`);
 });
 
-it('warns of a misspelled option', async () => {
-  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-  onTestFinished(() => warn.mockRestore());
-  await startApplication(database.url, undefined, { orign: 'http://jobs.example' } as never);
-  expect(warn.mock.calls.join()).toContain('createConsole ignores the option orign.');
+it('refuses a misspelled option', async () => {
+  await expect(
+    startApplication(database.url, undefined, { orign: 'http://jobs.example' } as never),
+  ).rejects.toThrow('createConsole has no option orign.');
 });
 
 it('names the option path to a request outside of it', async () => {

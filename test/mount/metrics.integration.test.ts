@@ -296,9 +296,7 @@ it('rejects invalid options', async () => {
   await expect(open().addTo({} as never)).rejects.toThrow('needs a Registry');
 });
 
-it('warns of a misspelled option', async () => {
-  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-  onTestFinished(() => warn.mockRestore());
-  await createMetrics({ databaseUrl: database.url, queuelimit: 5 } as never).close();
-  expect(warn.mock.calls.join()).toContain('queuelimit. It takes databaseUrl, queueLimit.');
+it('refuses a misspelled option', () => {
+  const options = { databaseUrl: database.url, queuelimit: 5 };
+  expect(() => createMetrics(options)).toThrow('queuelimit. It takes databaseUrl, queueLimit.');
 });

@@ -1,4 +1,4 @@
-/** Unlike other calls, those of jobs throw, since an ignored option such as `runAt` would run a job at the wrong time. */
+/** Unlike `checkOptions`, this gives no advice, which would name the calls of plain queues. */
 export function requireKnownOptions(subject: string, options: object, known: string): void {
   for (const [name, value] of Object.entries(options)) {
     if (value !== undefined && !known.split(', ').includes(name)) {

@@ -11,7 +11,7 @@ import {
   toKeyParameters,
 } from '../requests/keys/statements.ts';
 import type { MessageToSend, SentMessage } from '../requests/requests.ts';
-import { dropUnusableSendAt, rethrowWithSendAt } from '../requests/send-at.ts';
+import { requireUsableSendAt, rethrowWithSendAt } from '../requests/send-at.ts';
 import type { Tracing } from '../requests/tracing.ts';
 import { onlyResult } from '../shared/call.ts';
 import {
@@ -55,11 +55,11 @@ export abstract class KeyedMessages<Transaction> extends QueueAdministration<Tra
     { queueName, messageKey, onConflict, maxDelaySeconds, ...message }: SendKeyedMessageRequest,
     transaction: Transaction | undefined,
   ): Promise<SentKeyedMessage> {
+    requireUsableSendAt(queueName, message);
     const key = { queueName, messageKey, onConflict, maxDelaySeconds };
     const keptFields = isJobKey in message ? keptFieldsOf(message) : undefined;
     const results: SentKeyedMessage[] = [];
-    const send = async ([traced = message]: readonly MessageToSend[]): Promise<SentMessage[]> => {
-      const outgoing = dropUnusableSendAt(queueName, traced);
+    const send = async ([outgoing = message]: readonly MessageToSend[]): Promise<SentMessage[]> => {
       const values = toKeyedSendParameters(key, outgoing, keptFields);
       const usual = outgoing.sendAt ? keyStatements.sendAt : keyStatements.send;
       const statement = keptFields ? keyStatements.sendJob : usual;

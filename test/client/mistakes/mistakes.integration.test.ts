@@ -12,14 +12,22 @@ import {
   defineQueue,
   defineTopic,
   exponentialBackoff,
+  type JobMessage,
   type JobOptions,
+  type ListedJob,
   type QueueDefinition,
+  type Schedule,
   SqsSource,
   Trunkline,
   type TrunklineOptions,
   type WorkerOptions,
 } from '../../../src/client/index.ts';
-import { type optionMembers, requestMembers } from '../../../src/client/mistakes/members.ts';
+import {
+  type optionMembers,
+  type receivedMembers,
+  requestMembers,
+  type storedScheduleMembers,
+} from '../../../src/client/mistakes/members.ts';
 import { applyQueues } from '../../../src/setup/migrate.ts';
 import { useDatabase } from '../../support/database.ts';
 
@@ -81,7 +89,6 @@ describe('A connection inside a request', () => {
   });
 
   it('is accepted if the transaction is also the second argument', async () => {
-    watchWarnings();
     const before = await countMessages();
     await trunkline.transaction((client) => call('sendMessage', { ...message, client }, client));
     expect(await countMessages()).toBe(before + 1);
@@ -112,8 +119,20 @@ describe('An unknown option', () => {
       () => defineQueue(queueName, { schema: z.string(), retryLimit: 3 } as never),
       'maxReceiveCount',
     ],
-    ['limits', () => call('createQueue', { queueName, limits: {} }), 'setQueueLimits({'],
-    ['fifo', () => call('createQueue', { queueName, fifo: true }), 'queueName, attributes, tags'],
+    ['DelaySeconds', () => call('sendMessage', { ...message, DelaySeconds: 5 }), 'delaySeconds?'],
+    ['delay', () => call('sendMessage', { ...message, receiveCount: 1, delay: 5 }), 'delaySeconds'],
+    [
+      'priority',
+      () => call('sendMessageBatch', { queueName, entries: [], priority: 1 }),
+      'entries',
+    ],
+    ['ttl', () => call('sendKeyedMessage', { ...message, messageKey: 'a', ttl: 1 }), 'It takes'],
+    [
+      'exchange',
+      () => call('publish', { topicName: 'a', message: 'a', exchange: 'a' }),
+      'It takes',
+    ],
+    ['tz', () => call('updateSchedule', { ...schedule, tz: 'UTC' }), 'timeZone'],
     ['tz', () => call('createSchedule', { ...schedule, tz: 'UTC' }), 'timeZone'],
     ['schema', () => create(Trunkline, pool, { schema: 'jobs' }), 'It takes maximumPauseMs'],
     ['timeout', () => create(Consumer, { source, handler, timeout: 1 }), 'handlerTimeoutMs'],
@@ -123,7 +142,18 @@ describe('An unknown option', () => {
       'new Consumer({',
     ],
     ['base', () => exponentialBackoff({ base: 1 } as never), 'baseSeconds'],
-  ])('%s is ignored with one warning', async (name, attempt, advice) => {
+  ])('%s is refused by a send or a constructor', async (name, attempt, advice) => {
+    const before = await countMessages();
+    const failed = Promise.resolve().then(attempt);
+    await expect(failed).rejects.toThrow(`has no option ${name}. `);
+    await expect(failed).rejects.toThrow(advice);
+    expect(await countMessages()).toBe(before);
+  });
+
+  it.each<[string, () => unknown, string]>([
+    ['limits', () => call('createQueue', { queueName, limits: {} }), 'setQueueLimits({'],
+    ['fifo', () => call('createQueue', { queueName, fifo: true }), 'queueName, attributes, tags'],
+  ])('%s is ignored by another method, with one warning', async (name, attempt, advice) => {
     const warnings = watchWarnings();
     await attempt();
     await attempt();
@@ -136,7 +166,13 @@ describe('An unknown option', () => {
     await call('sendMessage', { ...message, notSet: undefined });
     const [received] = await trunkline.receiveMessages({ queueName });
     await call('releaseMessage', { ...received, queueName });
-    await trunkline.getSchedule(schedule);
+    await call('sendMessage', { ...received, ...message });
+    await call('sendMessage', {
+      ...((await call('searchMessages', { queueName })) as { value: object }).value,
+      ...message,
+    });
+    await trunkline.createSchedule(schedule);
+    await call('updateSchedule', { ...(await trunkline.getSchedule(schedule)), cron: '0 4 * * *' });
     const consumer: Consumer = new Consumer({ source, handler: async () => void consumer.stop() });
     await consumer.run();
     expect(warnings()).toEqual([]);
@@ -158,6 +194,8 @@ describe('An unknown option', () => {
       | {
           [Name in keyof Requests]: Unlisted<Parameters<Trunkline[Name]>[0], Requests[Name]>;
         }[keyof Requests]
+      | Unlisted<JobMessage | ListedJob, typeof receivedMembers>
+      | Unlisted<Schedule, `${typeof storedScheduleMembers}, ${Requests['updateSchedule']}`>
       | Unlisted<ConsumerOptions, Options['Consumer']>
       | Unlisted<JobOptions, Options['defineJob']>
       | Unlisted<WorkerOptions, Options['Worker']>
@@ -178,6 +216,10 @@ it.each<[string, unknown[], string]>([
   ['sendMessage', [{ QueueUrl: 'a', MessageBody: 'a' }], `no queueName. Call ${send}`],
   ['sendMessage', [message, { delaySeconds: 5 }], 'options go in the first'],
   ['sendMessage', [{ queueName, messageBody: Promise.resolve('a') }], 'messageBody: await'],
+  ['sendMessage', [{ queueName, messageBody: { ids: new Set() } }], 'ids: JSON leaves out'],
+  ['sendMessage', [{ ...message, messageAttributes: new Map() }], 'Object.fromEntries'],
+  ['publishBatch', [{ topicName: 'a', entries: [{ message: new Map() }] }], 'content of a Map'],
+  ['createSchedule', [{ scheduleName: 'a', queueName, messageBody: new Error() }], 'an Error'],
   ['sendMessage', [{ queueName: 'absent', messageBody }], 'no queue named absent'],
   ['sendMessage', [{ queueName: 'http://localhost/0/emails', messageBody }], 'only the queue name'],
   ['sendMessage', [{ ...message, delaySeconds: 300_000 }], 'setQueueAttributes({'],
