@@ -236,16 +236,20 @@ describe.each(listedClients)('On $title', ({ library, title, use }) => {
         pause().then(() => trunkline.sendMessage(message(), each as never)),
       ));
 
-    it('includes the typed sends that have begun, although nothing awaits them', async () => {
-      const queue = defineQueue(queueName, { schema: z.number() });
-      let sent: Promise<unknown> | undefined;
-      await commit(async (each) => {
-        const send = () => trunkline.sendMessage({ queueName: queue, messageBody: 7 }, each);
-        sent = Promise.all([send(), send(), send()]);
-      });
-      await sent;
-      expect(await stored()).toEqual({ items: [], bodies: ['7', '7', '7'] });
-    });
+    // Prisma 8 itself rejects the statements that are still running at the commit.
+    it.skipIf(title.startsWith('Prisma 8'))(
+      'includes the typed sends that have begun, although nothing awaits them',
+      async () => {
+        const queue = defineQueue(queueName, { schema: z.number() });
+        let sent: Promise<unknown> | undefined;
+        await commit(async (each) => {
+          const send = () => trunkline.sendMessage({ queueName: queue, messageBody: 7 }, each);
+          sent = Promise.all([send(), send(), send()]);
+        });
+        await sent;
+        expect(await stored()).toEqual({ items: [], bodies: ['7', '7', '7'] });
+      },
+    );
 
     if (nest) {
       it('refuses a nested transaction that resumes later', () =>

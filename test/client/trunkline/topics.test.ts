@@ -33,7 +33,8 @@ it('manages topics and subscriptions', async () => {
 });
 
 it("publishes in order, in the caller's transaction and trace", async () => {
-  const names = { topicName: 'events.fifo', queueName: 'billing.fifo' };
+  const topicName = 'events.fifo';
+  const names = { topicName, queueName: 'billing.fifo' };
   await trunkline.createTopic({ ...names, attributes: { FifoTopic: true } });
   await trunkline.createQueue({ ...names, attributes: { FifoQueue: true } });
   await trunkline.subscribe(names);
@@ -54,12 +55,12 @@ it("publishes in order, in the caller's transaction and trace", async () => {
 
   await expect(
     traced.transaction(async (_sql, executor) => {
-      await traced.publish({ ...names, ...entry('rolled-back') }, executor);
+      await traced.publish({ topicName, ...entry('rolled-back') }, executor);
       throw new Error('abort');
     }),
   ).rejects.toThrow('abort');
   const entries = ['b', '\\u0000', 'a'].map(entry);
-  const published = await traced.publishBatch({ ...names, entries });
+  const published = await traced.publishBatch({ topicName, entries });
 
   const received = await trunkline.receiveMessages({ ...names, maxNumberOfMessages: 10 });
   expect(received[0]?.traceHeader).toBe('events.fifo');
@@ -72,7 +73,7 @@ it("publishes in order, in the caller's transaction and trace", async () => {
     })),
   );
   await trunkline.deleteQueue(names);
-  await expect(traced.publish({ ...names, ...entry('c') })).rejects.toMatchObject({
+  await expect(traced.publish({ topicName, ...entry('c') })).rejects.toMatchObject({
     code: 'DeliveryFailed',
   });
 });
