@@ -1,5 +1,6 @@
 import { useRef, useState } from 'preact/hooks';
 import type {
+  EditedSchedule,
   Schedule,
   ScheduleFields,
   StoredSchedule,
@@ -63,7 +64,7 @@ interface Choices {
 export function ScheduleEditor({ schedule, onWarnings, onClose }: EditorProps) {
   const key = { name: schedule?.name, database: schedule?.database ?? undefined };
   const path = schedule && withQuery('schedules/fields', key);
-  const { data, error } = useUncached<ScheduleFields>(path);
+  const { data, error } = useUncached<EditedSchedule>(path);
   const stored = data ?? blank;
   const isLoaded = !schedule || data !== undefined;
   const kinds = useTargetKinds();
@@ -130,6 +131,12 @@ export function ScheduleEditor({ schedule, onWarnings, onClose }: EditorProps) {
             pattern=".*\S.*"
             title="A name needs more than spaces."
           />
+        )}
+        {data?.isDeclared && (
+          <p class="notice warning">
+            This schedule is declared in code, so the next deploy will undo your changes. Make them
+            in the job's definition or the queues file too.
+          </p>
         )}
         {error && <Failure error={error} />}
         {schedule && <Loading data={data} error={error} />}

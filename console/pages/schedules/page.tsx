@@ -33,6 +33,7 @@ const columns = ['Name', 'Sends to', 'Repeats', 'Last run', 'Next run'];
 export function SchedulesPage() {
   useTitle('Schedules');
   const emptyTitle = useEmptyTitle('schedules');
+  const noMatchTitle = useEmptyTitle('matching schedules', 'No matching schedules');
   useRowKeys();
   const { filters, setFilters } = useFilters();
   const { prefix, search = '', kind = 'all' } = filters;
@@ -150,7 +151,7 @@ export function SchedulesPage() {
         </p>
       )}
       {data?.schedules.length === 0 && offset === 0 && (
-        <Empty title={prefix || search || kind !== 'all' ? 'No matching schedules' : emptyTitle}>
+        <Empty title={prefix || search || kind !== 'all' ? noMatchTitle : emptyTitle}>
           <p>A schedule sends a message to a queue or topic at a set time, once or repeatedly.</p>
         </Empty>
       )}

@@ -1,5 +1,6 @@
 import type { QueueDetails } from '../../../src/admin/console/shapes.ts';
-import { act, call } from '../../api.ts';
+import type { TopicPage } from '../../../src/admin/topics/shapes.ts';
+import { act, call, withQuery } from '../../api.ts';
 
 /** Adds and removes the statement by which a queue's policy allows a topic. */
 
@@ -65,9 +66,22 @@ async function restorePolicy(before: QueueDetails, topicArn: string): Promise<vo
       (one) => !isSame(one, statementFor(queue, topicArn)),
     );
     const isUnchanged = isSame(policy, policyOf(before));
-    await setPolicy(
-      queue,
-      isUnchanged ? (before.attributes['Policy'] ?? '') : JSON.stringify(policy),
-    );
+    const rest = policy.Statement.length === 0 ? '' : JSON.stringify(policy);
+    await setPolicy(queue, isUnchanged ? (before.attributes['Policy'] ?? '') : rest);
+  }
+}
+
+/** Undoes {@link allowTopic} for those of the queues that none of the topic's subscriptions uses any more. */
+export async function disallowTopic(topicName: string, names: readonly string[]): Promise<void> {
+  const limit = 10_000;
+  const { topicArn, subscriptions } = await call<TopicPage>(
+    'GET',
+    withQuery('topics/details', { name: topicName, limit }),
+  );
+  const used = subscriptions.flatMap((one) => [one.queueName, one.deadLetterQueueName]);
+  for (const name of subscriptions.length < limit ? names : []) {
+    if (!used.includes(name)) {
+      await restorePolicy(await readQueue(name), topicArn);
+    }
   }
 }

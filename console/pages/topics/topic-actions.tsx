@@ -1,11 +1,12 @@
-import { useState } from 'preact/hooks';
+import { useContext, useState } from 'preact/hooks';
 import type { SubscriptionSummary, TopicPage } from '../../../src/admin/topics/shapes.ts';
 import { useFilters } from '../../addresses.ts';
 import { act } from '../../api.ts';
 import { FormDialog } from '../../parts/dialog.tsx';
 import { say } from '../../parts/notices.tsx';
-import { useCan } from '../../session.ts';
+import { SessionContext, useCan } from '../../session.ts';
 import { Publish } from './publish.tsx';
+import { disallowTopic } from './queue-policy.ts';
 import { Subscribe } from './subscribe.tsx';
 
 export function TopicActions(props: { name: string; topic: TopicPage }) {
@@ -37,7 +38,10 @@ export function TopicActions(props: { name: string; topic: TopicPage }) {
 }
 
 export function UnsubscribeButton({ subscription }: { subscription: SubscriptionSummary }) {
-  const { queueName, subscriptionArn, filterPolicy } = subscription;
+  const { queueName, subscriptionArn, filterPolicy, deadLetterQueueName } = subscription;
+  const session = useContext(SessionContext);
+  const canSetPolicies = useCan()('SetQueueAttributes');
+  const mayHaveStatement = session?.userName && session.accountId === subscription.queueAccountId;
   const [isOpen, setIsOpen] = useState(false);
   const close = () => setIsOpen(false);
   return (
@@ -51,9 +55,18 @@ export function UnsubscribeButton({ subscription }: { subscription: Subscription
           action="Unsubscribe"
           isDangerous
           onClose={close}
-          onSubmit={async () => {
+          onSubmit={async (form) => {
             await act('Unsubscribe', { SubscriptionArn: subscriptionArn });
-            say(`Unsubscribed ${queueName}.`);
+            const topicName = subscriptionArn.split(':')[5] ?? '';
+            const names = [queueName, deadLetterQueueName].filter((name) => name !== null);
+            // The dialog goes with the subscription's row, so it could not show an error.
+            const note = form.has('disallow')
+              ? await disallowTopic(topicName, names).then(
+                  () => '',
+                  (error: Error) => ` A policy may still allow the topic. ${error.message}`,
+                )
+              : '';
+            say(`Unsubscribed ${queueName}.${note}`);
             close();
           }}
         >
@@ -62,6 +75,12 @@ export function UnsubscribeButton({ subscription }: { subscription: Subscription
             <p>
               Its filter will be deleted: <code>{filterPolicy}</code>
             </p>
+          )}
+          {mayHaveStatement && canSetPolicies && (
+            <label class="choice">
+              <input type="checkbox" name="disallow" defaultChecked />
+              Remove the statement that subscribing adds to a queue's policy
+            </label>
           )}
         </FormDialog>
       )}

@@ -105,6 +105,15 @@ describe.runIf(hasBrowser)('The console reports only what has happened', () => {
     await publish('b');
     expect(await refusalOf(page)).toContain('dropped as a duplicate');
     await click(page, 'Cancel');
+
+    const policy = async () =>
+      (await pool.query(`select policy from trunkline.queues where name = 'audit.fifo'`)).rows[0]
+        .policy;
+    expect(await policy()).toContain('events.fifo');
+    await click(page, 'Unsubscribe audit.fifo');
+    await click(page, 'Unsubscribe');
+    await page.getByText('Unsubscribed audit.fifo.', { exact: true }).waitFor();
+    expect(await policy()).toBeNull();
   });
 
   it('to a schedule', async () => {
@@ -114,6 +123,7 @@ describe.runIf(hasBrowser)('The console reports only what has happened', () => {
       select trunkline.create_schedule('tick', topic_name => 'ticks', message_body => 'x', cron => '@daily')`);
     const page = await browser.open(`${await consoleUrl(database)}schedules`);
     await click(page, `Edit: job:${job.name}`);
+    await page.getByRole('dialog').getByText('the next deploy will undo').waitFor();
     await page.getByLabel('Message group').fill('edited');
     await click(page, 'Save');
     await page.getByText('the next deploy will undo this change').waitFor();
