@@ -1,6 +1,5 @@
 import type { PoolClient } from 'pg';
 import { Trunkline } from '../../client/index.ts';
-import { schedulePrefix } from '../../client/jobs/names.ts';
 import type { QueueDatabase } from '../../engine/queue-database.ts';
 import { type Actor, actingFor } from '../../postgres/stores/actor.ts';
 import { SqsError } from '../../sqs/errors.ts';
@@ -18,7 +17,7 @@ import { explain, type ScheduleKey, scheduleDoesNotExist } from './schedules.ts'
 const hasKeyAndTarget = 'account_id = $1 and name = $2 and (queue_name = $3 or topic_name = $4)';
 
 /** A job's own schedule is marked. Only its events show that a schedule comes from a file. */
-const isDeclared = `is_job and name = '${schedulePrefix}' || queue_name or (
+const isDeclared = `is_job and name = 'job:' || queue_name or (
   select action <> 'delete_schedule'
   from trunkline.event_log as event
   where (event.queue_name = schedule.queue_name or event.queue_name is null)
