@@ -61,7 +61,7 @@ export function copyCommand(parser: Argv<{ json: boolean }>) {
         await move(from, to, queues, json);
         return;
       }
-      const refused = await copyQueues(from, to, queues);
+      const refused = await copyQueues(from, to, queues, remark);
       const names = queues.map(({ targetName }) => targetName);
       report(
         json,
