@@ -25,7 +25,7 @@ function faultsOf(prefix: string, accountId = ownAccount) {
   return `
     set local trunkline.account_id = '${accountId}';
     select trunkline.create_queue('${prefix}-dead', '{"MessageRetentionPeriod": 60}');
-    select trunkline.create_queue('${prefix}-slow', '${JSON.stringify({ RedrivePolicy, Policy, VisibilityTimeout: 600 })}');
+    select trunkline.create_queue('${prefix}-slow', '${JSON.stringify({ RedrivePolicy, Policy, VisibilityTimeout: 600, MessageRetentionPeriod: 345_600 })}');
     select trunkline.create_queue('${prefix}-gone'), trunkline.create_topic('${prefix}-events');
     select trunkline.subscribe('${prefix}-events', '${prefix}-gone');
     select trunkline.create_schedule('${prefix}-run-' || n, queue_name => '${prefix}-gone', message_body => 'a', send_at => now())
