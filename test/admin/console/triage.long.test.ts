@@ -34,7 +34,7 @@ async function clickForNotice(button: Locator, notice: string | RegExp): Promise
 describe.skipIf(!hasBrowser)('The console in a browser', { timeout: 600_000 }, () => {
   it("shows and retries only a queue's own dead letters, and warns of a short retention", async () => {
     await createQueue(pool, 'shared', { MessageRetentionPeriod: 3_600 });
-    await createSource(pool, 'billing', 'shared');
+    await createSource(pool, 'billing', 'shared', { MessageRetentionPeriod: 345_600 });
     await createSource(pool, 'shipping', 'shared');
     await createSource(pool, 'quiet', 'shared', { MessageRetentionPeriod: 3_600 });
     await fail(pool, 'billing', 2, 'Card declined');
