@@ -27,6 +27,8 @@ const isDeclared = `is_job and name = 'job:' || queue_name or (
   limit 1
 )`;
 
+export const declaredWarning = 'It is declared in code, so the next deploy will undo this change.';
+
 /** @throws {SqsError} ResourceNotFoundException */
 export async function readFields(
   { statements }: QueueDatabase,
@@ -101,7 +103,7 @@ export async function updateSchedule(
       throw scheduleDoesNotExist(name);
     }
     if (rows[0].isDeclared) {
-      warnings.push('It is declared in code, so the next deploy will undo this change.');
+      warnings.push(declaredWarning);
     }
   });
   return { ...stored, warnings: [...warnings, ...stored.warnings] };
