@@ -35,14 +35,19 @@ $$;
 -- never weakens it.
 create or replace function trunkline._stronger_authority(p_old text, p_new text, p_account_id text, p_queue_name text)
 returns text
-language sql
+language plpgsql
 stable
-return case
-  when p_new = 'owner' then p_new
-  when trunkline._has_authority(p_old, p_account_id, p_queue_name) then p_old
-  when trunkline._has_authority(p_new, p_account_id, p_queue_name) then p_new
-  else p_old
-end;
+set search_path = pg_catalog, pg_temp
+as $$
+begin
+  return case
+    when p_new = 'owner' then p_new
+    when trunkline._has_authority(p_old, p_account_id, p_queue_name) then p_old
+    when trunkline._has_authority(p_new, p_account_id, p_queue_name) then p_new
+    else p_old
+  end;
+end
+$$;
 
 -- p_has_keys is null outside a server, which alone knows about the root key and keys in another database.
 create or replace function trunkline._has_consent(
