@@ -219,6 +219,9 @@ export async function exerciseConsole(call: Call): Promise<void> {
       '/dead-letter-reasons',
       '/retry-reasons',
       '/events',
+      ...['delete', 'purge', 'retention', 'archive-retention', 'remove-policy'].map(
+        (change) => `/losses?change=${change}&seconds=60`,
+      ),
     ]) {
       expect((await call(`queues/${QueueName}${path}`)).status).toBe(200);
     }
@@ -244,6 +247,15 @@ export async function exerciseConsole(call: Call): Promise<void> {
     ['queues/seen/messages?key=key', undefined],
     ['queues/seen/limits', { maxInFlight: 10 }],
     ['actions/SendMessage', { QueueUrl: 'seen', MessageBody: 'body' }],
+    [
+      'actions/SendMessage',
+      {
+        QueueUrl: 'seen.fifo',
+        MessageBody: 'body',
+        MessageGroupId: 'a',
+        MessageDeduplicationId: 'a',
+      },
+    ],
     ['queues/seen/messages/expedite', { filter: {}, isDryRun: false }],
     ['queues/seen/messages/redrive', { filter: {}, to: 'other', isDryRun: false }],
     ['queues/other/archive', { retentionSeconds: 600 }],
