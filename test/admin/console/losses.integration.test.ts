@@ -1,9 +1,11 @@
 import type { Page } from 'playwright-core';
 import { describe, expect, it } from 'vitest';
+import { encryptionKey, policyOf, rootKey, TestKeys } from '../../access/access-keys.ts';
 import { hasBrowser, useBrowser } from '../../support/browser.ts';
 import { useDatabase } from '../../support/database.ts';
 import { send } from '../../support/sql-api-calls.ts';
 import { createEntangledQueue } from '../losses.ts';
+import { openConsole } from './console-port.ts';
 import { consoleUrl, createQueue, expectNoBarriers } from './pages.ts';
 
 const database = useDatabase();
@@ -119,4 +121,21 @@ describe.skipIf(!hasBrowser)('A confirmation in the console', () => {
       expect([x >= 0, x + width <= 360]).toEqual([true, true]);
     }
   });
+});
+
+it('counts what a key may not view, without naming it', async () => {
+  await createEntangledQueue(pool, 'shared');
+  const access = { rootKey, encryptionKeys: [encryptionKey] as const, isOpenWithoutKeys: false };
+  const call = await openConsole(database, { access });
+  const key = await new TestKeys(database).issue(
+    policyOf({ Action: 'sqs:*', Resource: 'arn:aws:sqs:*:*:shared' }),
+  );
+  const session = await call('session', { body: { ...key, accessKeyId: `${key.accessKeyId} ` } });
+  const headers = { cookie: session.headers.get('set-cookie')?.split(';')[0] ?? '' };
+  const { body } = await call('queues/shared/losses?change=delete', { headers });
+  expect(body.losses.slice(2, 4)).toEqual([
+    '1 queue will be left without a dead-letter queue.',
+    '1 subscription to a topic will fail to deliver.',
+  ]);
+  expect((await call('queues/shared-source/losses?change=purge', { headers })).status).toBe(403);
 });
