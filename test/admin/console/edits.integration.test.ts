@@ -162,3 +162,27 @@ describe.skipIf(!hasBrowser)('A form, while another user makes changes', () => {
     ]);
   });
 });
+
+it.skipIf(!hasBrowser)('creates a queue with a dead-letter queue', async () => {
+  const page = await browser.open(await consoleUrl(database));
+  await press(page, 'Create queue');
+  const dialog = page.getByRole('dialog');
+  await dialog.getByLabel('Name').fill('fresh ');
+  await dialog.getByLabel('Dead-letter queue').fill('daed');
+  await page.keyboard.press('Enter');
+  await page.getByText('The dead-letter queue daed does not exist.').waitFor();
+  await dialog.getByLabel('Dead-letter queue').fill('dead-a');
+  await page.keyboard.press('Enter');
+  await expectValue(page.getByLabel('Receives before'), '5');
+});
+
+it.skipIf(!hasBrowser)(
+  'does not count the messages of a queue that names itself as failed',
+  async () => {
+    await createQueue(pool, 'loop');
+    await setElsewhere('loop', deadLettersTo('loop'));
+    await pool.query(`select trunkline.send_message('loop', 'new')`);
+    const page = await browser.open(`${await consoleUrl(database)}queues/loop/dead-letters`);
+    await page.getByText('1 queued').waitFor();
+  },
+);

@@ -81,6 +81,7 @@ it.skipIf(!hasBrowser)("shows another user's change, and keeps what is being typ
   await expect.poll(() => value('Messages received, at most')).toBe('100');
   expect(await value('Messages in flight, at most')).toBe('7');
   await page.getByRole('button', { name: 'Save limits' }).click();
+  await page.getByRole('button', { name: 'Save anyway' }).click();
   await page.getByText('Limited to 7 in flight and 100 per minute.').waitFor();
 });
 

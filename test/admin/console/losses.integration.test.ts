@@ -51,6 +51,7 @@ describe.skipIf(!hasBrowser)('A confirmation in the console', () => {
     await page.getByText('orders is deleted.').waitFor();
     await page.goto(new URL('queues/orders-source/dead-letters', url).href);
     await page.getByText('The dead-letter queue orders does not exist').waitFor();
+    await expect.poll(() => page.getByText('Check the spelling').count()).toBe(0);
   });
 
   it('comes before a lower retention, even on Enter', async () => {
