@@ -25,8 +25,7 @@ describe.skipIf(process.env.TEST_EXTENSION === 'citus')('Without Citus itself', 
   it('doctor notices a schema that has missed an upgrade of its functions', async () => {
     await pool.query(`update trunkline.schema_version set version = '0.17.0'`);
     expect(await checkSchema({ pool, config: readConfig({}) })).toMatchObject([
-      { level: 'ok' },
-      { level: 'notice', text: expect.stringContaining('still that of Trunkline 0.17.0') },
+      { level: 'problem', text: expect.stringContaining('`trunkline migrate`') },
     ]);
   });
 
