@@ -194,3 +194,26 @@ it('sets the longest retention that the target allows, and says so', async () =>
   await setLimit(1_209_600);
   await expectCopied(5_000_001);
 });
+
+it('shortens the retention of a target only while it is empty', async () => {
+  const queueName = 'backlog';
+  const attributes = { MessageRetentionPeriod: 60, VisibilityTimeout: 77 };
+  await new Trunkline(oldDatabase.pool).createQueue({ queueName, attributes });
+  const target = new Trunkline(newDatabase.pool);
+  await target.createQueue({ queueName, attributes: { MessageRetentionPeriod: 86_400 } });
+  await target.sendMessage({ queueName, messageBody: 'reminder', delaySeconds: 600 });
+
+  const { errors, exitCode } = await copy(queueName);
+  expect(errors).toContain('backlog: MessageRetentionPeriod stays at 86400 instead of 60');
+  expect(exitCode).toBe(0);
+  expect(await target.getQueueAttributes({ queueName })).toMatchObject({
+    MessageRetentionPeriod: '86400',
+    VisibilityTimeout: '77',
+  });
+
+  await target.purgeQueue({ queueName });
+  await copy(queueName);
+  expect(await target.getQueueAttributes({ queueName })).toMatchObject({
+    MessageRetentionPeriod: '60',
+  });
+});
