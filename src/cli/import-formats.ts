@@ -64,7 +64,7 @@ export function messagesIn(document: JsonDocument, isFifo: boolean): MessageToIm
   return items.map((item, index) =>
     isResponse || (has(item, 'Body') && has(item, 'MessageId'))
       ? fromReceived(item, locationIn(document, index), isFifo)
-      : fromExported(item, locationIn(document, index)),
+      : fromExported(item, locationIn(document, index), isFifo),
   );
 }
 
@@ -83,7 +83,7 @@ function has<Name extends string>(value: unknown, name: Name): value is Record<N
   return typeof value === 'object' && value !== null && name in value;
 }
 
-function fromExported(value: unknown, location: string): MessageToImport {
+function fromExported(value: unknown, location: string, isFifo: boolean): MessageToImport {
   const input = check(
     exported,
     value,
@@ -91,6 +91,11 @@ function fromExported(value: unknown, location: string): MessageToImport {
   );
   if (input.MessageKey !== undefined && input.MessageDeduplicationId !== undefined) {
     throw new InputError(`${location} cannot have both a MessageKey and a MessageDeduplicationId.`);
+  }
+  if (isFifo && input.SendAt !== undefined) {
+    throw new InputError(
+      `${location} has a SendAt, but a FIFO queue cannot delay a single message.`,
+    );
   }
   return {
     messageBody: input.MessageBody,

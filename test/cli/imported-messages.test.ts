@@ -80,6 +80,30 @@ it('leaves a key to the successor of a message in flight', async () => {
   ]);
 });
 
+it('imports every dead letter of a key', async () => {
+  const [from, to] = [await jobs.deploy({}), await jobs.deploy({})];
+  for (const value of ['older', 'newer']) {
+    await from.send(value, { key: 'a' });
+    await pool.query(
+      `select trunkline.dead_letter_message($1, receipt_handle, 'Failed') from trunkline.receive_message($1)`,
+      [from.name],
+    );
+  }
+  expect(await runJson(['import', to.name], await exportOf('failed-jobs'))).toEqual({ sent: 2 });
+  expect(await rowsOf(to.name)).toMatchObject([
+    { body: '"older"', key: 'a' },
+    { body: '"newer"', key: null },
+  ]);
+});
+
+it('says that a FIFO queue takes no due time', async () => {
+  await runJson(['create', 'due.fifo']);
+  const input = lines({ MessageBody: 'a', MessageGroupId: 'g', SendAt: '2030-01-31T09:30:00Z' });
+  expect(await runText(['import', 'due.fifo'], { input, exitCode: 1 })).toMatch(
+    /^Line 1 has a SendAt, but a FIFO queue cannot delay a single message\.\n/,
+  );
+});
+
 it('imports dead letters without their reason, which is an eleventh attribute', async () => {
   const dead = await createQueue(pool);
   const queueName = 'stock';
