@@ -6,7 +6,7 @@ queues:
   mail: { attributes: *retries, limits: { maxPerSecond: 5, maxInFlightPerGroup: 2 } }
   totals: { attributes: *retries }
   reports: { attributes: *retries }
-  failed: { attributes: { MessageRetentionPeriod: 1209600 } }
+  failed: {}
 
 topics:
   order-placed:

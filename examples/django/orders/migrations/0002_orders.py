@@ -1,7 +1,7 @@
 from django.db import migrations, models
 
 CREATE_QUEUES = """
-select trunkline.create_queue('failed-orders', '{"MessageRetentionPeriod": 1209600}');
+select trunkline.create_queue('failed-orders');
 select trunkline.create_queue('orders', '{
   "RedrivePolicy": {"deadLetterTargetArn": "failed-orders", "maxReceiveCount": 5}
 }');
