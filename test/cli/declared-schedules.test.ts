@@ -23,4 +23,7 @@ it('warns that the next deploy undoes an edit of a declared schedule, and of no 
   expect(await create('declared')).toContain('the next deploy will undo');
   expect(await create('manual')).not.toContain('deploy');
   expect(await update('manual')).not.toContain('deploy');
+  expect(await runText(['schedules', 'pause', 'declared'])).not.toContain('deploy');
+  expect(await runText(['schedules', 'delete', 'declared'])).toContain('the next deploy will undo');
+  expect(await runText(['schedules', 'delete', 'manual'])).not.toContain('deploy');
 });
