@@ -31,6 +31,8 @@ export async function restoreDump(url: string, dump: string, role?: string): Pro
   const client = new Client(url);
   await client.connect();
   try {
+    // The releases that wrote the dumps created this role, and gave it privileges.
+    await client.query(createRole('trunkline_app'));
     if (role !== undefined) {
       await client.query(createRole(role));
     }

@@ -62,11 +62,11 @@ it('stops even if a background statement hangs', async () => {
 });
 
 it('starts no statement after the last poll has ended', async () => {
-  const { trunkline, counts, release } = holdResponses('pg_proc');
+  const { trunkline, counts, release } = holdResponses('trunkline._find_');
   const polling = new AbortController();
   const request = { queueName: await openQueue(), waitTimeSeconds: 20, signal: polling.signal };
   const polled = trunkline.receiveMessages(request);
-  // The watcher and the idle checks each look for their function first.
+  // The watcher and the idle checks each have a statement under way.
   await until(() => counts.held >= 2);
   polling.abort();
   await polled;
