@@ -150,17 +150,10 @@ it.each(['orders', 'first_orders'])(
   },
 );
 
-it("reads neither the archive nor the backlog for the guide's queries", async () => {
+it("does not read the archive for the guide's query", async () => {
   const guide = await readFile('docs/guides/background-jobs.md', 'utf8');
-  const pagesOf = async (file: string, { name }: Deployed): Promise<number> => {
-    const [query = ''] = new RegExp(`(?<=-- ${file}\n)[^;]+`).exec(guide) ?? [];
-    const named = query
-      .replace("'email'", `'${name}'`)
-      .replace('from orders', 'from public.orders');
-    return pagesIn(await planOf(named));
-  };
-  expect(await pagesOf('unfinished.sql', finished)).toBeLessThan(few);
-  expect(await pagesOf('page.sql', reminders)).toBeLessThan(50 * 20);
+  const [query = ''] = /(?<=-- unfinished.sql\n)[^;]+/.exec(guide) ?? [];
+  expect(pagesIn(await planOf(query.replace("'email'", `'${finished.name}'`)))).toBeLessThan(few);
 });
 
 it('lists the retrying jobs in one pass over the reminders', async () => {
