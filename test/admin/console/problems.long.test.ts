@@ -150,7 +150,7 @@ describe.skipIf(!hasBrowser)('Problems in the console', () => {
 });
 
 it.skipIf(!hasBrowser)('saves a retention of ten years', async () => {
-  const page = await browser.open(`${await consoleUrl(database)}queues/batch/settings`);
+  const page = await browser.open(`${await consoleUrl(database)}queues/brief/settings`);
   const retention = page.getByLabel('Retention, seconds');
   await retention.fill('315360000');
   await page.getByText('10 y', { exact: true }).waitFor();
