@@ -65,11 +65,13 @@ export function AttributesForm({ queue }: TabProps) {
         : tidy(value, name),
     // The server refuses any other retention, with its reason.
     findLosses: async ({ MessageRetentionPeriod: seconds = '' }) =>
-      /^[1-9]\d{0,8}$/.test(seconds)
+      /^0*[1-9]\d{0,8}$/.test(seconds)
         ? await readLosses({ queueName: queue.name, change: 'retention', seconds })
         : [],
   });
   const target = edits.field('target').value;
+  const isUndone =
+    queue.isJob && ['target', 'count'].some((name) => edits.values[name] !== edits.seen(name));
   return (
     <section>
       <h2>Attributes</h2>
@@ -112,6 +114,12 @@ export function AttributesForm({ queue }: TabProps) {
             <Field label={countLabel} inputMode="numeric" {...edits.field('count')} />
           )}
         </fieldset>
+        {isUndone && (
+          <p class="notice warning">
+            The job's definition sets its dead-letter queue and its attempts, so the next deploy
+            will undo this change.
+          </p>
+        )}
       </SettingsForm>
     </section>
   );

@@ -1,5 +1,10 @@
-import type { Schedule, ScheduleAction } from '../../../src/admin/console/schedule-shapes.ts';
-import { change } from '../../api.ts';
+import type {
+  EditedSchedule,
+  Schedule,
+  ScheduleAction,
+} from '../../../src/admin/console/schedule-shapes.ts';
+import { change, withQuery } from '../../api.ts';
+import { useLive } from '../../live.ts';
 import { FormDialog } from '../../parts/dialog.tsx';
 import { say } from '../../parts/notices.tsx';
 
@@ -69,6 +74,11 @@ export function ActionButtons({ schedule, onChoose, onEdit }: ActionButtonsProps
 export function ActionDialog({ schedule, action, onClose }: ChosenAction & { onClose(): void }) {
   const { name, database, cron } = schedule;
   const { label, done, recurring, once } = wording[action];
+  const key = { name, database: database ?? undefined };
+  const isAsked = action === 'delete' && schedule.allowedTasks.includes('edit');
+  const { data } = useLive<EditedSchedule>(
+    isAsked ? withQuery('schedules/fields', key) : undefined,
+  );
   return (
     <FormDialog
       title={`${label}: ${name}`}
@@ -76,12 +86,18 @@ export function ActionDialog({ schedule, action, onClose }: ChosenAction & { onC
       isDangerous={action === 'delete'}
       onClose={onClose}
       onSubmit={async () => {
-        await change(`schedules/${action}`, { name, database: database ?? undefined });
+        await change(`schedules/${action}`, key);
         say(`${done} ${name}.`);
         onClose();
       }}
     >
       <p>{cron === null ? once : recurring}</p>
+      {data?.isDeclared && (
+        <p class="notice warning">
+          This schedule is declared in code, so the next deploy will create it again. A pause
+          outlasts a deploy.
+        </p>
+      )}
     </FormDialog>
   );
 }

@@ -9,7 +9,8 @@ export function CreateTopic({ onClose }: { onClose(): void }) {
   const [name, setName] = useState('');
   const { setFilters } = useFilters();
   const isFifo = type === 'fifo';
-  const fullName = isFifo && !name.endsWith('.fifo') ? `${name}.fifo` : name;
+  const trimmed = name.trim();
+  const fullName = isFifo && !trimmed.endsWith('.fifo') ? `${trimmed}.fifo` : trimmed;
   return (
     <FormDialog
       title="Create a topic"

@@ -173,8 +173,9 @@ export function addQueueRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): voi
         const attributes = await store.describeQueue(queue, { region, names: ['All'] });
         const inFlight = Number(attributes['ApproximateNumberOfMessagesNotVisible']);
         const delayed = Number(attributes['ApproximateNumberOfMessagesDelayed']);
-        const [counted] = await queue.home.statements.run<{ retrying: number }>(
-          'select trunkline._report_retrying($1, $2, $3, clock_timestamp())::double precision as retrying',
+        const [counted] = await queue.home.statements.run<{ retrying: number; isJob: boolean }>(
+          `select trunkline._report_retrying($1, $2, $3, clock_timestamp())::double precision as retrying,
+            exists (select from trunkline.queues as queue where id = $1 and trunkline._is_job(queue)) as "isJob"`,
           [queue.id, inFlight, delayed],
         );
         const page = { after: undefined, limit: maxListed };
@@ -199,6 +200,7 @@ export function addQueueRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): voi
           inFlight,
           delayed,
           retrying: counted?.retrying ?? 0,
+          isJob: counted?.isJob ?? false,
           arn: queueArn(queue, region),
           attributes,
           tags: isAllowed(access, 'ListQueueTags', queue) ? await store.listQueueTags(queue) : {},

@@ -57,7 +57,7 @@ describe.skipIf(!hasBrowser)('A confirmation in the console', () => {
   it('comes before a lower retention, even on Enter', async () => {
     const page = await open('reports');
     const retention = page.getByLabel('Retention, seconds');
-    await retention.fill('300');
+    await retention.fill('0300');
     await retention.press('Enter');
     expect(await readLosses(page)).toEqual([
       '1 message older than 5m will be deleted.',

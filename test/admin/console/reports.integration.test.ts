@@ -70,7 +70,7 @@ describe.runIf(hasBrowser)('The console reports only what has happened', () => {
     await click(page, 'Create a topic');
     await field(page, 'Name').fill('my events');
     expect(await refusalOf(page)).toContain('Use up to 256 letters');
-    await field(page, 'Name').fill('events');
+    await field(page, 'Name').fill('events ');
     await field(page, 'Type').selectOption('fifo');
     await pool.query(`select trunkline.create_topic('events.fifo', $1)`, [
       { FifoTopic: 'true', ContentBasedDeduplication: 'true' },
@@ -128,9 +128,46 @@ describe.runIf(hasBrowser)('The console reports only what has happened', () => {
     await click(page, 'Save');
     await page.getByText('the next deploy will undo this change').waitFor();
 
+    await click(page, `Delete: job:${job.name}`);
+    await page.getByRole('dialog').getByText('the next deploy will create it again').waitFor();
+    await click(page, 'Cancel');
+
     await click(page, 'Send now: tick');
     await pool.query(`select trunkline.delete_queue('gone')`);
     expect(await refusalOf(page)).toMatch(/gone.*the queue does not exist.*Nothing was published/);
+  });
+
+  it("to a job's attempts, which a deploy restores", async () => {
+    const job = await jobHarness(database).deploy();
+    const page = await browser.open(`${await consoleUrl(database)}queues/${job.name}/settings`);
+    const warning = page.getByText('the next deploy will undo this change');
+    await page.getByLabel('Visibility timeout').fill('90');
+    expect(await warning.count()).toBe(0);
+    await page.getByLabel('Receives before').fill('2');
+    await warning.waitFor();
+  });
+
+  it('to a worker whose jobs are briefer than its samples', async () => {
+    const { deploy, start } = jobHarness(database);
+    const job = await deploy();
+    const [sampled, fail] = [await job.send('sampled'), await start(job)];
+    const jobs = [
+      {
+        queue_name: job.name,
+        concurrency: 1,
+        running: 1,
+        message_ids: [sampled],
+        durations_ms: [0],
+      },
+    ];
+    await pool.query('select trunkline._record_worker(gen_random_uuid(), $1)', [
+      { host: 'busy', pid: 1, uptimeMs: 0, isStopping: false, jobs },
+    ]);
+    await fail();
+    await job.send('next');
+    await start(job);
+    const page = await browser.open(`${await consoleUrl(database)}workers`);
+    await page.getByText('None of the sampled jobs is still running.').waitFor();
   });
 });
 
