@@ -10,9 +10,14 @@ export function realNowMs(): number {
 }
 
 /** Resolves once the pending promises have got as far as they can without I/O or a timer. */
-export function afterMicrotasks(): Promise<void> {
+export async function afterMicrotasks(): Promise<void> {
   // Outside a microtask, the tick would come first.
-  return Promise.resolve().then(() => new Promise((resolve) => real.nextTick(resolve)));
+  await Promise.resolve();
+  await new Promise((resolve) => {
+    // Either may be a fake, because Jest can install its timers before this module loads.
+    real.nextTick(resolve);
+    process.nextTick(resolve);
+  });
 }
 
 /** Keeps the process alive until the returned function is called. */
