@@ -12,6 +12,7 @@ import {
   defineQueue,
   defineTopic,
   exponentialBackoff,
+  type FailedJob,
   type JobMessage,
   type JobOptions,
   type ListedJob,
@@ -167,6 +168,14 @@ describe('An unknown option', () => {
     const [received] = await trunkline.receiveMessages({ queueName });
     await call('releaseMessage', { ...received, queueName });
     await call('sendMessage', { ...received, ...message });
+    const failed: FailedJob = {
+      messageId: 'a',
+      messageGroupId: 'a',
+      body: '1',
+      value: 1,
+      error: 'No.',
+    };
+    await call('sendMessage', { ...failed, ...message });
     await call('sendMessage', {
       ...((await call('searchMessages', { queueName })) as { value: object }).value,
       ...message,
@@ -194,7 +203,7 @@ describe('An unknown option', () => {
       | {
           [Name in keyof Requests]: Unlisted<Parameters<Trunkline[Name]>[0], Requests[Name]>;
         }[keyof Requests]
-      | Unlisted<JobMessage | ListedJob, typeof receivedMembers>
+      | Unlisted<JobMessage | ListedJob | FailedJob, typeof receivedMembers>
       | Unlisted<Schedule, `${typeof storedScheduleMembers}, ${Requests['updateSchedule']}`>
       | Unlisted<ConsumerOptions, Options['Consumer']>
       | Unlisted<JobOptions, Options['defineJob']>
