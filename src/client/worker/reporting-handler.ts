@@ -3,6 +3,7 @@ import { attachJobResult } from '../handlers/job-result.ts';
 import type { HandlerContext } from '../handlers/types.ts';
 import { requireReadable, toJson } from '../jobs/reports.ts';
 import type { JobMessage } from '../jobs/types.ts';
+import { findLostValues } from '../typed/lost-values.ts';
 import type { StandardSchema } from '../typed/standard-schema.ts';
 import type { ProgressWriter } from './progress-writer.ts';
 
@@ -31,7 +32,7 @@ export function withResult(
     const value = await handle(message, ...rest);
     try {
       const json = toJson('result', value);
-      await requireReadable(schema, json, value);
+      await requireReadable(schema, json, findLostValues(value));
       returned.set(context, { json });
       return value;
     } catch (error) {

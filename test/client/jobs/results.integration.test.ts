@@ -279,6 +279,7 @@ describe('A result', () => {
     ['a cycle', z.unknown(), cycle, /only values that JSON can represent.*circular/],
     ['a date', z.date(), new Date(), /Change the value or its schema.*expected date/],
     ['coerced from NaN', z.coerce.number(), Number.NaN, /NaN is null in JSON/],
+    ['emptied', z.unknown(), { ids: new Set([1]) }, /ids: JSON leaves out the content of a Set/],
     ['missing', z.number(), undefined, /Change the value or its schema.*undefined/],
     ['under a bad key', z.strictObject({}), { '\u0000': 1 }, /Unrecognized key/],
   ])('fails its job for good if it is %s', async (_, result, value, reason) => {

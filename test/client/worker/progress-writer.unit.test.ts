@@ -5,9 +5,9 @@ import { ProgressWriter } from '../../../src/client/worker/progress-writer.ts';
 beforeEach(() => void vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] }));
 afterEach(() => void vi.useRealTimers());
 
-function open() {
+function open(schema: z.ZodType = z.number()) {
   const store = vi.fn(async (_reports: object, _signal: AbortSignal) => true);
-  const writer = new ProgressWriter('job', z.number(), store);
+  const writer = new ProgressWriter('job', schema, store);
   const controller = new AbortController();
   const begin = (handle: string) => writer.begin(handle, controller.signal);
   const written = () => store.mock.calls.map(([reports]) => reports);
@@ -38,6 +38,17 @@ it('repeats a write that has failed', async () => {
   begin('a').report(1);
   await vi.advanceTimersByTimeAsync(5_000);
   expect(written()).toEqual([{ a: '1' }, { a: '1' }]);
+});
+
+it('drops a value that JSON empties, unless the schema drops that member', async () => {
+  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  const { begin, written } = open(z.object({ done: z.unknown() }));
+  begin('emptied').report({ done: new Set([1]) });
+  begin('whole').report({ done: 1, seen: new Set([1]) });
+  await vi.advanceTimersByTimeAsync(5_000);
+  expect(written()).toEqual([{ whole: '{"done":1,"seen":{}}' }]);
+  expect(warn.mock.calls[0]?.[0]).toContain('done: JSON leaves out the content of a Set');
+  warn.mockRestore();
 });
 
 it('writes nothing for a handler that has ended or was aborted', async () => {
