@@ -8,6 +8,7 @@ import {
 } from '../admin/repair/repair-counts.ts';
 import { type RepairRequest, runRepairStep } from '../admin/repair/repair-step.ts';
 import type { MessageFilter } from '../client/shared/messages/message-search.ts';
+import { backlogStates } from '../client/shared/messages/message-states.ts';
 import { warnOfOtherArchives } from './archive-notice.ts';
 import { withDatabases } from './command-database.ts';
 import { CommandError } from './command-error.ts';
@@ -23,6 +24,12 @@ export const repairOptions = {
   yes: { type: 'boolean', default: false, describe: 'Do not ask for confirmation' },
 } as const;
 
+/** For the commands that act on the backlog, and refuse the states of the archive. */
+export const backlogRepairOptions = {
+  ...repairOptions,
+  state: { choices: [...backlogStates, 'retrying'], describe: 'A message state' },
+} as const;
+
 export function hasConditions(filter: MessageFilter): boolean {
   return Object.values(filter).some((value) => value !== undefined);
 }
@@ -31,7 +38,7 @@ export function discardCommand(parser: Argv<{ json: boolean }>) {
   return parser.command(
     'discard <queue>',
     'Delete the messages that match a search',
-    (options) => options.positional('queue', queueName).options(repairOptions),
+    (options) => options.positional('queue', queueName).options(backlogRepairOptions),
     async (options) => {
       const filter = filterOf(options);
       if (!hasConditions(filter)) {
@@ -51,7 +58,7 @@ export function expediteCommand(parser: Argv<{ json: boolean }>) {
     (options) =>
       options
         .positional('queue', queueName)
-        .options(repairOptions)
+        .options(backlogRepairOptions)
         .example('$0 expedite mails --state retrying', ''),
     async (options) => {
       const filter = filterOf(options);

@@ -44,6 +44,7 @@ export const effects = {
   deadLetterHeld: deadLettered('held/1'),
   expedite: inQueue('groups/retrying/1'),
   discard: removed('retrying/1'),
+  erase: inQueue('groups/retrying/1'),
   deadLetterRetrying: deadLettered('retrying/1'),
   redrive: deadLettered('dead/1'),
   replay: inQueue('groups/archived/1'),

@@ -113,6 +113,7 @@ export const sqlCalls: Call[] = [
 
   ['cancel_messages', 'deleteHeld', selected('held/1')],
   ['discard_messages', 'discard', selected('retrying/1')],
+  ['erase_messages', 'erase', selected('retrying/1')],
   ['expedite_messages', 'expedite', selected('retrying/1')],
   ['redrive_messages', 'redrive', selected('dead/1', 'dead')],
   ['replay_messages', 'replay', selected('archived/1')],

@@ -5,5 +5,9 @@ export const intendedBreaks: Readonly<Record<string, readonly RegExp[]>> = {
     / (deprecated_text|_interval)$|^send_message argument 8 delay interval/,
     /^send_message(_batch)? returns .*md5_of_message_body/,
   ],
+  // These commands offered the states of the archive, and then refused them.
+  'commands.txt': [
+    /^trunkline (discard|expedite|redrive) --state: "(archived|deleted|discarded|expired)"$/,
+  ],
   'library.txt': [/\.md5Of\w+$/, /\.(record|find)OutageLosses$/],
 };

@@ -30,6 +30,7 @@ const actions: Record<string, string> = {
   cancel_message_move_task: 'Canceled a redrive',
   redrive_messages: 'Retried or moved messages',
   discard_messages: 'Canceled or discarded messages',
+  erase_messages: 'Erased messages',
   expedite_messages: 'Expedited messages',
   replay_messages: 'Replayed messages',
   create_schedule: 'Set a schedule',

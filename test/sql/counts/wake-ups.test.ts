@@ -83,6 +83,7 @@ const changes = [
   'expedite_messages(:queue, :ids)',
   'discard_messages(:queue, :ids)',
   'cancel_messages(:queue, :ids)',
+  'erase_messages(:queue, :ids)',
   'redrive_messages(:dead, :ids)',
   'replay_messages(:queue, :ids)',
   'start_message_move_task(:dead), trunkline._run_message_move_task(10)',

@@ -1,0 +1,57 @@
+import { type MessageFilter, toFilterJson } from '../client/shared/messages/message-search.ts';
+import type { LocatedQueue } from '../engine/queue-database.ts';
+import { contention } from '../postgres/contention/contention.ts';
+import { retryWhileBusy } from '../postgres/contention/retries.ts';
+import { type Actor, actingFor } from '../postgres/stores/actor.ts';
+import { onQueue } from '../postgres/stores/named-queue.ts';
+
+export interface Matches {
+  messageIds: string[];
+  /** The queues that have messages in another database. */
+  unsearched: string[];
+}
+
+type Outcome = 'erased' | 'not_found' | 'locked' | 'other_database';
+
+/** Searches a queue, its dead letters and their archives in one snapshot, which cannot miss a message that moves. */
+export async function searchEverywhere(
+  queue: LocatedQueue,
+  filter: MessageFilter,
+): Promise<Matches> {
+  const { rows } = await queue.home.pools.requests.query(
+    ...onQueue(
+      queue,
+      `select message_ids as "messageIds", unsearched from trunkline._search_everywhere(trunkline._require_home_queue($1), $2)`,
+      [toFilterJson(filter)],
+    ),
+  );
+  return rows[0];
+}
+
+/** Erases messages in one transaction, and then retries those that were locked. The outcomes are in no order. */
+export async function eraseBatch(
+  queue: LocatedQueue,
+  messageIds: readonly string[],
+  actor: Actor,
+): Promise<Outcome[]> {
+  const run = async (some: readonly string[]): Promise<Outcome[]> => {
+    const text =
+      'select outcome from trunkline._erase_messages(trunkline._require_home_queue($1), $2)';
+    const { rows } = await queue.home.pools.requests.query(
+      ...actingFor(actor, ...onQueue(queue, text, [some])),
+    );
+    return rows.map(({ outcome }) => outcome);
+  };
+  // A large batch would use up the time for retries in its first run.
+  const outcomes = await run(messageIds);
+  const locked = messageIds.filter((_id, index) => outcomes[index] === 'locked');
+  if (locked.length === 0) {
+    return outcomes;
+  }
+  const retried = await retryWhileBusy<string, Outcome>(locked, {
+    lock: contention.message,
+    busy: 'locked',
+    run,
+  });
+  return [...outcomes.filter((outcome) => outcome !== 'locked'), ...retried];
+}

@@ -1,0 +1,94 @@
+import { randomUUID } from 'node:crypto';
+import type { Argv } from 'yargs';
+import { readArchiveStatus } from '../admin/archive-status.ts';
+import { describeDryRun, describeRepair, noCounts } from '../admin/repair/repair-counts.ts';
+import type { MessageFilter } from '../client/shared/messages/message-search.ts';
+import type { LocatedQueue } from '../engine/queue-database.ts';
+import type { Actor } from '../postgres/stores/actor.ts';
+import { withDatabases } from './command-database.ts';
+import { CommandError } from './command-error.ts';
+import { confirm } from './confirm.ts';
+import { eraseBatch, searchEverywhere } from './erase-statements.ts';
+import { filterOf } from './message-filter.ts';
+import { queueName } from './options.ts';
+import { clearProgress, remark, report, showProgress } from './output.ts';
+import { hasConditions, repairOptions } from './repair.ts';
+import { untilStopped } from './stopping.ts';
+
+const batchSize = 5_000;
+const maxSearches = 5;
+
+export function eraseCommand(parser: Argv<{ json: boolean }>) {
+  return parser.command(
+    'erase <queue>',
+    'Remove matching messages for good, with their dead letters and archive entries',
+    (options) => options.positional('queue', queueName).options(repairOptions),
+    async (options) => {
+      const filter = filterOf(options);
+      if (!hasConditions(filter)) {
+        throw new CommandError('Select messages with --search, --id or another filter.');
+      }
+      await withDatabases({ queue: options.queue }, async ({ databases, findQueue, actor }) => {
+        const queue = await findQueue(options.queue);
+        const { messageIds, unsearched } = await searchEverywhere(queue, filter);
+        const { elsewhere } = await readArchiveStatus(databases, queue);
+        const skipped = [
+          ...unsearched.map((name) => `the messages of ${name} in another database`),
+          ...elsewhere
+            .filter(({ messageCount }) => messageCount > 0)
+            .map(({ database }) => `the archive of ${queue.name} in the database ${database}`),
+        ];
+        const found = { ...noCounts, matched: messageIds.length };
+        if (options.dryRun || found.matched === 0) {
+          report(options.json, found, describeDryRun(found));
+        } else {
+          remark(describeDryRun(found));
+          if (!options.yes) {
+            await confirm(`Erase them from ${queue.name}, its dead letters and their archives?`);
+          }
+          const operation = { ...actor, operationId: randomUUID() };
+          await eraseMatches(queue, filter, messageIds, operation, options.json);
+        }
+        if (skipped.length > 0) {
+          throw new CommandError(`Not searched: ${skipped.join(', ')}. Erase messages there too.`);
+        }
+      });
+    },
+  );
+}
+
+/** A match that has vanished may have been redriven under a new ID, so that takes another search. */
+async function eraseMatches(
+  queue: LocatedQueue,
+  filter: MessageFilter,
+  matches: string[],
+  actor: Actor,
+  json: boolean,
+): Promise<void> {
+  const counts = { ...noCounts, matched: matches.length };
+  await untilStopped(async (signal) => {
+    for (let ids = matches, searches = 1; ; searches += 1) {
+      counts.notFound = 0;
+      for (let index = 0; index < ids.length; index += batchSize) {
+        if (signal.aborted) {
+          throw new CommandError('Interrupted. Run the command again to continue.');
+        }
+        showProgress(`${index} of ${ids.length}`, index / ids.length);
+        for (const outcome of await eraseBatch(queue, ids.slice(index, index + batchSize), actor)) {
+          counts[outcome === 'erased' ? 'done' : outcome === 'locked' ? 'locked' : 'notFound'] += 1;
+        }
+      }
+      if (counts.locked + counts.notFound === 0) {
+        return;
+      }
+      if (counts.locked > 0 || searches === maxSearches) {
+        throw new CommandError('Some matching messages remain. Run the command again.');
+      }
+      ids = (await searchEverywhere(queue, filter)).messageIds;
+      counts.matched = counts.done + ids.length;
+    }
+  }).finally(() => {
+    clearProgress();
+    report(json, counts, describeRepair('erase', counts));
+  });
+}
