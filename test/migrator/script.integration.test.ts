@@ -160,7 +160,9 @@ describe('The script on an installed schema', () => {
     ['0.10.0-rc.2', '0.10.0', true],
     ['0.10.0', '0.10.0-rc.10', false],
   ])('of %s finds that %s is later: %s', async (own, installed, isLater) => {
-    const session = await begin(`update trunkline.schema_version set version = '${installed}'`);
+    const session = await begin(
+      `update trunkline.schema_version set version = '${installed}', oldest_server_version = '0.5.1'`,
+    );
     const notices: unknown[] = [];
     session.on('notice', ({ message }) => notices.push(message));
     await session.query(await buildScript({ ...thisRelease, version: own }));

@@ -51,8 +51,8 @@ it('runs a job without a result or progress with the statements of a plain consu
   const ofConsumer = await statementsOf('plain', { source, handler() {} });
   expect(ofConsumer).toHaveLength(2);
   expect(await statementsOf('plain', optionsOf(plain))).toEqual(ofConsumer);
-  // The other two are the worker's checks.
-  expect(await statementsOf('reporting', optionsOf(reporting))).toHaveLength(4);
+  // The third is the worker's check of the archive.
+  expect(await statementsOf('reporting', optionsOf(reporting))).toHaveLength(3);
 });
 
 it('deletes such a job in as many pages as a schema without results does', async () => {
