@@ -9,6 +9,8 @@ export interface Matches {
   messageIds: string[];
   /** The queues that have messages in another database. */
   unsearched: string[];
+  /** The queue and its dead-letter queues. */
+  queueNames: string[];
 }
 
 type Outcome = 'erased' | 'not_found' | 'locked' | 'other_database';
@@ -21,7 +23,8 @@ export async function searchEverywhere(
   const { rows } = await queue.home.pools.requests.query(
     ...onQueue(
       queue,
-      `select message_ids as "messageIds", unsearched from trunkline._search_everywhere(trunkline._require_home_queue($1), $2)`,
+      `select message_ids as "messageIds", unsearched, trunkline._dead_letter_chain(queue) as "queueNames"
+      from trunkline._require_home_queue($1) as queue, trunkline._search_everywhere(queue, $2)`,
       [toFilterJson(filter)],
     ),
   );

@@ -30,14 +30,14 @@ export function eraseCommand(parser: Argv<{ json: boolean }>) {
       }
       await withDatabases({ queue: options.queue }, async ({ databases, findQueue, actor }) => {
         const queue = await findQueue(options.queue);
-        const { messageIds, unsearched } = await searchEverywhere(queue, filter);
-        const { elsewhere } = await readArchiveStatus(databases, queue);
-        const skipped = [
-          ...unsearched.map((name) => `the messages of ${name} in another database`),
-          ...elsewhere
-            .filter(({ messageCount }) => messageCount > 0)
-            .map(({ database }) => `the archive of ${queue.name} in the database ${database}`),
-        ];
+        const { messageIds, unsearched, queueNames } = await searchEverywhere(queue, filter);
+        const skipped = unsearched.map((name) => `the messages of ${name} in another database`);
+        for (const name of queueNames) {
+          const { elsewhere } = await readArchiveStatus(databases, { ...queue, name });
+          for (const { database } of elsewhere.filter(({ messageCount }) => messageCount > 0)) {
+            skipped.push(`the archive of ${name} in the database ${database}`);
+          }
+        }
         const found = { ...noCounts, matched: messageIds.length };
         if (options.dryRun || found.matched === 0) {
           report(options.json, found, describeDryRun(found));

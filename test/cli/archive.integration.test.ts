@@ -5,10 +5,9 @@ import { useTwoDatabases } from '../support/two-databases.ts';
 
 const { main, second, create, move, endMoves } = useTwoDatabases();
 
+const environment = () => ({ TRUNKLINE_DATABASES: `main=${main.url} second=${second.url}` });
 const run = (command: string, ...words: string[]) =>
-  runCli([command, 'orders.fifo', ...words], {
-    TRUNKLINE_DATABASES: `main=${main.url} second=${second.url}`,
-  });
+  runCli([command, 'orders.fifo', ...words], environment());
 
 const sendAndDiscard = `
   select count(*) from trunkline.discard_messages('orders.fifo', array(
@@ -58,4 +57,22 @@ it('configures, searches and replays the archive of a queue that has moved', {
   await expect
     .poll(async () => (await main.pool.query('select from trunkline.archived_messages')).rowCount)
     .toBe(0);
+});
+
+it('fails an erasure that cannot reach the archive which a dead-letter queue has left behind', async () => {
+  await create('dead');
+  await main.pool.query(`
+    select trunkline.set_archive_retention('dead', 3600);
+    select trunkline.discard_messages('dead', array[trunkline.send('dead', 'ada')])`);
+  await move('dead', 'second');
+  await endMoves();
+  await second.pool.query(`select trunkline.create_queue('mails', $1::json)`, [
+    { RedrivePolicy: { deadLetterTargetArn: 'dead', maxReceiveCount: 1 } },
+  ]);
+  expect(await runCli(['erase', 'mails', '--search', 'ada', '--yes'], environment())).toMatchObject(
+    {
+      exitCode: 1,
+      errors: expect.stringContaining('the archive of dead in the database main'),
+    },
+  );
 });
