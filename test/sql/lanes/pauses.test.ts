@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { foldCountDeltas } from '../../support/background-work.ts';
 import { useDatabase } from '../../support/database.ts';
 import { openParty } from '../../support/sessions.ts';
+import { rowsWith } from '../../support/stored-text.ts';
 import { PausableQueue } from './pausable-queue.ts';
 
 const database = useDatabase();
@@ -211,6 +212,23 @@ it('clears the flag after the last pause, unless another is about to commit', as
   await queue.resume('c');
   await reap(new Date());
   expect(await flag()).toBeNull();
+});
+
+it('keeps the ID of a skipped group only while the group is paused', async () => {
+  const [queue, group] = [await PausableQueue.of(pool, 'standard'), 'ada-lovelace'];
+  const isListed = async (): Promise<boolean> =>
+    (await rowsWith(pool, group)).some((row) => row.startsWith('passed_groups '));
+  await queue.fill(200, `'${group}'`);
+  await queue.pause(group);
+  await queue.maintain();
+  await reap(new Date());
+  expect(await isListed()).toBe(true);
+
+  await queue.resume(group);
+  await reap(new Date());
+  expect(await isListed()).toBe(false);
+  await queue.pause('other');
+  expect(await queue.drain()).toHaveLength(200);
 });
 
 it('puts an idle queue into use when a paused backlog has come due', async () => {
