@@ -1,5 +1,7 @@
 import { type MessageFilter, toFilterJson } from '../client/shared/messages/message-search.ts';
 import type { LocatedQueue } from '../engine/queue-database.ts';
+import { isUnavailable } from '../engine/routing/database-set.ts';
+import type { Databases } from '../engine/routing/databases.ts';
 import { contention } from '../postgres/contention/contention.ts';
 import { retryWhileBusy } from '../postgres/contention/retries.ts';
 import { type Actor, actingFor } from '../postgres/stores/actor.ts';
@@ -29,6 +31,31 @@ export async function searchEverywhere(
     ),
   );
   return rows[0];
+}
+
+/** Names the archives that these queues have in other databases, and the databases that cannot be asked. */
+export async function describeOldArchives(
+  databases: Databases,
+  queue: LocatedQueue,
+  queueNames: readonly string[],
+): Promise<string[]> {
+  const others = databases.all.filter((database) => database !== queue.home);
+  const descriptions = others.map(async ({ name, statements }) => {
+    try {
+      const archives = await statements.run<{ queueName: string }>(
+        `select queue_name as "queueName" from trunkline.archive_statistics
+        where account_id = $1 and queue_name = any ($2::text[]) and message_count > 0`,
+        [queue.accountId, queueNames],
+      );
+      return archives.map(({ queueName }) => `the archive of ${queueName} in the database ${name}`);
+    } catch (error) {
+      if (isUnavailable(error)) {
+        return [`the database ${name}, which is unavailable`];
+      }
+      throw error;
+    }
+  });
+  return (await Promise.all(descriptions)).flat();
 }
 
 /** Erases messages in one transaction, and then retries those that were locked. The outcomes are in no order. */

@@ -1,6 +1,5 @@
 import { randomUUID } from 'node:crypto';
 import type { Argv } from 'yargs';
-import { readArchiveStatus } from '../admin/archive-status.ts';
 import { describeDryRun, describeRepair, noCounts } from '../admin/repair/repair-counts.ts';
 import type { MessageFilter } from '../client/shared/messages/message-search.ts';
 import type { LocatedQueue } from '../engine/queue-database.ts';
@@ -8,7 +7,7 @@ import type { Actor } from '../postgres/stores/actor.ts';
 import { withDatabases } from './command-database.ts';
 import { CommandError } from './command-error.ts';
 import { confirm } from './confirm.ts';
-import { eraseBatch, searchEverywhere } from './erase-statements.ts';
+import { describeOldArchives, eraseBatch, searchEverywhere } from './erase-statements.ts';
 import { filterOf } from './message-filter.ts';
 import { queueName } from './options.ts';
 import { clearProgress, remark, report, showProgress } from './output.ts';
@@ -31,13 +30,10 @@ export function eraseCommand(parser: Argv<{ json: boolean }>) {
       await withDatabases({ queue: options.queue }, async ({ databases, findQueue, actor }) => {
         const queue = await findQueue(options.queue);
         const { messageIds, unsearched, queueNames } = await searchEverywhere(queue, filter);
-        const skipped = unsearched.map((name) => `the messages of ${name} in another database`);
-        for (const name of queueNames) {
-          const { elsewhere } = await readArchiveStatus(databases, { ...queue, name });
-          for (const { database } of elsewhere.filter(({ messageCount }) => messageCount > 0)) {
-            skipped.push(`the archive of ${name} in the database ${database}`);
-          }
-        }
+        const skipped = [
+          ...unsearched.map((name) => `the messages of ${name} in another database`),
+          ...(await describeOldArchives(databases, queue, queueNames)),
+        ];
         const found = { ...noCounts, matched: messageIds.length };
         if (options.dryRun || found.matched === 0) {
           report(options.json, found, describeDryRun(found));

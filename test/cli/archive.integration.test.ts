@@ -1,9 +1,11 @@
 import { expect, it } from 'vitest';
 import { runCli } from '../support/command.ts';
+import { useDatabaseProxy } from '../support/database-proxy.ts';
 import { receive } from '../support/sql-api-calls.ts';
 import { useTwoDatabases } from '../support/two-databases.ts';
 
 const { main, second, create, move, endMoves } = useTwoDatabases();
+const proxy = useDatabaseProxy(main);
 
 const environment = () => ({ TRUNKLINE_DATABASES: `main=${main.url} second=${second.url}` });
 const run = (command: string, ...words: string[]) =>
@@ -75,4 +77,29 @@ it('fails an erasure that cannot reach the archive which a dead-letter queue has
       errors: expect.stringContaining('the archive of dead in the database main'),
     },
   );
+  await main.pool.query(`
+    select trunkline.erase_messages(
+      'dead', array(select message_id from trunkline.archived_messages where queue_name = 'dead')
+    )`);
+  expect(await runCli(['erase', 'mails', '--search', 'ada', '--yes'], environment())).toMatchObject(
+    { exitCode: 0 },
+  );
+});
+
+it('fails an erasure while a database that may have an old archive is down', async () => {
+  await second.pool.query(`
+    select trunkline.create_queue('letters');
+    select trunkline.send('letters', 'ada')`);
+  const erase = () =>
+    runCli(['erase', 'letters', '--search', 'ada', '--yes'], {
+      TRUNKLINE_DATABASES: `main=${proxy.url} second=${second.url}`,
+    });
+  proxy.refuse(true);
+  expect(await erase()).toMatchObject({
+    exitCode: 1,
+    output: '1 message erased.\n',
+    errors: expect.stringContaining('the database main, which is unavailable'),
+  });
+  proxy.refuse(false);
+  expect(await erase()).toMatchObject({ exitCode: 0 });
 });
