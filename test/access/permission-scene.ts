@@ -146,10 +146,12 @@ export async function createScene(pool: Pool, row: Row, request: string, caller 
     );
   }
   if (uses('/workers')) {
+    // Only a delivery that goes on is listed.
+    await select('1 from trunkline.receive_message($1, 10, 3600)', queue);
     await pool.query(
       `insert into trunkline.worker_reports (id, started_at, seen_at, pid, is_stopping, account_id, role_name, host, jobs)
       values (gen_random_uuid(), now(), now(), 7, false, $1, 'app', $2,
-        array[row($3, 5, 1, array[$4::uuid], array[1000])::trunkline.reported_job])`,
+        array[row($3, 5, 1, array[$4::uuid], array[0])::trunkline.reported_job])`,
       [ownAccount, nameOf('worker'), queue, parts['messageId']],
     );
   }

@@ -254,6 +254,7 @@ export const consoleRoutes: Record<string, Row> = {
     shows: '<pausedGroup>',
   },
   'GET /queues/:name/archive': { needs: view },
+  'GET /queues/:name/losses': { needs: view, query: 'change=delete' },
   'GET /workers': { needs: view, shows: '<worker>' },
   'GET /workers, with message IDs': {
     needs: { queue: 'GetQueueAttributes ReceiveMessage' },

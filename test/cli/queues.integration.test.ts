@@ -158,7 +158,7 @@ it.each([
   [['peek', 'orders', '--count', 'many'], /^Expected a single whole number/],
   [['send', 'http://127.0.0.1/0/orders', 'x'], /Pass only the queue name: orders/],
   [['send', 'orders', 'x', '--attribute', 'colour'], /name=value/],
-  [['send', 'orders', 'x', '--delay', '259201'], /259201/],
+  [['send', 'orders', 'x', '--delay', '315360001'], /315360001/],
   [['peek', 'orders', '--search', 'a', '--search', 'b'], /^--search can be given only once/],
   [['redrive', 'orders'], /Dead Letter Queue/],
   [['purge'], /Not enough non-option arguments/],

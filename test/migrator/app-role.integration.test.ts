@@ -86,7 +86,7 @@ describe.each(Object.entries(upgrades))('With the %s', { timeout: 120_000 }, (_,
     await installPrevious(owner);
     await query(
       owner,
-      `select trunkline.create_queue('orders'), trunkline.create_topic('news');
+      `select trunkline.create_queue('orders', '{"MessageRetentionPeriod": 600}'), trunkline.create_topic('news');
       select trunkline.grant_queues('trunkline_app', '*', '{send}');
       revoke execute on function trunkline.purge_queue from trunkline_app`,
     );

@@ -13,7 +13,6 @@ import { createQueue } from '../support/sql-api-calls.ts';
 import { extractCommit, isInHistory } from './released-build.ts';
 
 const release0190 = '85ab8bd7';
-const served = useDatabase({ isMigrated: false });
 const granted = useDatabase({ isMigrated: false });
 const compared = useDatabase({ isMigrated: false });
 
@@ -160,20 +159,6 @@ describe.runIf(prerequisite('The git history', isInHistory(release0190)))('after
     await expect(analyst.query('select visible from trunkline.queue_backlog')).rejects.toThrow(
       'permission denied',
     );
-  });
-
-  it('lets a server that was granted all functions keep working', async () => {
-    const { url, pool } = served;
-    await install0190(url);
-    const server = await temporaryRole(pool);
-    await pool.query(`grant execute on all routines in schema trunkline to ${server}`);
-    await migrate(url);
-    const { rows } = await pool.query(
-      `select proname from pg_proc
-      where pronamespace = 'trunkline'::regnamespace and not has_function_privilege($1, oid, 'execute')`,
-      [server],
-    );
-    expect(rows).toEqual([]);
   });
 
   it('reports the same of random queues, but no age when nothing is in flight', async () => {

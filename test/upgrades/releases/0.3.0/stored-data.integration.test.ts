@@ -34,7 +34,12 @@ async function publish(topicName: string, message: string, kind = message): Prom
 }
 
 it('reports the same topics, subscriptions, failed deliveries, archives, errors and pauses', () => {
-  expect(upgradedState).toMatchObject(fixture.state);
+  // The upgrade turns the access of the former built-in role into a grant.
+  const converted = { role_name: 'trunkline_app', privileges: ['manage', 'publish'] };
+  expect(upgradedState).toMatchObject({
+    ...fixture.state,
+    grants: [converted, ...fixture.state.grants],
+  });
   const counts = Object.entries(upgradedState).map(([name, rows]) => [name, rows.length]);
   expect(Object.fromEntries(counts)).toEqual({
     queues: 17,
@@ -46,7 +51,7 @@ it('reports the same topics, subscriptions, failed deliveries, archives, errors 
     subscriptions: 13,
     subscriptionAttributes: 13,
     failures: 3,
-    grants: 1,
+    grants: 2,
   });
 });
 
