@@ -58,6 +58,7 @@ create or replace function trunkline._measure_entries(
 language sql
 stable
 set search_path = pg_catalog, pg_temp
+set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
 set enable_seqscan = off set enable_bitmapscan = off set enable_indexscan = off
 as $$
   select count(*), sum(entry.size_bytes)::bigint
