@@ -36,11 +36,13 @@ export class JobTraffic {
   constructor({ library }: ReleasedBuild, pool: Pool) {
     const trunkline = new library.Trunkline(pool);
     this.#jobs = Object.entries(settingsByName).map(([name, settings]) =>
-      trunkline.declareJob(name, { ...settings, schema: z.number(), result: z.number() }).withHandler({
-        backoff: () => 0,
-        visibilityTimeout: 900,
-        handler: ({ value, key, receiveCount }) => this.#double(value, key, receiveCount),
-      }),
+      trunkline
+        .declareJob(name, { ...settings, schema: z.number(), result: z.number() })
+        .withHandler({
+          backoff: () => 0,
+          visibilityTimeout: 900,
+          handler: ({ value, key, receiveCount }) => this.#double(value, key, receiveCount),
+        }),
     );
     this.#worker = new library.Worker(this.#jobs)
       .on('failed', () => {})
