@@ -23,6 +23,7 @@ async function setUpWithNothingToConvert(): Promise<{ primary: Database; replica
   await databases.primary.pool.query(
     `update trunkline.queues set dead_letter_target_arn = null, max_receive_count = null;
     update trunkline.messages set dead_letter_source_arn = null;
+    update trunkline.settings set has_app_role = false;
     delete from trunkline.count_deltas`,
   );
   return databases;

@@ -56,6 +56,9 @@ export async function buildCommit(commit: string, afterwards?: Afterwards): Prom
     main: join(root, 'dist/main.js'),
     command: join(root, 'dist/command.js'),
     library: createRequire(import.meta.url)(join(root, 'dist/library.js')),
-    setup: createRequire(import.meta.url)(join(root, 'dist/setup.js')),
+    // That of the earliest releases fails to load from a bundle, and no test needs it.
+    get setup() {
+      return createRequire(import.meta.url)(join(root, 'dist/setup.js'));
+    },
   };
 }

@@ -34,6 +34,10 @@ it('subscribes a queue to a topic in another database, ready for the next publis
 
 it("warns about a dead-letter queue's retention in another database", async () => {
   await create('brief', 'b');
+  await sql(
+    'b',
+    `select trunkline.set_queue_attributes('brief', '{"MessageRetentionPeriod": 60}')`,
+  );
   await create('patient', 'c');
   const file = `queues:
   brief: { attributes: { MessageRetentionPeriod: 60 } }
