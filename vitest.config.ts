@@ -43,7 +43,7 @@ const protocolTests = testsContaining(/describeOverBothProtocols\(/);
 /** These run again on a PostgreSQL that allows prepared transactions, where the watcher has no bell. */
 const preparedTests = [
   ...testsContaining(/prepare transaction/),
-  'test/client/watcher/watcher.integration.test.ts',
+  'test/core/watcher/watcher.integration.test.ts',
 ];
 
 /** These run again on the clients in `.ci/clients`, which need Node.js 24. */

@@ -1,5 +1,5 @@
 import type { Message } from '../src/admin/console/shapes.ts';
-import { phaseOf as statusPhaseOf } from '../src/client/shared/messages/message-status.ts';
+import { phaseOf as statusPhaseOf } from '../src/core/messages/message-status.ts';
 import { queueNameOf } from './addresses.ts';
 
 /** The phases of a job's `status`, except that the console also tells scheduled and expired messages apart. */

@@ -1,5 +1,5 @@
 import type { Client } from 'pg';
-import { migrate } from '../../src/setup/migrate.ts';
+import { migrate } from '../../src/entries/migrate/index.ts';
 import type { Benchmark, Run } from '../harness/benchmark.ts';
 import { type CloseAtEnd, closingAfter } from '../harness/closers.ts';
 import { runLoad } from '../harness/load.ts';

@@ -1,6 +1,6 @@
 import { type Client, Pool } from 'pg';
 import { Trunkline, Worker } from '../../src/client/index.ts';
-import { applyQueues } from '../../src/setup/migrate.ts';
+import { applyQueues } from '../../src/entries/migrate/index.ts';
 import { truncateMessages } from '../harness/truncate-messages.ts';
 import { enqueueBatch } from '../library/adapter.ts';
 import type { Library, Setup } from './program.ts';

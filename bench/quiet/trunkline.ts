@@ -2,7 +2,7 @@ import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { Pool } from 'pg';
 import type * as Library from '../../src/client/index.ts';
-import type * as Migration from '../../src/setup/migrate.ts';
+import type * as Migration from '../../src/entries/migrate/index.ts';
 import { type Adapter, kinds, type Payload, type TrunklineSetup } from './adapter.ts';
 
 /** That of the readiness probe in the Helm chart. */

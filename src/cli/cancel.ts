@@ -1,6 +1,6 @@
 import type { Argv } from 'yargs';
-import { onlyResult } from '../client/shared/call.ts';
 import { Trunkline } from '../client/trunkline/trunkline.ts';
+import { onlyResult } from '../core/call.ts';
 import { withDatabases } from './command-database.ts';
 import { CommandError } from './command-error.ts';
 import { queueName } from './options.ts';

@@ -1,10 +1,10 @@
 import type { DatabaseError } from 'pg';
 import { PolicyError } from '../access/policy/document.ts';
-import { TrunklineError } from '../client/shared/errors/error.ts';
-import { withoutHint } from '../client/shared/errors/hints.ts';
-import { reasonOf } from '../client/shared/errors/refusal-reasons.ts';
 import { InputError } from '../config/input/input-error.ts';
 import { ConfigError } from '../config/setting-values.ts';
+import { TrunklineError } from '../core/errors/error.ts';
+import { withoutHint } from '../core/errors/hints.ts';
+import { reasonOf } from '../core/errors/refusal-reasons.ts';
 import { ConnectionError } from '../postgres/connections/connect.ts';
 import { MigrationError } from '../postgres/migration-error.ts';
 import { DatabaseFault } from '../postgres/statements/database-fault.ts';

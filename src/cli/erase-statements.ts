@@ -1,4 +1,4 @@
-import { type MessageFilter, toFilterJson } from '../client/shared/messages/message-search.ts';
+import { type MessageFilter, toFilterJson } from '../core/messages/message-search.ts';
 import type { LocatedQueue } from '../engine/queue-database.ts';
 import { isUnavailable } from '../engine/routing/database-set.ts';
 import type { Databases } from '../engine/routing/databases.ts';

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import type { Argv } from 'yargs';
 import { describeDryRun, describeRepair, noCounts } from '../admin/repair/repair-counts.ts';
-import type { MessageFilter } from '../client/shared/messages/message-search.ts';
+import type { MessageFilter } from '../core/messages/message-search.ts';
 import type { LocatedQueue } from '../engine/queue-database.ts';
 import type { Actor } from '../postgres/stores/actor.ts';
 import { withDatabases } from './command-database.ts';

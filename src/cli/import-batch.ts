@@ -2,9 +2,9 @@ import type { Pool } from 'pg';
 import { toKeyedSendParameters } from '../client/requests/keys/statements.ts';
 import type { MessageToSend } from '../client/requests/requests.ts';
 import { delaySql } from '../client/requests/send-at.ts';
-import { call } from '../client/shared/call.ts';
-import { type ErrorCode, TrunklineError } from '../client/shared/errors/error.ts';
 import { Trunkline } from '../client/trunkline/trunkline.ts';
+import { call } from '../core/call.ts';
+import { type ErrorCode, TrunklineError } from '../core/errors/error.ts';
 import { watchForDuplicates } from '../postgres/stores/duplicates.ts';
 import type { MessageToImport } from './import-formats.ts';
 

@@ -1,13 +1,13 @@
 import Type, { type Static, type TSchema } from 'typebox';
 import Schema from 'typebox/schema';
 import type { MessageToSend } from '../client/requests/requests.ts';
+import { InputError } from '../config/input/input-error.ts';
+import type { JsonDocument } from '../config/input/json.ts';
 import {
   fromStoredAttributes,
   type MessageAttributeValues,
   type StoredAttributes,
-} from '../client/shared/messages/message-attributes.ts';
-import { InputError } from '../config/input/input-error.ts';
-import type { JsonDocument } from '../config/input/json.ts';
+} from '../core/messages/message-attributes.ts';
 import { isBase64 } from '../sqs/message-attribute-checks.ts';
 import { withoutDeadLetterReason } from './dead-letter-reason.ts';
 

@@ -1,10 +1,10 @@
 import { fstatSync } from 'node:fs';
 import { addAbortSignal, type Readable } from 'node:stream';
 import type { Argv } from 'yargs';
-import { priorityCaseWarning } from '../client/shared/messages/priority.ts';
 import { InputError, standardInput } from '../config/input/input-error.ts';
 import { readJsonDocuments } from '../config/input/json.ts';
 import { readLines } from '../config/input/text.ts';
+import { priorityCaseWarning } from '../core/messages/priority.ts';
 import { withDatabases } from './command-database.ts';
 import { CommandError, explain } from './command-error.ts';
 import { host } from './host.ts';

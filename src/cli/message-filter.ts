@@ -1,7 +1,7 @@
 import type { InferredOptionTypes } from 'yargs';
 import { parseDuration } from '../admin/duration.ts';
-import type { MessageFilter } from '../client/shared/messages/message-search.ts';
-import { filterStates } from '../client/shared/messages/message-states.ts';
+import type { MessageFilter } from '../core/messages/message-search.ts';
+import { filterStates } from '../core/messages/message-states.ts';
 import { CommandError } from './command-error.ts';
 
 const string = { type: 'string', requiresArg: true } as const;

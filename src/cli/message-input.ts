@@ -1,7 +1,7 @@
-import type { MessageAttributeValues } from '../client/shared/messages/message-attributes.ts';
-import type { Priority } from '../client/shared/messages/priority.ts';
 import { standardInput } from '../config/input/input-error.ts';
 import { readVerbatim } from '../config/input/text.ts';
+import type { MessageAttributeValues } from '../core/messages/message-attributes.ts';
+import type { Priority } from '../core/messages/priority.ts';
 import { isBase64 } from '../sqs/message-attribute-checks.ts';
 import { CommandError } from './command-error.ts';
 import { host } from './host.ts';

@@ -9,7 +9,7 @@ import {
   isSearch,
   type MessageFilter,
   searchesArchive,
-} from '../client/shared/messages/message-search.ts';
+} from '../core/messages/message-search.ts';
 import { warnOfOtherArchives } from './archive-notice.ts';
 import { withDatabases } from './command-database.ts';
 import { host } from './host.ts';

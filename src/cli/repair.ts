@@ -7,8 +7,8 @@ import {
   noCounts,
 } from '../admin/repair/repair-counts.ts';
 import { type RepairRequest, runRepairStep } from '../admin/repair/repair-step.ts';
-import type { MessageFilter } from '../client/shared/messages/message-search.ts';
-import { backlogStates } from '../client/shared/messages/message-states.ts';
+import type { MessageFilter } from '../core/messages/message-search.ts';
+import { backlogStates } from '../core/messages/message-states.ts';
 import { warnOfOtherArchives } from './archive-notice.ts';
 import { withDatabases } from './command-database.ts';
 import { CommandError } from './command-error.ts';

@@ -1,8 +1,8 @@
 import type { Pool } from 'pg';
 import type { Argv } from 'yargs';
-import type { MessageStatus } from '../client/shared/messages/message-status.ts';
 import { Trunkline } from '../client/trunkline/trunkline.ts';
 import { escapeControls } from '../config/terminal-text.ts';
+import type { MessageStatus } from '../core/messages/message-status.ts';
 import { withDatabases } from './command-database.ts';
 import { queueName } from './options.ts';
 import { report, table } from './output.ts';

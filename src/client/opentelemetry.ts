@@ -11,12 +11,12 @@ import {
   SpanStatusCode,
   trace,
 } from '@opentelemetry/api';
+import { TrunklineError } from '../core/errors/error.ts';
+import type { MessageAttributeValues } from '../core/messages/message-attributes.ts';
 import { readTraceHeader, toTraceHeader } from '../sqs/trace-header.ts';
 import { HandlerFailure } from './handlers/errors.ts';
 import type { Message } from './requests/message.ts';
 import type { Tracing } from './requests/tracing.ts';
-import { TrunklineError } from './shared/errors/error.ts';
-import type { MessageAttributeValues } from './shared/messages/message-attributes.ts';
 import { instruments } from './telemetry/instruments.ts';
 
 /**

@@ -1,8 +1,8 @@
-import { DedicatedFeed } from '../client/watcher/commit-feed.ts';
-import { type CommitListener, CommitWatcher } from '../client/watcher/commit-watcher.ts';
-import { watcherOf } from '../client/watcher/watcher-of.ts';
 import { parseConnectionString } from '../config/connection-string.ts';
 import type { DatabaseSettings } from '../config/database-settings.ts';
+import { DedicatedFeed } from '../core/watcher/commit-feed.ts';
+import { type CommitListener, CommitWatcher } from '../core/watcher/commit-watcher.ts';
+import { watcherOf } from '../core/watcher/watcher-of.ts';
 import { openWatcherPool, type Pools } from '../postgres/connections/pools.ts';
 import { StatementRunner } from '../postgres/statements/statement.ts';
 import { catchUpSequences, sequencesNotice } from '../postgres/stores/sequences.ts';
@@ -50,10 +50,10 @@ export class DatabaseRuntime {
       // The watcher connects on demand, but a malformed string should fail at startup.
       parseConnectionString(directUrl);
     }
-    const database = createQueueDatabase(settings, pools, options, () => watcher?.watch(listener));
+    const database = createQueueDatabase(settings, pools, options, () => watcher.watch(listener));
     const watcher =
       directUrl === undefined
-        ? watcherOf(pools.polling)
+        ? watcherOf(pools.polling, pools.polling)
         : new CommitWatcher(new DedicatedFeed(() => openWatcherPool(directUrl)));
     const watcherWarnings = new WatcherWarnings(pools.polling, options.directUrlSetting, warn);
     const listener: CommitListener = {
@@ -78,7 +78,7 @@ export class DatabaseRuntime {
     this.#maintenanceStatements = new StatementRunner(pools.maintenance);
     this.#stopWatching = async () => {
       watcherWarnings.close();
-      await watcher?.unwatch(listener);
+      await watcher.unwatch(listener);
     };
     this.#options = options;
   }

@@ -1,5 +1,5 @@
 import type { Pool } from 'pg';
-import { fromStoredAttributes } from '../client/shared/messages/message-attributes.ts';
+import { fromStoredAttributes } from '../core/messages/message-attributes.ts';
 import type { LoggedMessage } from './types.ts';
 
 /** Only test databases have this trigger. It sees every way into a queue, and rolls back with the send. */

@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 
 /** The layers of src/, from the top. Each imports only from itself and those after it. */
 const layers =
-  'cli main.ts testing server setup plugin mount admin api engine access migrator postgres config client sqs'.split(
+  'cli main.ts testing server entries admin api engine access migrator postgres config client core sqs'.split(
     ' ',
   );
 
@@ -45,11 +45,13 @@ it('imports nothing from a higher folder of the library', () => {
   expect(upward).toEqual([]);
 });
 
-it('gives the server only the shared part of the library, its watcher and its public API', () => {
+it('gives the server only the public API of the library', () => {
   const beyond = imports.filter(
     ({ file, target }) =>
-      /^(server|mount|admin|api|engine|access|migrator|postgres|config)\//.test(file) &&
-      /^client\/(?!shared\/|watcher\/|index\.ts)/.test(target) &&
+      /^(server|entries\/(console|metrics)|admin|api|engine|access|migrator|postgres|config)\//.test(
+        file,
+      ) &&
+      /^client\/(?!index\.ts)/.test(target) &&
       // This file deploys the library's jobs.
       file !== 'admin/declared-queues/jobs.ts',
   );

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { SQS } from '@aws-sdk/client-sqs';
 import { Pool } from 'pg';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { migrate } from '../../src/setup/migrate.ts';
+import { migrate } from '../../src/entries/migrate/index.ts';
 import { CitusNode, citusBin, count, query, storePassword, useCluster } from './cluster.ts';
 import { createOrders, findKey } from './commits.ts';
 import { spreadDatabase } from './spread.ts';

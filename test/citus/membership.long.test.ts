@@ -1,5 +1,5 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { migrate } from '../../src/setup/migrate.ts';
+import { migrate } from '../../src/entries/migrate/index.ts';
 import { makeRelease } from '../upgrades/made-up-release.ts';
 import { citusBin, count, openSession, query, storePassword, useCluster } from './cluster.ts';
 import { createOrders, insertOrder } from './commits.ts';

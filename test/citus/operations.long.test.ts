@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { migrate } from '../../src/setup/migrate.ts';
+import { migrate } from '../../src/entries/migrate/index.ts';
 import { commandsFor } from '../support/command.ts';
 import { makeRelease } from '../upgrades/made-up-release.ts';
 import { citusBin, count, query, storePassword, useCluster } from './cluster.ts';

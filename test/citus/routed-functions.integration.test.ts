@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { Consumer, DatabaseSource, Trunkline } from '../../src/client/index.ts';
-import { migrate } from '../../src/setup/migrate.ts';
+import { migrate } from '../../src/entries/migrate/index.ts';
 import { commandsFor } from '../support/command.ts';
 import { useDatabase } from '../support/database.ts';
 import { openSession, openSessionAs } from '../support/sessions.ts';

@@ -4,7 +4,7 @@ import { promisify } from 'node:util';
 import type { Pool } from 'pg';
 import { DataTypes, Sequelize } from 'sequelize';
 import { beforeAll, expect, it, onTestFinished, type TestContext } from 'vitest';
-import { migrate } from '../../src/setup/migrate.ts';
+import { migrate } from '../../src/entries/migrate/index.ts';
 import { temporaryRole } from '../sql/access/temporary-role.ts';
 import { useDatabase } from '../support/database.ts';
 import { openSessionAs } from '../support/sessions.ts';

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { applyQueues } from '../../src/setup/migrate.ts';
+import { applyQueues } from '../../src/entries/migrate/index.ts';
 import { useDatabase } from '../support/database.ts';
 
 const { url, pool } = useDatabase();

@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { migrate as deploy } from '../../src/entries/migrate/index.ts';
 import { migrate } from '../../src/migrator/migrate.ts';
-import { migrate as deploy } from '../../src/setup/migrate.ts';
 import { temporaryDirectory } from '../server/embedded/temporary-directory.ts';
 import { query, startTestPostgres } from '../server/embedded/test-postgres.ts';
 

@@ -4,7 +4,7 @@ import { number, object } from 'valibot';
 import { afterAll, beforeAll, beforeEach, describe, expect, inject, it } from 'vitest';
 import { DatabaseSource, DeadLetterError, Trunkline } from '../../src/client/index.ts';
 import { defineQueue } from '../../src/client/typed/definitions.ts';
-import { applyQueues } from '../../src/setup/migrate.ts';
+import { applyQueues } from '../../src/entries/migrate/index.ts';
 import { type Outcome, startTestDatabase, type TestDatabase } from '../../src/testing/index.ts';
 import { createScratchDatabase } from '../../src/testing/scratch-database.ts';
 import { createQueue, receive, send as sendOverHttp } from '../support/plain-requests.ts';

@@ -6,9 +6,9 @@ import { keyStatements } from '../../src/client/requests/keys/statements.ts';
 import { statements as scheduleStatements } from '../../src/client/requests/schedules/statements.ts';
 import { statements } from '../../src/client/requests/statements.ts';
 import { statements as topicStatements } from '../../src/client/requests/topics/statements.ts';
-import { DedicatedFeed } from '../../src/client/watcher/commit-feed.ts';
 import { IdleChecks } from '../../src/client/watcher/idle-checks.ts';
 import { MigrationCheck } from '../../src/client/worker/migration-check.ts';
+import { DedicatedFeed } from '../../src/core/watcher/commit-feed.ts';
 
 export const libraryStatements: string[] = [
   ...[statements, keyStatements, scheduleStatements, topicStatements].flatMap(Object.values),

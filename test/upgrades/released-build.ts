@@ -7,7 +7,7 @@ import { promisify } from 'node:util';
 import { build } from 'vite';
 import type * as Library from '../../src/client/index.ts';
 import { packageDirectory } from '../../src/config/package.ts';
-import type * as Setup from '../../src/setup/migrate.ts';
+import type * as Setup from '../../src/entries/migrate/index.ts';
 import { temporaryDirectory } from '../server/embedded/temporary-directory.ts';
 import type { CompiledServer } from '../support/compiled-server.ts';
 
@@ -36,6 +36,12 @@ export async function extractCommit(commit: string, afterwards?: Afterwards): Pr
   return root;
 }
 
+/** Returns the source of `trunkline/migrate`, which was elsewhere before 2.0.0. */
+export function migrateSourceIn(root: string): string {
+  const source = join(root, 'src/entries/migrate/index.ts');
+  return existsSync(source) ? source : join(root, 'src/setup/migrate.ts');
+}
+
 /** Bundles the server and the library of a commit against the dependencies installed now. */
 export async function buildCommit(commit: string, afterwards?: Afterwards): Promise<ReleasedBuild> {
   const root = await extractCommit(commit, afterwards);
@@ -44,7 +50,7 @@ export async function buildCommit(commit: string, afterwards?: Afterwards): Prom
     main: 'src/main.ts',
     command: 'src/cli/main.ts',
     library: 'src/client/index.ts',
-    setup: 'src/setup/migrate.ts',
+    setup: migrateSourceIn(root),
   };
   await build({
     root,

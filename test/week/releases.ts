@@ -3,7 +3,7 @@ import { dirname, join } from 'node:path';
 import { build } from 'vite';
 import { packageDirectory } from '../../src/config/package.ts';
 import type { CompiledServer } from '../support/compiled-server.ts';
-import { buildCommit } from '../upgrades/released-build.ts';
+import { buildCommit, migrateSourceIn } from '../upgrades/released-build.ts';
 
 /** A version of Trunkline, with a copy of today's shop that imports it. */
 export interface Release extends CompiledServer {
@@ -32,7 +32,10 @@ export async function addShop(server: CompiledServer): Promise<Release> {
 /** Builds a released commit, including the entry points that the shop imports. */
 export async function buildRelease(commit: string): Promise<Release> {
   const server = await buildCommit(commit);
-  const input = { 'client/index': 'src/client/index.ts', 'setup/migrate': 'src/setup/migrate.ts' };
+  const input = {
+    'client/index': 'src/client/index.ts',
+    'setup/migrate': migrateSourceIn(packageOf(server)),
+  };
   await build({
     root: packageOf(server),
     configFile: false,

@@ -1,4 +1,4 @@
--- Returns the phase of a message in its job's queue, as phaseOf in src/client/shared/messages/message-status.ts
+-- Returns the phase of a message in its job's queue, as phaseOf in src/core/messages/message-status.ts
 -- does. The view job_overview repeats the rule. Inlined.
 create or replace function trunkline._job_phase(p_message trunkline.messages, p_now timestamptz)
 returns text

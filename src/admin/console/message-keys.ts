@@ -1,5 +1,5 @@
 import type { Access, Resource } from '../../access/access.ts';
-import { toFilterJson } from '../../client/shared/messages/message-search.ts';
+import { toFilterJson } from '../../core/messages/message-search.ts';
 import type { Databases } from '../../engine/routing/databases.ts';
 import type { searchMessageIds } from '../../postgres/stores/search-messages.ts';
 import { isAllowed } from './console-app.ts';

@@ -1,8 +1,5 @@
-import type {
-  DescribedMessage,
-  MessageFilter,
-} from '../../client/shared/messages/message-search.ts';
-import { isSearch } from '../../client/shared/messages/message-search.ts';
+import type { DescribedMessage, MessageFilter } from '../../core/messages/message-search.ts';
+import { isSearch } from '../../core/messages/message-search.ts';
 import type { StatementRunner } from '../../postgres/statements/statement.ts';
 import type { Queue } from '../../postgres/stores/queue-store.ts';
 import { searchMessageIds } from '../../postgres/stores/search-messages.ts';

@@ -1,6 +1,6 @@
 import Type from 'typebox';
 import { HangUpSignals } from '../../api/http/disconnects.ts';
-import { isSearch } from '../../client/shared/messages/message-search.ts';
+import { isSearch } from '../../core/messages/message-search.ts';
 import { storable } from '../topics/shapes.ts';
 import { allowedOnQueue } from './allowed-actions.ts';
 import { type ConsoleApp, type ConsoleRouteOptions, logChange, withQueue } from './console-app.ts';

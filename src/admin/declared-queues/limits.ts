@@ -1,7 +1,7 @@
 import type { Executor } from '../../client/index.ts';
-import { show } from '../../client/shared/number-range.ts';
 import { errorAt } from '../../config/input/input-error.ts';
 import type { YamlNode } from '../../config/input/yaml.ts';
+import { show } from '../../core/number-range.ts';
 import type { QueueLimits } from '../../postgres/stores/queue-store.ts';
 import { membersOf } from './declaration.ts';
 

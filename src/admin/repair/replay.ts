@@ -1,4 +1,4 @@
-import type { MessageFilter } from '../../client/shared/messages/message-search.ts';
+import type { MessageFilter } from '../../core/messages/message-search.ts';
 import type { LocatedQueue } from '../../engine/queue-database.ts';
 import { contention } from '../../postgres/contention/contention.ts';
 import { retryWhileBusy } from '../../postgres/contention/retries.ts';

@@ -1,9 +1,9 @@
 import type { CreateScheduleRequest } from '../../client/index.ts';
-import { TrunklineError } from '../../client/shared/errors/error.ts';
-import type { MessageAttributeValues } from '../../client/shared/messages/message-attributes.ts';
-import { withPriority } from '../../client/shared/messages/priority.ts';
 import { errorAt } from '../../config/input/input-error.ts';
 import type { YamlNode } from '../../config/input/yaml.ts';
+import { TrunklineError } from '../../core/errors/error.ts';
+import type { MessageAttributeValues } from '../../core/messages/message-attributes.ts';
+import { withPriority } from '../../core/messages/priority.ts';
 import { membersOf, toJson } from '../declared-queues/declaration.ts';
 
 export interface DeclaredSchedule {

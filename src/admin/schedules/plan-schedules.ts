@@ -1,7 +1,7 @@
 import type { CreateScheduleRequest, Schedule } from '../../client/index.ts';
 import { Trunkline, TrunklineError } from '../../client/index.ts';
-import { priorityCaseWarning } from '../../client/shared/messages/priority.ts';
 import { InputError } from '../../config/input/input-error.ts';
+import { priorityCaseWarning } from '../../core/messages/priority.ts';
 import { isUnavailable } from '../../engine/routing/database-set.ts';
 import { at } from '../declared-queues/apply.ts';
 import type { PlanContext, Step } from '../declared-queues/steps.ts';

@@ -1,7 +1,7 @@
 import type { Pool } from 'pg';
 import type { RecordingReport } from '../../client/consumer/crashes/recording.ts';
 import { DatabaseSource, Trunkline } from '../../client/index.ts';
-import { abortable } from '../../client/shared/timers.ts';
+import { abortable } from '../../core/timers.ts';
 import { type DatabaseWait, withDatabase } from '../../postgres/connections/connect.ts';
 import { CommandError } from '../command-error.ts';
 

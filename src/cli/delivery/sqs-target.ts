@@ -1,7 +1,7 @@
 import type { SendMessageRequest, SQS } from '@aws-sdk/client-sqs';
 import { DeadLetterError, type Message } from '../../client/index.ts';
-import { abortable } from '../../client/shared/timers.ts';
 import { escapeControls } from '../../config/terminal-text.ts';
+import { abortable } from '../../core/timers.ts';
 import { CommandError } from '../command-error.ts';
 import { isRefusal, openEndpoint } from '../copy/endpoint.ts';
 import { withoutDeadLetterReason } from '../dead-letter-reason.ts';

@@ -1,5 +1,5 @@
-import { perPool } from '../database/pools.ts';
-import { Semaphore } from '../shared/semaphore.ts';
+import { perPool } from '../../core/pools.ts';
+import { Semaphore } from '../../core/semaphore.ts';
 
 /** Does work that one consumer of a pool does for all. The others wait until it has stopped, and then one takes over. */
 export async function whenOnDuty(

@@ -1,5 +1,5 @@
-import { sqlStateOf } from '../shared/errors/database-error.ts';
-import { TrunklineError } from '../shared/errors/error.ts';
+import { sqlStateOf } from '../../core/errors/database-error.ts';
+import { TrunklineError } from '../../core/errors/error.ts';
 
 /** The SQLSTATE classes of a statement that is wrong or not allowed, and of errors that functions raise. */
 const refusingClasses = /^(0A|2[23F]|3F|42|54|P0|TQ)/;

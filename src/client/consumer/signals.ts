@@ -1,4 +1,4 @@
-import { perProcess } from '../shared/library-copies.ts';
+import { perProcess } from '../../core/library-copies.ts';
 import { print } from './monitoring/log.ts';
 
 /** How long a process has to close its pool and exit after its last consumer has stopped. */

@@ -1,9 +1,9 @@
 import type { EventEmitter } from 'node:events';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { call, pingStatement } from '../shared/call.ts';
-import { sqlStateOf } from '../shared/errors/database-error.ts';
-import type { Executor } from '../shared/executor.ts';
-import { endsWithin } from '../shared/timers.ts';
+import { call, pingStatement } from '../../core/call.ts';
+import { sqlStateOf } from '../../core/errors/database-error.ts';
+import type { Executor } from '../../core/executor.ts';
+import { endsWithin } from '../../core/timers.ts';
 import { clientOf } from './adapters/drivers.ts';
 
 /** A live connection may still be running a statement of the failed work. */

@@ -1,4 +1,4 @@
-import { type Pool, perPool } from './pools.ts';
+import { type Pool, perPool } from '../../core/pools.ts';
 
 /** More would help a distant database, but slow down an overloaded one, and a client cannot tell them apart. */
 export const maxActiveStatements = 3;

@@ -1,4 +1,5 @@
-import type { Connection, Executor } from '../shared/executor.ts';
+import type { Connection, Executor } from '../../core/executor.ts';
+import { ownerOf, pooledBy } from '../../core/pools.ts';
 import {
   fromKysely,
   fromKyselyDatabase,
@@ -7,7 +8,6 @@ import {
 } from './adapters/kysely.ts';
 import { fromPgPool, type PgPool } from './adapters/pg.ts';
 import { isConnection, libraryOf, requireExecutor } from './adapters/require-executor.ts';
-import { ownerOf, pooledBy } from './pools.ts';
 
 /** What a call can run in: a `pg` client, a Kysely transaction, or what an adapter made of another transaction. */
 export type TransactionLike = Executor | KyselyExecutor;

@@ -1,6 +1,6 @@
+import { perProcess } from '../../core/library-copies.ts';
+import { Semaphore } from '../../core/semaphore.ts';
 import type { Message } from '../requests/message.ts';
-import { perProcess } from '../shared/library-copies.ts';
-import { Semaphore } from '../shared/semaphore.ts';
 
 /**
  * What the library's handler wrappers get from a consumer, as a hidden member of the context. A wrapper that waits for

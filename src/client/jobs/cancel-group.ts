@@ -1,7 +1,7 @@
+import { TrunklineError } from '../../core/errors/error.ts';
+import { show } from '../../core/number-range.ts';
 import { isMessageIdentifier } from '../../sqs/text.ts';
 import { statements } from '../requests/statements.ts';
-import { TrunklineError } from '../shared/errors/error.ts';
-import { show } from '../shared/number-range.ts';
 import { maxLockRetries, pauseForLock } from './brief-locks.ts';
 import type { JobContext } from './context.ts';
 import { findKeyGroup } from './groups.ts';

@@ -1,5 +1,5 @@
+import type { MessageStatus } from '../../core/messages/message-status.ts';
 import type { TransactionLike } from '../database/database.ts';
-import type { MessageStatus } from '../shared/messages/message-status.ts';
 import type { JobContext } from './context.ts';
 
 export const findJobsStatement = `

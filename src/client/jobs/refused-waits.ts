@@ -1,6 +1,6 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
+import { perProcess } from '../../core/library-copies.ts';
 import { DeadLetterError } from '../handlers/errors.ts';
-import { perProcess } from '../shared/library-copies.ts';
 import type { JobMiddleware } from './middleware.ts';
 
 /** Returns why a handler must not wait for the job with this name, or undefined if it may. */

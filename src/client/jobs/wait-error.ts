@@ -1,4 +1,4 @@
-import { shareAcrossCopies } from '../shared/library-copies.ts';
+import { shareAcrossCopies } from '../../core/library-copies.ts';
 
 const explanations = {
   failed: 'has failed',

@@ -1,13 +1,13 @@
 import { AsyncResource } from 'node:async_hooks';
+import { sqlStateOf } from '../../core/errors/database-error.ts';
+import { TrunklineError } from '../../core/errors/error.ts';
+import type { Executor } from '../../core/executor.ts';
+import { isPgPool } from '../../core/pools.ts';
+import { TimeoutError, timerErrorMs } from '../../core/timers.ts';
+import { rootContext } from '../../core/watcher/commit-watcher.ts';
 import { databaseOf } from '../database/database.ts';
-import { isPgPool } from '../database/pools.ts';
 import { readCommitted } from '../requests/read-committed.ts';
-import { sqlStateOf } from '../shared/errors/database-error.ts';
-import { TrunklineError } from '../shared/errors/error.ts';
-import type { Executor } from '../shared/executor.ts';
 import { realNowMs, startTimer } from '../shared/real-time.ts';
-import { TimeoutError, timerErrorMs } from '../shared/timers.ts';
-import { rootContext } from '../watcher/commit-watcher.ts';
 import { type JobContext, type Library, overridesExecutor } from './context.ts';
 import { type FoundJob, findJobsStatement } from './find-jobs.ts';
 

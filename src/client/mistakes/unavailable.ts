@@ -1,5 +1,5 @@
-import { sqlStateOf } from '../shared/errors/database-error.ts';
-import { describeError } from '../shared/errors/describe-error.ts';
+import { sqlStateOf } from '../../core/errors/database-error.ts';
+import { describeError } from '../../core/errors/describe-error.ts';
 import { warnOnce } from './warn-once.ts';
 
 /** SQLSTATEs undefined_function and insufficient_privilege, however an ORM wraps them. */

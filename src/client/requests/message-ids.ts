@@ -1,4 +1,4 @@
-import { TrunklineError } from '../shared/errors/error.ts';
+import { TrunklineError } from '../../core/errors/error.ts';
 
 export function toMessageIdsJson(messageIds: readonly string[]): string {
   if (!Array.isArray(messageIds)) {

@@ -1,6 +1,6 @@
+import { TrunklineError } from '../../core/errors/error.ts';
+import { toStoredAttributes } from '../../core/messages/message-attributes.ts';
 import { hasOnlyXmlCharacters } from '../../sqs/text.ts';
-import { TrunklineError } from '../shared/errors/error.ts';
-import { toStoredAttributes } from '../shared/messages/message-attributes.ts';
 import type { MessageToSend, SentMessage } from './requests.ts';
 import { toDelay } from './send-at.ts';
 

@@ -1,5 +1,5 @@
-import { perPool } from '../database/pools.ts';
-import type { Executor } from '../shared/executor.ts';
+import type { Executor } from '../../core/executor.ts';
+import { perPool } from '../../core/pools.ts';
 import { columnCount } from './statements.ts';
 
 type Rows = Awaited<ReturnType<Executor['query']>>;

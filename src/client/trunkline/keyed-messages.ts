@@ -1,3 +1,4 @@
+import { onlyResult } from '../../core/call.ts';
 import type {
   KeyedMessageRequest,
   SendKeyedMessageRequest,
@@ -13,7 +14,6 @@ import {
 import type { MessageToSend, SentMessage } from '../requests/requests.ts';
 import { requireUsableSendAt, rethrowWithSendAt } from '../requests/send-at.ts';
 import type { Tracing } from '../requests/tracing.ts';
-import { onlyResult } from '../shared/call.ts';
 import {
   type Named,
   type QueueTarget,

@@ -1,5 +1,8 @@
+import { sqlStateOf } from '../../core/errors/database-error.ts';
+import type { Executor } from '../../core/executor.ts';
+import { type Client, isFull, isPlainPool, type Pool } from '../../core/pools.ts';
+import { StatementNames } from '../../core/statement-names.ts';
 import { Checkout, connectTo } from '../database/adapters/pg.ts';
-import { type Client, isFull, isPlainPool, type Pool } from '../database/pools.ts';
 import {
   isOneMessage,
   mergeSendParameters,
@@ -7,9 +10,6 @@ import {
 } from '../requests/message-to-send.ts';
 import { readCommitted } from '../requests/read-committed.ts';
 import { statements } from '../requests/statements.ts';
-import { sqlStateOf } from '../shared/errors/database-error.ts';
-import type { Executor } from '../shared/executor.ts';
-import { StatementNames } from '../shared/statement-names.ts';
 
 type Rows = Awaited<ReturnType<Executor['query']>>;
 

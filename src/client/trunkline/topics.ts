@@ -1,3 +1,6 @@
+import { onlyResult, toParameter } from '../../core/call.ts';
+import { TrunklineError } from '../../core/errors/error.ts';
+import { toStoredAttributes } from '../../core/messages/message-attributes.ts';
 import type { MessageToSend } from '../requests/requests.ts';
 import type {
   CreateTopicRequest,
@@ -17,9 +20,6 @@ import type {
 } from '../requests/topics/requests.ts';
 import { statements } from '../requests/topics/statements.ts';
 import type { Tracing } from '../requests/tracing.ts';
-import { onlyResult, toParameter } from '../shared/call.ts';
-import { TrunklineError } from '../shared/errors/error.ts';
-import { toStoredAttributes } from '../shared/messages/message-attributes.ts';
 import {
   type Named,
   type Outgoing,

@@ -1,7 +1,7 @@
+import { TrunklineError } from '../../core/errors/error.ts';
+import type { Executor } from '../../core/executor.ts';
 import type { Message } from '../requests/message.ts';
 import type { ReceiveMessagesRequest } from '../requests/requests.ts';
-import { TrunklineError } from '../shared/errors/error.ts';
-import type { Executor } from '../shared/executor.ts';
 import type { Waiters } from './waiters.ts';
 
 export interface LongPollOptions {

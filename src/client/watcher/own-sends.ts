@@ -1,7 +1,7 @@
+import { isAutocommit } from '../../core/executor.ts';
+import { nativeTransactionOf } from '../../core/pools.ts';
 import { databaseOf } from '../database/database.ts';
-import { nativeTransactionOf } from '../database/pools.ts';
 import type { MessageToSend } from '../requests/requests.ts';
-import { isAutocommit } from '../shared/executor.ts';
 import { wakePolls } from './waiters.ts';
 
 // The library knows when its own sends commit, so it wakes the polls on the same pool sooner than the watcher could.

@@ -1,7 +1,7 @@
+import { backgroundOf } from '../../core/background-work.ts';
+import type { Executor } from '../../core/executor.ts';
 import { connectionsOf } from '../consumer/database/database-source.ts';
-import { backgroundOf } from '../database/background-work.ts';
 import { type DatabaseLike, toConnection } from '../database/database.ts';
-import type { Executor } from '../shared/executor.ts';
 
 /**
  * For a worker's own statements, which must not outlive it. On a `pg` pool the signal ends them. An ORM cannot do that,

@@ -1,4 +1,6 @@
 import type { EventEmitter } from 'node:events';
+import { describeError } from '../../core/errors/describe-error.ts';
+import type { MessageStatus } from '../../core/messages/message-status.ts';
 import type { FailedCall } from '../consumer/events.ts';
 import type { Failure, Observer } from '../consumer/monitoring/reporter.ts';
 import type { CallOptions } from '../consumer/source.ts';
@@ -9,8 +11,6 @@ import type { JobMessage } from '../jobs/types.ts';
 import { warnOnce } from '../mistakes/warn-once.ts';
 import type { Message } from '../requests/message.ts';
 import type { Tracing } from '../requests/tracing.ts';
-import { describeError } from '../shared/errors/describe-error.ts';
-import type { MessageStatus } from '../shared/messages/message-status.ts';
 import type { Trunkline } from '../trunkline/trunkline.ts';
 import { abortableExecutor } from './abortable-executor.ts';
 

@@ -1,5 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
+import { call, onlyResult } from '../../core/call.ts';
+import { show } from '../../core/number-range.ts';
+import { endsWithin, pause } from '../../core/timers.ts';
 import { Calls } from '../consumer/calls.ts';
 import { briefLockTimeoutMs, withLockTimeout } from '../consumer/database/lock-waits.ts';
 import type { Activity, Roster } from '../consumer/monitoring/activity.ts';
@@ -7,9 +10,6 @@ import type { DatabaseLike } from '../database/database.ts';
 import { warnIfUnavailable } from '../mistakes/unavailable.ts';
 import { readCommitted } from '../requests/read-committed.ts';
 import { statements } from '../requests/statements.ts';
-import { call, onlyResult } from '../shared/call.ts';
-import { show } from '../shared/number-range.ts';
-import { endsWithin, pause } from '../shared/timers.ts';
 import { abortableExecutor } from './abortable-executor.ts';
 
 const sampleIntervalMs = 10_000;

@@ -1,3 +1,6 @@
+import { backgroundOf } from '../../core/background-work.ts';
+import { call } from '../../core/call.ts';
+import type { Executor } from '../../core/executor.ts';
 import type {
   DatabaseSource,
   DatabaseSourceOptions,
@@ -5,14 +8,11 @@ import type {
 import { withLockTimeout } from '../consumer/database/lock-waits.ts';
 import type { Connections } from '../consumer/database/pools/connections.ts';
 import type { CallOptions, ReceiveRequest } from '../consumer/source.ts';
-import { backgroundOf } from '../database/background-work.ts';
 import { type DatabaseLike, databaseOf, toConnection } from '../database/database.ts';
 import type { AnyJob } from '../jobs/types.ts';
 import type { Message } from '../requests/message.ts';
 import { readCommitted } from '../requests/read-committed.ts';
 import { statements } from '../requests/statements.ts';
-import { call } from '../shared/call.ts';
-import type { Executor } from '../shared/executor.ts';
 import type { Trunkline } from '../trunkline/trunkline.ts';
 import { ProgressWriter } from './progress-writer.ts';
 

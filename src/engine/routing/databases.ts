@@ -1,4 +1,4 @@
-import { endsWithin } from '../../client/shared/timers.ts';
+import { endsWithin } from '../../core/timers.ts';
 import { withResponseTimeout } from '../../postgres/statements/response-timeout.ts';
 import { isQueueGone } from '../../postgres/statements/sqlstate.ts';
 import { type Actor, actingFor } from '../../postgres/stores/actor.ts';

@@ -1,4 +1,4 @@
-import type { StoredMessage } from '../../client/shared/messages/message-search.ts';
+import type { StoredMessage } from '../../core/messages/message-search.ts';
 import type { StatementRunner } from '../statements/statement.ts';
 
 interface MessageSearchResult {

@@ -1,5 +1,5 @@
 import { sql } from 'kysely';
-import { type SetQueueLimitsRequest, toLimitParameters } from '../../client/shared/queue-limits.ts';
+import { type SetQueueLimitsRequest, toLimitParameters } from '../../core/queue-limits.ts';
 import type { QueueAddress } from '../../sqs/queue-address.ts';
 import type { StatementRunner } from '../statements/statement.ts';
 import type { TypedDatabase } from '../statements/typed-database.ts';

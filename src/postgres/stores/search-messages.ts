@@ -1,4 +1,4 @@
-import { type MessageFilter, toFilterJson } from '../../client/shared/messages/message-search.ts';
+import { type MessageFilter, toFilterJson } from '../../core/messages/message-search.ts';
 import type { StatementRunner } from '../statements/statement.ts';
 import type { QueueId } from './queue-store.ts';
 

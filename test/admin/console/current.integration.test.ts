@@ -2,7 +2,7 @@ import type { Page } from 'playwright-core';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { encryptionKey, policyOf, rootKey, TestKeys } from '../../access/access-keys.ts';
 import { jobHarness } from '../../client/jobs/job-harness.ts';
-import { admin, reader, startApplication } from '../../mount/application.ts';
+import { admin, reader, startApplication } from '../../entries/console/application.ts';
 import { hasBrowser, useBrowser } from '../../support/browser.ts';
 import { useDatabase } from '../../support/database.ts';
 import { useDatabaseProxy } from '../../support/database-proxy.ts';

@@ -1,9 +1,9 @@
 import type { Page } from 'playwright-core';
 import { describe, expect, it } from 'vitest';
-import { applyQueues } from '../../../src/setup/migrate.ts';
+import { applyQueues } from '../../../src/entries/migrate/index.ts';
 import { encryptionKey, rootKey } from '../../access/access-keys.ts';
 import { jobHarness } from '../../client/jobs/job-harness.ts';
-import { startApplication } from '../../mount/application.ts';
+import { startApplication } from '../../entries/console/application.ts';
 import { hasBrowser, useBrowser } from '../../support/browser.ts';
 import { useDatabase } from '../../support/database.ts';
 import { openConsole } from './console-port.ts';

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { Trunkline } from '../../../src/client/index.ts';
-import { applyQueues } from '../../../src/setup/migrate.ts';
+import { applyQueues } from '../../../src/entries/migrate/index.ts';
 import { useDatabase } from '../../support/database.ts';
 import { untilStatementsWait } from '../../support/locks.ts';
 import { openSession } from '../../support/sessions.ts';

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { Trunkline } from '../../../src/client/index.ts';
-import { applyQueues } from '../../../src/setup/migrate.ts';
+import { applyQueues } from '../../../src/entries/migrate/index.ts';
 import { useDatabase } from '../../support/database.ts';
 import { applyText } from './apply-text.ts';
 

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { Trunkline } from '../../../src/client/index.ts';
-import { fromStoredAttributes } from '../../../src/client/shared/messages/message-attributes.ts';
+import { fromStoredAttributes } from '../../../src/core/messages/message-attributes.ts';
 import { useDatabase } from '../../support/database.ts';
 import { useServer } from '../../support/server.ts';
 import { onlyItem } from '../../support/values.ts';

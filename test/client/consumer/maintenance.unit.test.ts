@@ -2,7 +2,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { Calls } from '../../../src/client/consumer/calls.ts';
 import { maintainUntilStopped } from '../../../src/client/consumer/maintenance.ts';
 import type { MaintenanceRequest } from '../../../src/client/consumer/source.ts';
-import * as waits from '../../../src/client/shared/timers.ts';
+import * as waits from '../../../src/core/timers.ts';
 
 /** Returns the pause in seconds after each call. */
 async function pausesAfter(calls: readonly ('idle' | 'busy')[]): Promise<number[]> {

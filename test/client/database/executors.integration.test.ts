@@ -1,10 +1,10 @@
 import { QueryTypes } from 'sequelize';
 import { beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { databaseOf } from '../../../src/client/database/database.ts';
-import { nativeTransactionOf } from '../../../src/client/database/pools.ts';
 import { fromPrisma, type TransactionLike, Trunkline } from '../../../src/client/index.ts';
-import { describeError } from '../../../src/client/shared/errors/describe-error.ts';
 import { waitersOf } from '../../../src/client/watcher/waiters.ts';
+import { describeError } from '../../../src/core/errors/describe-error.ts';
+import { nativeTransactionOf } from '../../../src/core/pools.ts';
 import { useDatabase } from '../../support/database.ts';
 import { useCurrentClients } from './client-versions.ts';
 

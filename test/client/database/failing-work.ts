@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { expect, onTestFinished } from 'vitest';
 import { z } from 'zod';
 import { type DatabaseLike, DatabaseSource, Trunkline, Worker } from '../../../src/client/index.ts';
-import { applyQueues } from '../../../src/setup/migrate.ts';
+import { applyQueues } from '../../../src/entries/migrate/index.ts';
 import { gate, startConsumer } from '../../support/consuming.ts';
 import type { TestDatabase } from '../../support/database.ts';
 import { expireVisibility } from '../consumer/crashes/expire-visibility.ts';

@@ -5,7 +5,6 @@ import { Pool } from 'pg';
 import postgres from 'postgres';
 import { Sequelize } from 'sequelize';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { perPool, pooledBy } from '../../../src/client/database/pools.ts';
 import {
   DatabaseSource,
   type Executor,
@@ -15,6 +14,7 @@ import {
   fromSequelize,
   Trunkline,
 } from '../../../src/client/index.ts';
+import { perPool, pooledBy } from '../../../src/core/pools.ts';
 
 const stateOf = (database: object): object => perPool(database, 'test', () => ({}));
 

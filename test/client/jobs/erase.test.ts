@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import { expect, it, vi } from 'vitest';
 import { z } from 'zod';
-import { applyQueues } from '../../../src/setup/migrate.ts';
+import { applyQueues } from '../../../src/entries/migrate/index.ts';
 import { commandsFor } from '../../support/command.ts';
 import { useDatabase } from '../../support/database.ts';
 import { openParty } from '../../support/sessions.ts';

@@ -2,7 +2,7 @@ import type { PoolClient } from 'pg';
 import { beforeAll, expect, it } from 'vitest';
 import { z } from 'zod';
 import type { FailedJob, Job } from '../../../src/client/index.ts';
-import { applyQueues } from '../../../src/setup/migrate.ts';
+import { applyQueues } from '../../../src/entries/migrate/index.ts';
 import { gate } from '../../support/consuming.ts';
 import { useDatabase } from '../../support/database.ts';
 import { openSession } from '../../support/sessions.ts';

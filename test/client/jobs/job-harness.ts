@@ -10,7 +10,7 @@ import {
   Worker,
   type WorkerOptions,
 } from '../../../src/client/index.ts';
-import { applyQueues } from '../../../src/setup/migrate.ts';
+import { applyQueues } from '../../../src/entries/migrate/index.ts';
 import type { TestDatabase } from '../../support/database.ts';
 import { onlyItem } from '../../support/values.ts';
 

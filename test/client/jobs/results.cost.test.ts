@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { DatabaseSource, type Message, Trunkline } from '../../../src/client/index.ts';
 import type { AnyJob } from '../../../src/client/jobs/types.ts';
 import { consumerOptionsOf } from '../../../src/client/worker/consumer-options.ts';
-import { applyQueues } from '../../../src/setup/migrate.ts';
+import { applyQueues } from '../../../src/entries/migrate/index.ts';
 import { useDatabase } from '../../support/database.ts';
 import { pagesOf } from '../../support/pages.ts';
 import { openSession } from '../../support/sessions.ts';

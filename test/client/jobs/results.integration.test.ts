@@ -16,7 +16,7 @@ import {
   type ProgressContext,
   Trunkline,
 } from '../../../src/client/index.ts';
-import { applyQueues } from '../../../src/setup/migrate.ts';
+import { applyQueues } from '../../../src/entries/migrate/index.ts';
 import { drainJobs } from '../../../src/testing/drain-jobs.ts';
 import { gate } from '../../support/consuming.ts';
 import { useDatabase } from '../../support/database.ts';

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { type Job, type JobFilter, type Message, Trunkline } from '../../../src/client/index.ts';
-import { applyQueues } from '../../../src/setup/migrate.ts';
+import { applyQueues } from '../../../src/entries/migrate/index.ts';
 import { temporaryRole } from '../../sql/access/temporary-role.ts';
 import { dueTimes, later, newYear, sendDue } from '../../sql/schedules/schedule-calls.ts';
 import { useDatabase } from '../../support/database.ts';

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { expect, it } from 'vitest';
 import { z } from 'zod';
-import { applyQueues } from '../../../src/setup/migrate.ts';
+import { applyQueues } from '../../../src/entries/migrate/index.ts';
 import { useDatabase } from '../../support/database.ts';
 import { jobHarness } from './job-harness.ts';
 

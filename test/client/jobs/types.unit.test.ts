@@ -22,7 +22,11 @@ import {
   Trunkline,
   Worker,
 } from '../../../src/client/index.ts';
-import { type Declarations, type MigrateOptions, migrate } from '../../../src/setup/migrate.ts';
+import {
+  type Declarations,
+  type MigrateOptions,
+  migrate,
+} from '../../../src/entries/migrate/index.ts';
 import type { TestDatabaseOptions } from '../../../src/testing/index.ts';
 import type { PrismaClient } from '../database/prisma-client.ts';
 

@@ -29,7 +29,7 @@ import {
   requestMembers,
   type storedScheduleMembers,
 } from '../../../src/client/mistakes/members.ts';
-import { applyQueues } from '../../../src/setup/migrate.ts';
+import { applyQueues } from '../../../src/entries/migrate/index.ts';
 import { useDatabase } from '../../support/database.ts';
 
 const { pool } = useDatabase();

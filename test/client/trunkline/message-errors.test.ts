@@ -4,7 +4,7 @@ import {
   type SearchMessagesRequest,
   type StoredMessage,
 } from '../../../src/client/index.ts';
-import { describeError } from '../../../src/client/shared/errors/describe-error.ts';
+import { describeError } from '../../../src/core/errors/describe-error.ts';
 import { startConsumer } from '../../support/consuming.ts';
 import { numbered, useConsumedQueues } from '../consumer/consumed-queues.ts';
 

@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { Kysely, PostgresDialect } from 'kysely';
 import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { Trunkline } from '../../../src/client/index.ts';
-import { CommitWatcher } from '../../../src/client/watcher/commit-watcher.ts';
+import { CommitWatcher } from '../../../src/core/watcher/commit-watcher.ts';
 import { useDatabase } from '../../support/database.ts';
 import { holdTimers, until } from '../../support/server-events.ts';
 import { openSessionAs } from '../../support/sessions.ts';

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { Trunkline, Worker } from '../../../src/client/index.ts';
-import { migrate } from '../../../src/setup/migrate.ts';
+import { migrate } from '../../../src/entries/migrate/index.ts';
 import { useDatabase } from '../../support/database.ts';
 
 const database = useDatabase();

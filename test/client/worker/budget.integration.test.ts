@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Pool } from 'pg';
 import { expect, it, onTestFinished } from 'vitest';
 import { type Job, Trunkline, Worker } from '../../../src/client/index.ts';
-import { applyQueues } from '../../../src/setup/migrate.ts';
+import { applyQueues } from '../../../src/entries/migrate/index.ts';
 import { gate } from '../../support/consuming.ts';
 import { useDatabase } from '../../support/database.ts';
 import { never, numbered } from '../consumer/consumed-queues.ts';

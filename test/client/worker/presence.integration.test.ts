@@ -4,7 +4,7 @@ import { Kysely, PostgresDialect } from 'kysely';
 import type { PoolConfig } from 'pg';
 import { beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import { Trunkline, Worker } from '../../../src/client/index.ts';
-import * as waits from '../../../src/client/shared/timers.ts';
+import * as waits from '../../../src/core/timers.ts';
 import { useDatabase } from '../../support/database.ts';
 import { useDatabaseProxy } from '../../support/database-proxy.ts';
 import { openSession } from '../../support/sessions.ts';

@@ -1,4 +1,4 @@
-import { applyQueues } from '../../../src/setup/migrate.ts';
+import { applyQueues } from '../../../src/entries/migrate/index.ts';
 import type { TestDatabase, TestDatabaseOptions } from '../../../src/testing/index.ts';
 
 /** A small shop with an hour of traffic, which takes seconds because time is skipped. */

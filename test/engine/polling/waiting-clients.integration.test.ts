@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { connect } from 'node:net';
 import type { PoolClient } from 'pg';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { CommitWatcher } from '../../../src/client/watcher/commit-watcher.ts';
+import { CommitWatcher } from '../../../src/core/watcher/commit-watcher.ts';
 import { DueChecks } from '../../../src/engine/polling/due-checks.ts';
 import { WaitingPolls } from '../../../src/engine/polling/waiting-polls.ts';
 import { useDatabase } from '../../support/database.ts';

@@ -1,6 +1,6 @@
 import { Client } from 'pg';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { migrate } from '../../../src/setup/migrate.ts';
+import { migrate } from '../../../src/entries/migrate/index.ts';
 import { useDatabase } from '../../support/database.ts';
 import { createQueue } from '../../support/sql-api-calls.ts';
 import { createSchedule, overview, sendDue } from '../schedules/schedule-calls.ts';

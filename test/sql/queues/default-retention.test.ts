@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { Trunkline } from '../../../src/client/index.ts';
-import { applyQueues } from '../../../src/setup/migrate.ts';
+import { applyQueues } from '../../../src/entries/migrate/index.ts';
 import { openConsole } from '../../admin/console/console-port.ts';
 import { jsonClient } from '../../support/clients.ts';
 import { runCli } from '../../support/command.ts';

@@ -1,6 +1,6 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { innerMessage } from '../../../src/admin/envelope.ts';
-import type { DescribedMessage } from '../../../src/client/shared/messages/message-search.ts';
+import type { DescribedMessage } from '../../../src/core/messages/message-search.ts';
 import { useDatabase } from '../../support/database.ts';
 import { call, createQueue, receive, type SqlSent, send } from '../../support/sql-api-calls.ts';
 import { onlyItem } from '../../support/values.ts';

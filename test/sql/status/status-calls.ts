@@ -1,4 +1,4 @@
-import type { DescribedError } from '../../../src/client/shared/messages/message-status.ts';
+import type { DescribedError } from '../../../src/core/messages/message-status.ts';
 import type { Connection } from '../../support/sessions.ts';
 import { call, createQueue, receiveOne } from '../../support/sql-api-calls.ts';
 import { onlyItem } from '../../support/values.ts';

@@ -54,14 +54,14 @@ import {
   type WorkerEvents,
   type WorkerOptions,
 } from '../../../src/client/index.ts';
-import { createConsole } from '../../../src/mount/console.ts';
+import { createConsole } from '../../../src/entries/console/index.ts';
 import {
   createMetrics,
   type MetricsHandler,
   type MetricsOptions,
   type MetricsRegistry,
-} from '../../../src/mount/metrics.ts';
-import { migrate } from '../../../src/setup/migrate.ts';
+} from '../../../src/entries/metrics/index.ts';
+import { migrate } from '../../../src/entries/migrate/index.ts';
 import type { TestDatabase, TestDeclarations } from '../../../src/testing/index.ts';
 
 declare const pool: Pool;

@@ -1,5 +1,5 @@
-import { perPool } from '../../database/pools.ts';
-import { endsWithin } from '../../shared/timers.ts';
+import { perPool } from '../../../core/pools.ts';
+import { endsWithin } from '../../../core/timers.ts';
 import type { Delivery } from '../delivery.ts';
 import { describeDuration, minuteMs, print } from '../monitoring/log.ts';
 import type { Outcomes } from '../outcomes/outcomes.ts';

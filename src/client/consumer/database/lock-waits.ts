@@ -1,5 +1,5 @@
-import { sqlStateOf } from '../../shared/errors/database-error.ts';
-import type { Executor } from '../../shared/executor.ts';
+import { sqlStateOf } from '../../../core/errors/database-error.ts';
+import type { Executor } from '../../../core/executor.ts';
 import type { CallOptions } from '../source.ts';
 
 /** Shorter than the grace period of a stop, so that no statement of a stopped consumer is left waiting for a lock. */

@@ -1,6 +1,6 @@
+import { sqlStateOf } from '../../../core/errors/database-error.ts';
+import type { Executor } from '../../../core/executor.ts';
 import { statements } from '../../requests/statements.ts';
-import { sqlStateOf } from '../../shared/errors/database-error.ts';
-import type { Executor } from '../../shared/executor.ts';
 import { briefLockTimeoutMs } from './lock-waits.ts';
 
 /** A statement that gets its turn sooner runs alone, because the line is keeping up. */

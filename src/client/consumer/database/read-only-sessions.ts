@@ -1,13 +1,13 @@
+import { backgroundOf } from '../../../core/background-work.ts';
+import { call, onlyResult } from '../../../core/call.ts';
+import { sqlStateOf } from '../../../core/errors/database-error.ts';
+import type { Connection, Executor } from '../../../core/executor.ts';
+import { poolSizeOf } from '../../../core/pools.ts';
+import { Semaphore } from '../../../core/semaphore.ts';
+import { endsWithin } from '../../../core/timers.ts';
 import type { Lender } from '../../database/adapters/driver.ts';
 import { lenderOf } from '../../database/adapters/drivers.ts';
-import { backgroundOf } from '../../database/background-work.ts';
 import { type DatabaseLike, toConnection } from '../../database/database.ts';
-import { poolSizeOf } from '../../database/pools.ts';
-import { call, onlyResult } from '../../shared/call.ts';
-import { sqlStateOf } from '../../shared/errors/database-error.ts';
-import type { Connection, Executor } from '../../shared/executor.ts';
-import { Semaphore } from '../../shared/semaphore.ts';
-import { endsWithin } from '../../shared/timers.ts';
 
 /** SQLSTATE read_only_sql_transaction. */
 const readOnlyState = '25006';

@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto';
+import { toStoredAttributes } from '../../../core/messages/message-attributes.ts';
 import { attributesMd5, textMd5 } from '../../../sqs/message-attributes.ts';
 import type { BatchContext } from '../../handlers/types.ts';
 import type { Message } from '../../requests/message.ts';
-import { toStoredAttributes } from '../../shared/messages/message-attributes.ts';
 
 /** Lambda's longest timeout, which a handler without `handlerTimeoutMs` always has left. */
 export const longestTimeoutMs = 900_000;

@@ -1,7 +1,7 @@
+import { abortable, endsWithin } from '../../../core/timers.ts';
 import { type Gate, gateOf, invocationLock, markNeedsTurn } from '../../handlers/gate.ts';
 import type { BatchContext, BatchHandler } from '../../handlers/types.ts';
 import type { Message } from '../../requests/message.ts';
-import { abortable, endsWithin } from '../../shared/timers.ts';
 import { abortGraceMs } from '../running/handler-call.ts';
 import {
   type Callback,

@@ -1,7 +1,7 @@
 import { AsyncResource } from 'node:async_hooks';
-import { perPool } from '../../database/pools.ts';
+import { perPool } from '../../../core/pools.ts';
+import { alignedPauseMs, pause } from '../../../core/timers.ts';
 import { isOverridden } from '../../shared/overridden-methods.ts';
-import { alignedPauseMs, pause } from '../../shared/timers.ts';
 import { whenOnDuty } from '../pool-duty.ts';
 import type { Scope } from '../scope.ts';
 import type { TransactionPermits } from '../source.ts';

@@ -1,5 +1,5 @@
+import { describeError } from '../../../core/errors/describe-error.ts';
 import type { Message } from '../../requests/message.ts';
-import { describeError } from '../../shared/errors/describe-error.ts';
 
 const linesPerMinute = 10;
 export const minuteMs = 60_000;

@@ -1,4 +1,5 @@
 import type { EventEmitter } from 'node:events';
+import { ReceiptHandleExpiredError } from '../../../core/errors/error.ts';
 import {
   type DeadLetterError,
   HandlerAbortedError,
@@ -6,7 +7,6 @@ import {
 } from '../../handlers/errors.ts';
 import { warnOnce } from '../../mistakes/warn-once.ts';
 import type { Message } from '../../requests/message.ts';
-import { ReceiptHandleExpiredError } from '../../shared/errors/error.ts';
 import type { Delivery } from '../delivery.ts';
 import type { ConsumerEvents, FailedCall } from '../events.ts';
 import { isRefusal } from '../refusal.ts';

@@ -1,5 +1,5 @@
+import { TimeoutError } from '../../../core/timers.ts';
 import type { Message } from '../../requests/message.ts';
-import { TimeoutError } from '../../shared/timers.ts';
 import type { Delivery } from '../delivery.ts';
 import type { FailedCall } from '../events.ts';
 import type { Scope } from '../scope.ts';

@@ -1,7 +1,7 @@
+import { endsWithin, pauseAfterFailure } from '../../../core/timers.ts';
 import { limits } from '../../../sqs/limits.ts';
 import type { Message } from '../../requests/message.ts';
 import { isOverridden } from '../../shared/overridden-methods.ts';
-import { endsWithin, pauseAfterFailure } from '../../shared/timers.ts';
 import type { Need } from '../capacity/budget.ts';
 import type { Capacity, Ticket } from '../capacity/capacity.ts';
 import type { RecordingExchange, RecordingReport } from '../crashes/recording.ts';

@@ -1,6 +1,6 @@
+import { pause, TimeoutError } from '../../../core/timers.ts';
 import type { Message } from '../../requests/message.ts';
 import { isOverridden } from '../../shared/overridden-methods.ts';
-import { pause, TimeoutError } from '../../shared/timers.ts';
 import type { Scope } from '../scope.ts';
 import type { Exchange } from '../source.ts';
 

@@ -1,10 +1,10 @@
+import { TimeoutError } from '../../../core/timers.ts';
 import {
   DeadLetterError,
   NotStartedError,
   RetryLaterError,
   unwrapFailure,
 } from '../../handlers/errors.ts';
-import { TimeoutError } from '../../shared/timers.ts';
 import type { Delivery } from '../delivery.ts';
 import type { HandlerCall } from './handler-call.ts';
 

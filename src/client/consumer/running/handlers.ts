@@ -1,9 +1,9 @@
 import { AsyncResource } from 'node:async_hooks';
+import { sqlStateOf } from '../../../core/errors/database-error.ts';
 import { HandlerFailure } from '../../handlers/errors.ts';
 import { type Gate, gateKey, openBatches } from '../../handlers/gate.ts';
 import type { BatchContext, HandlerContext } from '../../handlers/types.ts';
 import type { Message } from '../../requests/message.ts';
-import { sqlStateOf } from '../../shared/errors/database-error.ts';
 import type { Delivery } from '../delivery.ts';
 import {
   type BatchOptions,

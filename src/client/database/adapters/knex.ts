@@ -1,5 +1,5 @@
-import type { Connection, Executor } from '../../shared/executor.ts';
-import { type Client, pooledBy } from '../pools.ts';
+import type { Connection, Executor } from '../../../core/executor.ts';
+import { type Client, pooledBy } from '../../../core/pools.ts';
 import { closeReason, type Driver, has, type Use, useInTransaction } from './driver.ts';
 import { splitAtPlaceholders } from './placeholders.ts';
 import { rowsOf } from './rows.ts';

@@ -1,5 +1,5 @@
-import type { Connection, Executor } from '../../shared/executor.ts';
-import { pooledBy } from '../pools.ts';
+import type { Connection, Executor } from '../../../core/executor.ts';
+import { pooledBy } from '../../../core/pools.ts';
 import type { Driver } from './driver.ts';
 import { questionMarkExecutor } from './knex.ts';
 import { refuseFromRollback } from './mikro-orm-rollback.ts';

@@ -1,6 +1,6 @@
 import { connect } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { endsWithin } from '../../shared/timers.ts';
+import { endsWithin } from '../../../core/timers.ts';
 
 const cancelRequestCode = 80_877_102;
 /** How long the server has to confirm a cancel request or a disconnect. */

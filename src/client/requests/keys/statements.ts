@@ -1,7 +1,7 @@
+import { TrunklineError } from '../../../core/errors/error.ts';
+import { priorityAttribute } from '../../../core/messages/priority.ts';
+import { requireFinite } from '../../../core/number-range.ts';
 import { hasOnlyXmlCharacters } from '../../../sqs/text.ts';
-import { TrunklineError } from '../../shared/errors/error.ts';
-import { priorityAttribute } from '../../shared/messages/priority.ts';
-import { requireFinite } from '../../shared/number-range.ts';
 import { toSendParameters } from '../message-to-send.ts';
 import type { MessageToSend } from '../requests.ts';
 import { delaySql } from '../send-at.ts';

@@ -1,5 +1,5 @@
+import { TrunklineError } from '../../../core/errors/error.ts';
 import { hasOnlyXmlCharacters } from '../../../sqs/text.ts';
-import { TrunklineError } from '../../shared/errors/error.ts';
 
 /** Rejects the strings that PostgreSQL cannot take, or that would reach it changed. */
 export function storable<Fields extends Record<string, string | undefined>>(

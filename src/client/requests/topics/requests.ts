@@ -1,5 +1,5 @@
-import type { MessageAttributeValues } from '../../shared/messages/message-attributes.ts';
-import type { Priority } from '../../shared/messages/priority.ts';
+import type { MessageAttributeValues } from '../../../core/messages/message-attributes.ts';
+import type { Priority } from '../../../core/messages/priority.ts';
 
 export interface TopicRequest {
   topicName: string;

@@ -1,6 +1,6 @@
 import type { Client } from 'pg';
 import type { Trunkline } from '../../../../src/client/index.ts';
-import { sqlStateOf } from '../../../../src/client/shared/errors/database-error.ts';
+import { sqlStateOf } from '../../../../src/core/errors/database-error.ts';
 import { longSeconds } from './histories.ts';
 import type { Job } from './job.ts';
 

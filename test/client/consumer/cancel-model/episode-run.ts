@@ -2,7 +2,7 @@ import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promi
 import type { Pool } from 'pg';
 import { expect, vi } from 'vitest';
 import type { DatabaseSource } from '../../../../src/client/index.ts';
-import { sqlStateOf } from '../../../../src/client/shared/errors/database-error.ts';
+import { sqlStateOf } from '../../../../src/core/errors/database-error.ts';
 import { gate } from '../../../support/consuming.ts';
 import type { DatabaseProxy } from '../../../support/database-proxy.ts';
 import type { Application } from './application.ts';

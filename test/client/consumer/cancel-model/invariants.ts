@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import { sqlStateOf } from '../../../../src/client/shared/errors/database-error.ts';
+import { sqlStateOf } from '../../../../src/core/errors/database-error.ts';
 import { type Episode, hasShortTimeout, type Setup } from './histories.ts';
 import type { Job } from './job.ts';
 import type { ModeledQueue } from './modeled-queue.ts';

@@ -9,7 +9,7 @@ import {
   Trunkline,
   Worker,
 } from '../../../../src/client/index.ts';
-import { migrate } from '../../../../src/setup/migrate.ts';
+import { migrate } from '../../../../src/entries/migrate/index.ts';
 import { gate, startConsumer } from '../../../support/consuming.ts';
 import { useDatabaseProxy } from '../../../support/database-proxy.ts';
 import { numbered, useConsumedQueues } from '../consumed-queues.ts';

@@ -1,8 +1,8 @@
 import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { Consumer, DatabaseSource, Trunkline } from '../../../../src/client/index.ts';
 import type { Tracing } from '../../../../src/client/requests/tracing.ts';
-import { alignedPauseMs } from '../../../../src/client/shared/timers.ts';
 import { Waiters } from '../../../../src/client/watcher/waiters.ts';
+import { alignedPauseMs } from '../../../../src/core/timers.ts';
 
 const report = JSON.stringify({
   deleted: [],

@@ -13,7 +13,7 @@ import {
   type Message,
   RetryLaterError,
 } from '../../../../src/client/index.ts';
-import { applyQueues } from '../../../../src/setup/migrate.ts';
+import { applyQueues } from '../../../../src/entries/migrate/index.ts';
 import type { TestDatabase } from '../../../../src/testing/index.ts';
 import type { Hours, Outcome, Receiver, Setup } from './histories.ts';
 

@@ -1,7 +1,7 @@
 // Writes the fixture with 0.14.0. ../../recorder.ts shows how to run it.
 import { join } from 'node:path';
 import { Pool } from 'pg';
-import type * as Setup from '../../../../src/setup/migrate.ts';
+import type * as Setup from '../../../../src/entries/migrate/index.ts';
 import { checkout, dump, importLibrary, record, urlOf } from '../../recorder.ts';
 import { type Fixture, fixtureFile } from './fixture.ts';
 

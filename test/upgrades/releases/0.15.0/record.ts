@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Pool } from 'pg';
-import type * as Setup from '../../../../src/setup/migrate.ts';
+import type * as Setup from '../../../../src/entries/migrate/index.ts';
 import { checkout, dump, importLibrary, record, urlOf } from '../../recorder.ts';
 import { type Fixture, fixtureFile } from './fixture.ts';
 

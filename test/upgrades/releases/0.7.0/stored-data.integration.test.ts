@@ -1,7 +1,7 @@
 import { beforeAll, expect, it } from 'vitest';
 import { Trunkline } from '../../../../src/client/index.ts';
+import { applyQueues } from '../../../../src/entries/migrate/index.ts';
 import { migrate } from '../../../../src/migrator/migrate.ts';
-import { applyQueues } from '../../../../src/setup/migrate.ts';
 import { useDatabase } from '../../../support/database.ts';
 import { readShifted, restoreDump } from '../../fixtures.ts';
 import { queueReader } from '../../queue-reader.ts';

@@ -1,7 +1,7 @@
+import type { Connection, Executor } from '../../../../core/executor.ts';
+import { perPool } from '../../../../core/pools.ts';
+import { Semaphore } from '../../../../core/semaphore.ts';
 import type { TurnOptions } from '../../../database/connection-reuse.ts';
-import { perPool } from '../../../database/pools.ts';
-import type { Connection, Executor } from '../../../shared/executor.ts';
-import { Semaphore } from '../../../shared/semaphore.ts';
 import type { TransactionOptions, TransactionPermits } from '../../source.ts';
 
 export interface TransactionDetails {
