@@ -15,7 +15,8 @@ begin
 end
 $$;
 
--- Citus cannot plan an update or delete of a reference table that reads these views, unless they are volatile.
+-- Citus cannot plan an update or delete of a reference table that reads these views, unless they are volatile. A
+-- statement that fails is worse than a CTE that is not inlined.
 do $$
 begin
   if to_regclass('pg_catalog.pg_dist_node') is not null then
