@@ -22,7 +22,7 @@ export async function findOwnerRisk(connection: ClientBase | Pool): Promise<stri
   );
   const [schema] = rows;
   return schema?.excess
-    ? `On Citus, a role that may use Trunkline and can run arbitrary SQL can act as the schema's owner. That is the role ${schema.owner}, which ${schema.excess}. Give Trunkline an owner of its own, as docs/operations/security.md describes.`
+    ? `On Citus, a role that may use Trunkline and can run arbitrary SQL can act as the schema's owner. That is the role ${schema.owner}, which ${schema.excess}. Give Trunkline an owner of its own, as docs/operations/citus.md describes.`
     : undefined;
 }
 

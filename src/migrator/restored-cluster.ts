@@ -42,7 +42,7 @@ export function describeMissingQueues(queues: readonly string[], maxNamed = 20):
     queues.length > maxNamed
       ? ` and ${queues.length - maxNamed} more, which trunkline_citus.homes lists`
       : '';
-  return `This database was restored from a dump of a Citus coordinator, and lacks the queues of its workers: ${queues.slice(0, maxNamed).join(', ')}${more}. docs/operations/backup.md describes how to restore all nodes, or to go on without those queues.`;
+  return `This database was restored from a dump of a Citus coordinator, and lacks the queues of its workers: ${queues.slice(0, maxNamed).join(', ')}${more}. docs/operations/citus.md describes how to restore all nodes, or to go on without those queues.`;
 }
 
 async function listQueues(pool: Pool, text: string): Promise<string[]> {

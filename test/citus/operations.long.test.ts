@@ -13,7 +13,7 @@ import { openLibrary, spreadDatabase } from './spread.ts';
 
 /** Returns the code block of the manual that contains a text. */
 async function example(text: string) {
-  const parts = (await readFile('docs/operations/scaling.md', 'utf8')).split(/^```\w*$/m);
+  const parts = (await readFile('docs/operations/citus.md', 'utf8')).split(/^```\w*$/m);
   return String(parts.find((part, index) => index % 2 === 1 && part.includes(text)));
 }
 

@@ -14,7 +14,7 @@ const migrated = useDatabase();
 const empty = useDatabase({ isMigrated: false });
 const damaged = useDatabase();
 
-const pages = ['postgresql', 'backup']
+const pages = ['troubleshooting', 'backup']
   .map((name) => readFileSync(new URL(`../../docs/operations/${name}.md`, import.meta.url), 'utf8'))
   .join('\n');
 
@@ -113,6 +113,7 @@ it('lets a role with pg_read_all_data read the backlog after one grant', async (
   const session = await openSessionAs(source, role);
   const read = () => session.query('select visible from trunkline.queue_backlog');
   await expect(read()).rejects.toThrow('permission denied for function');
-  await source.pool.query(blockWith('to analyst').replace('analyst', role));
+  const [grant = ''] = /grant \w+ to analyst/.exec(pages) ?? [];
+  await source.pool.query(grant.replace('analyst', role));
   expect((await read()).rows).toEqual([{ visible: '1' }]);
 });

@@ -11,7 +11,7 @@ begin
     and exists (select from pg_roles where rolsuper and pg_has_role(oid, 'member'))
     and not pg_has_role(p_role_name, current_user, 'member')
   then
-    raise exception 'The role % cannot get a new grant. On Citus, it could then act as the owner of the schema trunkline, %, which is a superuser or a member of one. Change the owner to a role of its own, with the statements under "Security on Citus" in docs/operations/scaling.md, and grant again. The built-in roles are no safer.',
+    raise exception 'The role % cannot get a new grant. On Citus, it could then act as the owner of the schema trunkline, %, which is a superuser or a member of one. Change the owner to a role of its own, with the statements under "Security on Citus" in docs/operations/citus.md, and grant again. The built-in roles are no safer.',
       p_role_name, current_user
       using errcode = 'object_not_in_prerequisite_state';
   end if;
