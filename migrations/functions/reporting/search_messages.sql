@@ -60,8 +60,9 @@ $$;
 -- 50,000 messages, or 16 MiB of candidates. next_cursor is null at the end of the queue. A null p_phase admits any phase.
 --
 -- A scan cannot keep a running total of bytes cheaply. So it only rules out small messages, and leaves large ones,
--- envelopes that must be parsed and the costly reason to a loop that can stop at any message. Both are planned per
--- call, for _matches_filter.
+-- envelopes that must be parsed and the costly reason to a lookup of each candidate. The scan advances in growing
+-- chunks, and only when the loop fetches a row, so a step reads little beyond its last match. Numbering the rows with
+-- a window instead would make a scan without matches up to two thirds dearer.
 create or replace function trunkline._search_step(
   p_queue trunkline.queues,
   p_filter jsonb,
@@ -91,9 +92,9 @@ declare
   v_located_id bigint;
   v_is_fifo_group constant boolean := (p_queue).is_fifo and p_filter ? 'group'
     and not trunkline._is_archive_state(p_filter ->> 'state');
+  v_scan refcursor;
+  v_row record;
   v_scanned bigint[];
-  v_candidates bigint[];
-  v_candidate record;
   v_bytes bigint := 0;
   v_last_id bigint;
 begin
@@ -121,72 +122,89 @@ begin
       null
     );
   end if;
-  execute format(
+  -- With the filter as a constant, the planner drops the parts of _matches_filter that it does not use.
+  perform set_config('plan_cache_mode', 'force_custom_plan', true);
+  open v_scan no scroll for execute format(
     $scan$
-      select array_agg(id), array_agg(id) filter (where is_candidate)
-      from (
+      with recursive chunk (examined, last_id, ids, candidates) as (
+        select 0, null::bigint, null::bigint[], null::bigint[]
+        union all
+        select chunk.examined + cardinality(next.ids), next.ids[cardinality(next.ids)], next.ids, next.candidates
+        from chunk
+        cross join lateral (
+          select array_agg(id) as ids, array_agg(id) filter (where is_candidate) as candidates
+          from (
+            select
+              id,
+              coalesce(listed_at >= trunkline._parse_time($4 ->> 'since'), true)
+                and coalesce(listed_at < trunkline._parse_time($4 ->> 'until'), true)
+                and (
+                  $4 ? 'text' and (octet_length(body) > 8192 or trunkline._envelope_may_contain(body, $4 ->> 'text'))
+                  or $4 ? 'attribute' and trunkline._is_envelope(body)
+                  or $4 ?| '{attribute,text,error}' and pg_column_size(attributes) > 1024
+                  or trunkline._matches_filter(
+                    $4 - 'reason', message_id, body, attributes, group_id, dead_letter_source_arn, last_error
+                  )
+                ) is true
+                and (coalesce($4 ->> 'state', 'archived') = 'archived' or state = $4 ->> 'state')
+                and ($6 is null or phase = $6)
+                and is_retained as is_candidate
+            from %1$s as message
+            where %2$s
+            limit least(greatest($7, chunk.examined / 2), $1 - chunk.examined)
+          ) as scanned
+        ) as next
+        where next.ids is not null
+      )
+      -- Each chunk has at least one row, and the first brings its ids.
+      select case when coalesce(candidate.number, 1) = 1 then chunk.ids end as scanned, candidate.id, found.*
+      from chunk
+      left join unnest(chunk.candidates) with ordinality as candidate (id, number) on true
+      left join lateral (
         select
-          id,
-          coalesce(listed_at >= trunkline._parse_time($4 ->> 'since'), true)
-            and coalesce(listed_at < trunkline._parse_time($4 ->> 'until'), true)
-            and (
-              $4 ? 'text' and (octet_length(body) > 8192 or trunkline._envelope_may_contain(body, $4 ->> 'text'))
-              or $4 ? 'attribute' and trunkline._is_envelope(body)
-              or $4 ?| '{attribute,text,error}' and pg_column_size(attributes) > 1024
-              or trunkline._matches_filter(
-                $4, message_id, body, attributes, group_id, dead_letter_source_arn, last_error
-              )
-            ) is true
-            and (coalesce($4 ->> 'state', 'archived') = 'archived' or state = $4 ->> 'state')
-            and ($6 is null or phase = $6)
-            and is_retained as is_candidate
-        from %s as message
-        where %s
-        limit $1
-      ) as scanned
+          octet_length(body) + coalesce(octet_length(attributes::text), 0) as bytes,
+          trunkline._matches_filter($4, message_id, body, attributes, group_id, dead_letter_source_arn, last_error)
+            as is_match
+        from %1$s as message
+        where message.id = candidate.id
+        limit 1
+      ) as found on true
     $scan$,
     v_source,
     format(
       case
         -- The row comparisons leave the planner no choice but the index of groups.
         when v_is_fifo_group then
-          '(group_id, id) >= ($5, $2) and (group_id, id) < ($5, $3) and group_id between $5 and $5
-          and deduplication_id is not null order by group_id %1$s, id %1$s'
-        else 'id >= $2 and id < $3 order by id %s'
+          '(group_id, id) >= ($5, %1$s) and (group_id, id) < ($5, %2$s) and group_id between $5 and $5
+          and deduplication_id is not null order by group_id %3$s, id %3$s'
+        else 'id >= %s and id < %s order by id %s'
       end,
+      case when p_newest_first then '$2' else 'coalesce(chunk.last_id + 1, $2)' end,
+      case when p_newest_first then 'coalesce(chunk.last_id, $3)' else '$3' end,
       case when p_newest_first then 'desc' end
     )
-  )
-  into v_scanned, v_candidates
-  using v_max_examined, lower(v_range), upper(v_range), p_filter - 'reason', p_filter ->> 'group', p_phase;
+  ) using v_max_examined, lower(v_range), upper(v_range), p_filter, p_filter ->> 'group', p_phase, p_limit;
+  perform set_config('plan_cache_mode', 'force_generic_plan', true);
 
   ids := '{}';
-  v_last_id := v_scanned[v_max_examined];
-  for v_candidate in execute
-    'select found.*
-    from unnest($1) as candidate (id)
-    cross join lateral (
-      select
-        id,
-        octet_length(body) + coalesce(octet_length(attributes::text), 0) as bytes,
-        trunkline._matches_filter($2, message_id, body, attributes, group_id, dead_letter_source_arn, last_error)
-          as is_match
-      from ' || v_source || ' as message
-      where message.id = candidate.id
-      limit 1
-    ) as found'
-    using v_candidates, p_filter
   loop
-    if v_candidate.is_match then
-      ids := ids || v_candidate.id;
+    fetch v_scan into v_row;
+    exit when not found;
+    if v_row.scanned is not null then
+      v_scanned := v_scanned || v_row.scanned;
     end if;
-    v_bytes := v_bytes + v_candidate.bytes;
+    if v_row.is_match then
+      ids := ids || v_row.id;
+    end if;
+    v_bytes := v_bytes + coalesce(v_row.bytes, 0);
     if cardinality(ids) >= p_limit or v_bytes >= 16 * 1024 * 1024 then
-      v_last_id := v_candidate.id;
+      v_last_id := v_row.id;
       exit;
     end if;
   end loop;
+  close v_scan;
 
+  v_last_id := coalesce(v_last_id, v_scanned[v_max_examined]);
   examined := coalesce(array_position(v_scanned, v_last_id), cardinality(v_scanned), 0);
   if v_last_id is not null then
     v_range := v_range * case when p_newest_first then int8range(null, v_last_id) else int8range(v_last_id + 1, null) end;
