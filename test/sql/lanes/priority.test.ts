@@ -37,6 +37,56 @@ describe.each([null, 100])('With a limit per group of %s', (limit) => {
     expect(await maintained.drain(4)).toEqual(order);
   });
 
+  it.each(['jit', 'enable_nestloop', 'enable_tidscan'])(
+    'delivers a batch in order with one update, under stale statistics and with %s off',
+    async (setting) => {
+      const session = await openSession(database);
+      await session.query(`
+        begin;
+        delete from trunkline.messages;
+        analyze trunkline.messages;
+        create function pg_temp.announce() returns trigger language plpgsql as 'begin raise notice ''update''; return null; end';
+        create trigger announce after update on trunkline.messages execute function pg_temp.announce();
+        set local ${setting} = off`);
+      const queue = await TenantQueue.create(session, limit);
+      for (const priority of [0, 1, 2]) {
+        await queue.fill(20, `'a'`, { priority });
+      }
+      const { rows: expected } = await session.query(
+        'select message_id from trunkline.messages order by precedence desc nulls last, visible_at',
+      );
+      let updates = 0;
+      session.on('notice', () => {
+        updates += 1;
+      });
+      const { rows } = await session.query(
+        'select message_id from trunkline.receive_message($1, 60)',
+        [queue.name],
+      );
+      await session.query('rollback');
+      expect(rows).toEqual(expected);
+      expect(updates).toBe(1);
+    },
+  );
+
+  it('names the dead-letter queue once, after a batch', async () => {
+    const { queue, dead } = await TenantQueue.withDeadLetters(pool, limit);
+    await queue.send('exhausted', { priority: 2 });
+    await queue.receive(1, 0);
+    await queue.send('low', { priority: 1 });
+    await queue.send('high', { priority: 2 });
+    const { rows } = await pool.query(
+      `select body, dead_letter_queue_id
+      from trunkline._receive_messages(trunkline._find_queue($1, 'any'), 10, 600, 120000)`,
+      [queue.name],
+    );
+    expect(rows.map(Object.values)).toEqual([
+      ['high', null],
+      ['low', null],
+      [null, await dead.id()],
+    ]);
+  });
+
   it('gives about one receive in ten to the oldest message once it has waited ten seconds', async () => {
     const queue = await TenantQueue.create(pool, limit);
     await queue.fill(100, `'old' || number`);
