@@ -199,7 +199,7 @@ export class QueueStatsReader {
         oldest_visible_seconds as "oldestVisibleSeconds",
         case
           when visible + in_flight > 0
-            then date_part('epoch', trunkline._report_oldest_message_age(own.id, clock_timestamp()))
+            then date_part('epoch', own.now - (trunkline._find_oldest_due(own.queue, own.now)).due_at)
         end as "oldestMessageSeconds",
         in_per_minute as "inPerMinute",
         out_per_minute as "outPerMinute",
@@ -211,12 +211,13 @@ export class QueueStatsReader {
           when is_fifo and visible + in_flight > 0 then trunkline._report_stuck_group(own.id, statement_timestamp())
         end as "stuckGroupId",
         case
-          when visible > 0 then date_part('epoch', trunkline._report_unattended_for(own.id, statement_timestamp()))
+          when visible > 0 and oldest_visible_seconds >= date_part('epoch', trunkline._max_receive_gap())
+            then date_part('epoch', trunkline._report_unattended_for(own.id, statement_timestamp()))
         end as "unattendedSeconds",
         left_to_move::double precision as "leftToMove"
       from trunkline._list_queue_figures($1, $2, $3, null)
       cross join lateral (
-        select id, tags, paused_at, paused_by, max_in_flight, max_per_second, max_in_flight_per_group,
+        select queue, clock_timestamp() as now, id, tags, paused_at, paused_by, max_in_flight, max_per_second, max_in_flight_per_group,
           trunkline._is_job(queue) and trunkline._is_hook(queue) as is_hook
         from trunkline.queues as queue where account_id = $1 and name = queue_name limit 1
       ) as own`,
