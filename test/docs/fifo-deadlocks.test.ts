@@ -5,20 +5,20 @@ import { useDatabase } from '../support/database.ts';
 import { openParty, type Session } from '../support/sessions.ts';
 import { requireDefined } from '../support/values.ts';
 
-/** Runs the FIFO guide's ways to send, in the interleavings in which RETURNING deadlocks. */
+/** Runs the manual's ways to send to a FIFO queue, in the interleavings in which RETURNING deadlocks. */
 
 const database = useDatabase();
 const guide = readFileSync(
-  resolve(import.meta.dirname, '../../docs/guides/fifo-queues.md'),
+  resolve(import.meta.dirname, '../../docs/guides/transactions.md'),
   'utf8',
 );
 const excerpt = (pattern: RegExp): string => requireDefined(pattern.exec(guide)?.[0]);
 
 const batch = excerpt(/^select trunkline.send_message_batch.*?;/ms);
-const trigger = excerpt(/^create function[^`]+/m);
+const trigger = excerpt(/^create function public.announce_transfers[^`]+/m);
 const check = excerpt(/set constraints[^`]+/);
 const returning = `returning
-  trunkline.send('ledger.fifo', 'x', message_group_id => account_id::text, message_deduplication_id => id::text)`;
+  trunkline.send('transfers.fifo', 'x', message_group_id => account_id::text, message_deduplication_id => id::text)`;
 const defer = 'alter table public.transfers alter constraint account initially deferred';
 
 let lastId = 0;
@@ -37,11 +37,11 @@ describe.each([
 ])('A FIFO send $form', ({ setup, send, overGroups = [], overKey = [] }) => {
   beforeAll(async () => {
     await database.pool.query(`
-      ${excerpt(/^select trunkline.create_queue.*/m)}
+      ${excerpt(/^select trunkline.create_queue\('transfers.*/m)}
       drop table if exists public.transfers, public.accounts;
       create table public.accounts (id bigint primary key);
       insert into public.accounts values (7), (8), (9);
-      ${excerpt(/^create table.*/m)}
+      ${excerpt(/^create table public.transfers.*/m)}
       alter table public.transfers add constraint account foreign key (account_id) references public.accounts;
       ${setup}`);
   });

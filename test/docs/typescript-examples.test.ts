@@ -37,7 +37,7 @@ it('stores an order with its message, as the guide to transactions shows', async
 });
 
 it('sends in the returning clause of a Kysely insert', async () => {
-  const blocks = await readBlocks('transactions', 'ts');
+  const blocks = await readBlocks('orms', 'ts');
   const example = blocks.find((block) => block.includes('insertInto')) ?? '';
   const { code } = await transform(example.replace(/^import .*/, ''), { loader: 'ts' });
   const db = new Kysely({ dialect: new PostgresDialect({ pool }) });

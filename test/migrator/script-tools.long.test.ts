@@ -16,7 +16,7 @@ import { describeSchema } from '../support/schema-description.ts';
 
 const script = await buildScript();
 const page = await readFile(join(packageDirectory, 'docs/reference/sql-script.md'), 'utf8');
-const otherTools = await readFile(join(packageDirectory, 'docs/operations/postgresql.md'), 'utf8');
+const otherTools = await readFile(join(packageDirectory, 'docs/guides/orms.md'), 'utf8');
 const database = useDatabase({ isMigrated: false });
 const migrated = useDatabase();
 const django = pythonWith('django, psycopg');

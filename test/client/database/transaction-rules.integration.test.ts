@@ -49,14 +49,12 @@ async function stored() {
 }
 
 it('has a row for every version in the guide', () => {
-  const guide = readFileSync(join(packageDirectory, 'docs/guides/transactions.md'), 'utf8');
-  const table = guide.slice(guide.indexOf('| pg |')).split('\n', 3);
-  const [libraries = [], , versions = []] = table.map((line) => line.slice(2, -2).split(' | '));
-  const listed = libraries.flatMap((library, column) =>
-    String(versions[column])
-      .split(/, | and /)
-      .map((version) => `${library} ${version}.`),
-  );
+  const guide = readFileSync(join(packageDirectory, 'docs/guides/orms.md'), 'utf8');
+  const rows = guide.slice(guide.indexOf('| pg |')).split('\n\n', 1).join().split('\n');
+  const listed = rows.flatMap((row) => {
+    const [library, , versions = ''] = row.slice(2, -2).split(' | ');
+    return versions.split(/, | and /).map((version) => `${library} ${version}.`);
+  });
   const isTested = (prefix: string) =>
     clientVersions.some(({ title }) => `${title}.`.startsWith(prefix));
   expect(listed.length).toBeGreaterThan(9);

@@ -66,8 +66,9 @@ describe('The transactions guide', () => {
   const [setup, ...examples] = [...guide.matchAll(/^```sql\n(.*?)^```$/gms)].map(
     ([, text = '']) => text,
   );
+  // test/docs/fifo-deadlocks.test.ts runs the sends to a FIFO queue.
   const statements = examples
-    .filter((example) => !example.includes('create trigger'))
+    .filter((example) => !example.includes('create trigger') && !example.includes('.fifo'))
     .flatMap((example) => example.split(/;\n/))
     .map((statement) => statement.trim())
     .filter((statement) => /trunkline\.(send|publish)/.test(statement));
