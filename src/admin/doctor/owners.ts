@@ -74,7 +74,7 @@ export async function findSplitOwners(pool: Pool): Promise<Finding[]> {
   return rows.map(({ schema, tables, functions, works }) => ({
     level: works ? 'notice' : 'problem',
     about: 'owners',
-    text: `The schema trunkline belongs to ${schema}, its tables to ${tables}, and its functions to ${functions}. ${works ? 'Upgrades can fail unless a superuser runs them' : 'The functions run as their owner, which cannot read the tables'}. Give all of them to one role, as "Changing the owner" in docs/operations/postgresql.md describes.`,
+    text: `The schema trunkline belongs to ${schema}, its tables to ${tables}, and its functions to ${functions}. ${works ? 'Upgrades can fail unless a superuser runs them' : 'The functions run as their owner, which cannot read the tables'}. Give all of them to one role, as "Changing the owner" in docs/reference/privileges.md describes.`,
   }));
 }
 
