@@ -1,12 +1,23 @@
 import { Kysely, PostgresDialect, sql } from 'kysely';
 import { Client, Pool } from 'pg';
 import { number, object } from 'valibot';
-import { afterAll, beforeAll, beforeEach, describe, expect, inject, it } from 'vitest';
+import {
+  afterAll,
+  beforeAll,
+  beforeEach,
+  describe,
+  expect,
+  inject,
+  it,
+  onTestFinished,
+  vi,
+} from 'vitest';
 import { DatabaseSource, DeadLetterError, Trunkline } from '../../src/client/index.ts';
 import { defineQueue } from '../../src/client/typed/definitions.ts';
 import { applyQueues } from '../../src/entries/migrate/index.ts';
 import { type Outcome, startTestDatabase, type TestDatabase } from '../../src/testing/index.ts';
 import { createScratchDatabase } from '../../src/testing/scratch-database.ts';
+import { temporaryRole } from '../sql/access/temporary-role.ts';
 import { createQueue, receive, send as sendOverHttp } from '../support/plain-requests.ts';
 
 const RedrivePolicy = { deadLetterTargetArn: 'failed', maxReceiveCount: 2 };
@@ -161,6 +172,47 @@ describe('jobs', () => {
     });
     await job.send(1);
     await expect(database.drain([job])).rejects.toThrow('orders is not drained after 1000');
+  });
+
+  it('makes no round trip for a job without messages', async () => {
+    const jobs = Array.from({ length: 30 }, (_, kind) =>
+      new Trunkline(database.pool).defineJob(`kind-${kind}`, { handler: succeed }),
+    );
+    await applyQueues(database.url, { jobs });
+    await jobs[7]?.send('a');
+    const query = vi.spyOn(Client.prototype, 'query');
+    onTestFinished(() => query.mockRestore());
+    expect(brief(await database.drain(jobs))).toEqual(['"a" deleted']);
+    // The server's maintenance shares this process.
+    const own = query.mock.contexts.filter(
+      (client) => !Reflect.get(Object(client), 'connectionParameters').application_name,
+    );
+    expect(own.length).toBeGreaterThan(5);
+    expect(own.length).toBeLessThan(25);
+  });
+
+  it('reports the mistakes of a job without messages', async () => {
+    const drainOn = (trunkline: Trunkline<Pool>, name: string, concurrency = 1) =>
+      database.drain([trunkline.defineJob(name, { concurrency, handler: succeed })]);
+    await expect(drainOn(database.trunkline, 'missing')).rejects.toThrow('missing');
+    await expect(async () => drainOn(database.trunkline, 'orders', 0)).rejects.toThrow(
+      'concurrency',
+    );
+    const role = await temporaryRole(database.pool);
+    await rows(`select trunkline.grant_queues('${role}', 'orders', '{send,receive}')`);
+    const pool = new Pool({ connectionString: database.url, options: `-c role=${role}` });
+    onTestFinished(() => pool.end());
+    expect(await drainOn(new Trunkline(pool), 'orders')).toEqual([]);
+    await expect(drainOn(new Trunkline(pool), 'failed')).rejects.toThrow(role);
+  });
+
+  it("finds a job that only the test's transaction sees", async () => {
+    const client = await database.pool.connect();
+    onTestFinished(() => client.query('rollback').then(() => client.release()));
+    await client.query('begin');
+    const job = new Trunkline(client).defineJob('orders', { handler: succeed });
+    await job.send('a');
+    expect(brief(await database.drain([job]))).toEqual(['"a" deleted']);
   });
 
   it('refuses a job on another database', async () => {
