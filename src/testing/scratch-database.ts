@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import type { Client } from 'pg';
 import { PostgresClient } from '../postgres/connections/postgres-client.ts';
+import { createFromTemplate } from './template-database.ts';
 
 const prefix = 'trunkline_testing_';
 
@@ -10,7 +11,7 @@ export interface ScratchDatabase {
 }
 
 /**
- * Creates an empty database on a PostgreSQL server. The database in the URL is only used to log in.
+ * Creates a migrated database on a PostgreSQL server. The database in the URL is only used to log in.
  *
  * A session named after the new database stays open while it is in use, so one without that session was left by a crash.
  */
@@ -24,12 +25,16 @@ export async function createScratchDatabase(serverUrl: string): Promise<ScratchD
   });
   // Without a listener, losing the idle connection would end the process.
   client.on('error', () => {});
+  const drop = () => client.query(`drop database if exists ${name} with (force)`);
   try {
     await client.connect();
     await refuseLiveDatabase(client);
     await client.query(`set application_name = '${name}'; set idle_session_timeout = 0`);
     await dropAbandoned(client);
-    await client.query(`create database ${name} template template0 encoding 'UTF8'`);
+    await createFromTemplate(client, name, connectionString).catch(async (error: unknown) => {
+      await drop().catch(() => {});
+      throw error;
+    });
   } catch (error) {
     await client.end();
     throw error;
@@ -39,7 +44,7 @@ export async function createScratchDatabase(serverUrl: string): Promise<ScratchD
     async stop() {
       try {
         await waitForSessions(client, name);
-        await client.query(`drop database if exists ${name} with (force)`);
+        await drop();
       } finally {
         await client.end();
       }

@@ -58,7 +58,7 @@ export interface ApplyQueuesOptions {
 export async function migrate(
   connectionString: string,
   options: MigrateOptions | Log = {},
-  internal?: Parameters<typeof migrateSchema>[2],
+  internal?: Parameters<typeof migrateSchema>[2] & { isUpToDate?: boolean },
 ): Promise<void> {
   const given: MigrateOptions = typeof options === 'function' ? { log: options } : options;
   const { log = printWarning, jobs, cluster = false, ...settings } = given;
@@ -79,12 +79,15 @@ export async function migrate(
     }
     // An application migrates whenever it starts, which the outage of one worker must not prevent.
     let skipsDownNodes = !cluster;
-    await migrateSchema(url, log, {
-      ...internal,
-      onUpgraded() {
-        skipsDownNodes = false;
-      },
-    });
+    // Checking the copy of a template would take longer than making it.
+    if (!internal?.isUpToDate) {
+      await migrateSchema(url, log, {
+        ...internal,
+        onUpgraded() {
+          skipsDownNodes = false;
+        },
+      });
+    }
     if (Object.values(settings).some((value) => value !== undefined)) {
       const [main] = (await findNodes(url)) ?? [{ url }];
       await withPool(main.url, (pool) => storeSettings(pool, settings, log));
