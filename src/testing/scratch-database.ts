@@ -25,7 +25,11 @@ export async function createScratchDatabase(serverUrl: string): Promise<ScratchD
   });
   // Without a listener, losing the idle connection would end the process.
   client.on('error', () => {});
-  const drop = () => client.query(`drop database if exists ${name} with (force)`);
+  // Only a superuser may force autovacuum out, whereas it gives way to an ordinary drop.
+  const drop = () =>
+    client
+      .query(`drop database if exists ${name} with (force)`)
+      .catch(() => client.query(`drop database if exists ${name}`));
   try {
     await client.connect();
     await refuseLiveDatabase(client);
