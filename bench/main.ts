@@ -2,6 +2,7 @@ import { open, readFile } from 'node:fs/promises';
 import { constants } from 'node:os';
 import { backlog } from './backlog.ts';
 import { bell } from './bell/benchmark.ts';
+import { chores } from './chores/benchmark.ts';
 import { cluster } from './cluster/benchmark.ts';
 import { enqueue } from './enqueue/benchmark.ts';
 import { fair } from './fair.ts';
@@ -38,6 +39,7 @@ const benchmarks: Record<string, Benchmark> = {
   instructions,
   library,
   options: jobOptions,
+  chores,
   latency,
   quiet,
   bell,

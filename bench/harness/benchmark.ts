@@ -8,7 +8,7 @@ export interface Run {
   /** Of one measurement, or of the whole run where the benchmark says so. */
   seconds: number;
   rounds: number;
-  /** How often `quiet` and `options` measure each contender; undefined for their default. */
+  /** How often `chores`, `quiet` and `options` measure each contender; undefined for their default. */
   runs: number | undefined;
   isQuick: boolean;
   /** The SQL that installs pgmq, to compare with it. */

@@ -43,6 +43,11 @@ export function processorSeconds(pid: number): number | undefined {
   return timesOf(pid)?.seconds;
 }
 
+/** Processor time of the ended processes that a process has started, in seconds. */
+export function endedProcessorSeconds(pid: number): number | undefined {
+  return timesOf(pid)?.endedSeconds;
+}
+
 export function parentOf(pid: number): number | undefined {
   return timesOf(pid)?.parentPid;
 }
