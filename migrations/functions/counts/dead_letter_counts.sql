@@ -58,6 +58,8 @@ returns bigint
 language plpgsql
 stable
 set search_path = pg_catalog, pg_temp
+set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
+set enable_seqscan = off
 as $$
 declare
   v_folded_through constant bigint := (select (progress).folded_through from trunkline._latest_progress(p_queue_id));
