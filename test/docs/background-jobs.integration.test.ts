@@ -5,7 +5,13 @@ import { useGuideFiles } from './guide-files.ts';
 
 const database = useDatabase();
 const healthPort = await freePort();
-const pages = ['guides/background-jobs.md', '../README.md', '../library/README.md'];
+const pages = [
+  'guides/background-jobs.md',
+  'guides/job-recipes.md',
+  'guides/testing.md',
+  '../README.md',
+  '../library/README.md',
+];
 const guide = useGuideFiles(pages, healthPort);
 const { files } = guide;
 

@@ -32,7 +32,7 @@ async function build(): Promise<string> {
 }
 
 it('is the source of the excerpts in the guide', async () => {
-  const guide = await readFile(join(repository, 'docs/guides/larger-applications.md'), 'utf8');
+  const guide = await readFile(join(repository, 'docs/guides/job-recipes.md'), 'utf8');
   const source = await readFile(join(example, 'src/worker/main.ts'), 'utf8');
   const squeeze = (code: string) => code.replaceAll(/\s/g, '');
   const [, section = ''] = guide.split('\n## NestJS\n');

@@ -10,7 +10,7 @@ import { useGuideFiles } from './guide-files.ts';
 const page = 'guides/workers-in-any-language.md';
 const database = useDatabase();
 const server = useServer(database, requiresSignatures);
-const guide = useGuideFiles(['guides/larger-applications.md', page], 0);
+const guide = useGuideFiles(['guides/job-recipes.md', page], 0);
 const isInstalled = prerequisite('boto3', isRunnable('python3', '-c', 'import boto3'));
 
 const run = (file: string) => guide.run(file, { DATABASE_URL: database.url });

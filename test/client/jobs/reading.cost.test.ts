@@ -151,7 +151,7 @@ it.each(['orders', 'first_orders'])(
 );
 
 it("does not read the archive for the guide's query", async () => {
-  const guide = await readFile('docs/guides/background-jobs.md', 'utf8');
+  const guide = await readFile('docs/guides/job-recipes.md', 'utf8');
   const [query = ''] = /(?<=-- unfinished.sql\n)[^;]+/.exec(guide) ?? [];
   expect(pagesIn(await planOf(query.replace("'email'", `'${finished.name}'`)))).toBeLessThan(few);
 });

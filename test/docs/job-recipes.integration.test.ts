@@ -4,7 +4,7 @@ import { useDatabase } from '../support/database.ts';
 import { useGuideFiles } from './guide-files.ts';
 
 const database = useDatabase();
-const guide = useGuideFiles(['guides/larger-applications.md'], 0);
+const guide = useGuideFiles(['guides/job-recipes.md', 'guides/testing.md'], 0);
 
 const run = (file: string) =>
   guide.run(file, { DATABASE_URL: database.url, TEST_POSTGRES_URL: inject('administrationUrl') });
