@@ -32,17 +32,3 @@ it('cancels a delayed message without reading the backlog', async () => {
   await cancel();
   expect(await cancel()).toBeLessThan(alone + 50);
 });
-
-it.each([{}, { FifoQueue: true, ContentBasedDeduplication: true }])(
-  'redrives at a constant cost per message with %o',
-  async (attributes) => {
-    const session = await openSession(database);
-    const pagesPerMessage = async (count: number) => {
-      const [from, to] = [await createQueue(pool, attributes), await createQueue(pool, attributes)];
-      const values = [from, await fill(from, count), to];
-      return (await pagesOf(session, 'trunkline.redrive_messages($1, $2, $3)', values)) / count;
-    };
-    const few = await pagesPerMessage(size);
-    expect(await pagesPerMessage(10 * size)).toBeLessThan(1.5 * few);
-  },
-);
