@@ -41,7 +41,7 @@ export const chores: Benchmark = {
           costs: new Map<string, Cost[]>(),
         })),
       );
-    for (let round = 1; round <= (run.runs ?? (run.isQuick ? 1 : 3)); round += 1) {
+    for (let round = 1; round <= (run.runs ?? (run.isQuick ? 1 : 2)); round += 1) {
       for (const { cell, size, title, costs, peers: supported } of rows) {
         for (const { name, packageName } of contenders) {
           if (packageName === undefined || supported.includes(packageName)) {
