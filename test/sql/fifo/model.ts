@@ -495,9 +495,10 @@ export class FifoQueueModel {
     return isHeld && !this.#isExpired(message) ? message : undefined;
   }
 
-  /** False, and nothing happens, when a task is running or the queue has no dead-letter queue. */
+  /** False, and nothing happens, when a task is running, or the queue has neither a dead-letter queue nor dead letters. */
   startMoveTask(): boolean {
-    if (this.isMoving || this.settings.max_receive_count === null) {
+    const hasDeadLetters = this.#deadLetters.length > 0;
+    if (this.isMoving || (this.settings.max_receive_count === null && !hasDeadLetters)) {
       return false;
     }
     this.#moveTask = new MoveTaskModel(this.#lastDeadLetter + 1);

@@ -339,9 +339,10 @@ export class StandardQueueModel {
       : undefined;
   }
 
-  /** False, and nothing happens, when a task is running or the queue has no dead-letter queue. */
+  /** False, and nothing happens, when a task is running, or the queue has neither a dead-letter queue nor dead letters. */
   startMoveTask(): boolean {
-    if (this.isMoving || this.settings.max_receive_count === null) {
+    const hasDeadLetters = [...this.#messages.values()].some(({ committed }) => committed?.isDead);
+    if (this.isMoving || (this.settings.max_receive_count === null && !hasDeadLetters)) {
       return false;
     }
     this.#moveTask = new MoveTaskModel(this.#lastNumber + 1);
