@@ -6,7 +6,8 @@ import { isDatabaseError } from '../postgres/statements/is-database-error.ts';
 
 /**
  * A template holds nothing but a new schema, so its copies share no queue, key or setting. Each role has its own,
- * because a copy keeps the owners of its objects.
+ * because a copy keeps the owners of its objects. It is an ordinary database: `pg_upgrade` rejects one that refuses
+ * connections, and `drop database` one that is marked as a template.
  */
 
 const prefix = 'trunkline_template_';
@@ -16,12 +17,14 @@ const label = 'A template of trunkline/testing, which may be dropped. Last used 
 const commentOf = (daysAgo: number): string =>
   `'${label}' || to_char(now() at time zone 'UTC' - interval '${daysAgo} days', 'YYYY-MM-DD')`;
 
+/** PostgreSQL takes five seconds to refuse to copy or drop a database that has a session. */
 const ownTemplates = `
   select datname as name, comment
   from pg_database, shobj_description(oid, 'pg_database') as comment
   where datname ~ '^${prefix}[0-9a-f]{16}$'
     and pg_get_userbyid(datdba) = current_user
-    and starts_with(comment, '${label}')`;
+    and starts_with(comment, '${label}')
+    and not exists (select from pg_stat_activity where datid = pg_database.oid and usename is not null)`;
 
 /** Creates a database with the schema. It copies the template, which it makes if there is none. */
 export async function createFromTemplate(client: Client, name: string, url: string): Promise<void> {
@@ -45,10 +48,10 @@ export async function createFromTemplate(client: Client, name: string, url: stri
   }
 }
 
-/** A built-in role that is created later has no privileges in the earlier template. */
+/** A template may outlive an upgrade of PostgreSQL, and has no privileges for a built-in role that is created later. */
 async function nameTemplate(client: Client): Promise<string> {
   const { rows } = await client.query(
-    'select current_user, session_user, array(select to_regrole(unnest($1::text[])))::text',
+    'select version(), current_user, session_user, array(select to_regrole(unnest($1::text[])))::text',
     [builtInRoles],
   );
   return prefix + fingerprintOf(thisRelease, rows);
@@ -64,8 +67,8 @@ async function copy(client: Client, template: string, name: string): Promise<boo
 }
 
 /**
- * One transaction names the template and closes it to sessions, which would prevent copies. Until then, it is an ordinary
- * test database, which is dropped after a crash. Returns false if another process was first.
+ * One transaction names and labels the template. Until then, it is a test database, which is dropped after a crash.
+ * Returns false if another process was first.
  */
 function turnIntoTemplate(client: Client, name: string, template: string): Promise<boolean> {
   return succeeds(
@@ -73,7 +76,6 @@ function turnIntoTemplate(client: Client, name: string, template: string): Promi
     // A pooler may have kept the migration's session.
     `select pg_terminate_backend(pid) from pg_stat_activity where datname = '${name}' and usename = current_user;
     alter database ${name} rename to ${template};
-    alter database ${template} allow_connections false;
     ${recordUse(template)}`,
   );
 }

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { Client, Pool } from 'pg';
-import { afterAll, beforeAll, expect, inject, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, expect, inject, it, onTestFinished, vi } from 'vitest';
 import { startTestDatabase, type TestDatabaseOptions } from '../../src/testing/index.ts';
 
 const administration = new Pool({ connectionString: inject('administrationUrl') });
@@ -55,10 +55,27 @@ it('installs the schema once for each role, without the options of any test', as
   expect((await inspect({ postgresUrl: inject('administrationUrl') })).owner).not.toBe(role);
 });
 
-it('admits no session to the template', async () => {
-  await expect(new Client(urlOf({ pathname: template.name })).connect()).rejects.toThrow(
-    'not currently accepting connections',
-  );
+it('admits a session to the template, as pg_upgrade requires, and does without it meanwhile', async () => {
+  const { installed_at: copied } = await inspect();
+  const visitor = new Client(urlOf({ pathname: template.name }));
+  await visitor.connect();
+  const query = vi.spyOn(Client.prototype, 'query');
+  onTestFinished(() => query.mockRestore());
+  expect((await inspect().finally(() => visitor.end())).installed_at).not.toBe(copied);
+  // An attempt to copy it would wait for five seconds.
+  expect(query).not.toHaveBeenCalledWith(expect.stringContaining(`template ${template.name}`));
+  expect(await ownDatabases()).toEqual([template]);
+});
+
+it('drops a database with a session that its role may not terminate', async () => {
+  const database = await startTestDatabase({ postgresUrl });
+  // This session stands for autovacuum, which leaves when an ordinary drop waits for it.
+  const visitor = new Client(urlOf({ pathname: new URL(database.url).pathname }));
+  await visitor.connect();
+  const waitingDrop = `select from pg_stat_activity where usename = '${role}' and query ~ '^drop database [\\w ]+$'`;
+  const leave = () => expect.poll(() => run(waitingDrop), { timeout: 20_000 }).toHaveLength(1);
+  await Promise.all([database.stop(), leave().finally(() => visitor.end())]);
+  expect(await ownDatabases()).toEqual([template]);
 });
 
 it("drops only the role's templates that have been unused for a week", async () => {
