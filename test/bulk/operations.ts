@@ -1,6 +1,8 @@
+import type { Pool } from 'pg';
 import { expect, vi } from 'vitest';
 import { Maintenance } from '../../src/engine/maintenance/maintenance.ts';
 import { type Call, callerOf, startAdminPort } from '../admin/console/console-port.ts';
+import { expireMessages, reapQueueTombstones } from '../support/background-work.ts';
 import { commandsFor } from '../support/command.ts';
 import { runTasks } from '../support/move-tasks.ts';
 import { openServer } from '../support/server.ts';
@@ -40,6 +42,15 @@ const filling = (run: (f: Fixture) => Promise<unknown>) => leaving('Messages', '
 const emptying = (run: (f: Fixture) => Promise<unknown>) => leaving('Messages', 'none', run);
 const settling = (run: (f: Fixture) => Promise<unknown>) =>
   leaving('MessagesNotVisible', 'none', run);
+
+/** Repeats a task of maintenance, in small batches, until it has removed every message. */
+const removing =
+  (batch: (pool: Pool, limit: number) => Promise<number>, first?: Run): Run =>
+  async (fixture) => {
+    await first?.(fixture);
+    while ((await batch(fixture.pool, 50)) > 0) {}
+    return fixture.bodies.length - (await rows('trunkline.messages')(fixture));
+  };
 
 const search =
   (filter: object, newestFirst = false): Run =>
@@ -123,6 +134,16 @@ const sql: Operation[] = [
     rows('trunkline.archived_messages where queue_name = :queueName'),
   ],
   ['purge_queue', 'visible', emptying(rows('trunkline.purge_queue(:queueName)'))],
+  [
+    'delete_queue',
+    'visible',
+    removing(reapQueueTombstones, rows('trunkline.delete_queue(:queueName)')),
+  ],
+  [
+    'expiry',
+    'visible',
+    removing((pool, limit) => expireMessages(pool, limit, new Date('2100-01-01'))),
+  ],
   [
     'start_message_move_task',
     'dead',
