@@ -45,15 +45,21 @@ export async function open(client: Client, url: string): Promise<Chores> {
 
   return {
     async redrive(setup) {
-      const { ids } = await fill(setup);
-      const route = { queueName: setup.name, destinationQueueName: `${setup.name}-again` };
-      await trunkline.createQueue({ queueName: route.destinationQueueName });
+      const { job, ids } = await fill(setup);
+      for (let left = setup.size; left > 0; left -= 100) {
+        await client.query(
+          `select trunkline.dead_letter_message($1, receipt_handle, 'Failed')
+          from trunkline.receive_message($1, 100)`,
+          [setup.name],
+        );
+      }
       await setup.analyze();
+      setup.closeAfter(async () => setup.check((await job.counts()).queued, setup.size));
       return async () => {
         let count = 0;
         while (ids.length > 0) {
           const results = await trunkline.redriveMessages({
-            ...route,
+            queueName: 'failed-jobs',
             messageIds: ids.splice(0, 200),
           });
           count += results.filter(({ outcome }) => outcome === 'redriven').length;
@@ -102,6 +108,10 @@ export async function open(client: Client, url: string): Promise<Chores> {
         }
       });
       await setup.analyze();
+      // A handler that has run may still have failed to commit.
+      setup.closeAfter(async () =>
+        setup.check((await client.query('select from trunkline.messages')).rows.length, 0),
+      );
       return async () => {
         const worker = new Worker([job]);
         await new Promise<void>((resolve) => {
@@ -148,7 +158,11 @@ export async function open(client: Client, url: string): Promise<Chores> {
       const module = await built('metrics');
       const metrics: MetricsHandler = module.createMetrics({ databaseUrl: url });
       setup.closeAfter(metrics.close);
-      return async () => setup.check(Number((await metrics.text()).includes(setup.name)), 1);
+      const counted = new RegExp(
+        `^trunkline_queue_messages{.*queue="${setup.name}-.*state="visible".*} 3$`,
+        'gm',
+      );
+      return async () => setup.check((await metrics.text()).match(counted)?.length, setup.size);
     },
     async console(setup) {
       await fillQueues(setup);
