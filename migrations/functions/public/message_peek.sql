@@ -48,26 +48,29 @@ begin
   end if;
 
   return query
-  select
-    shown.message_id,
-    shown.state,
-    v_now - shown.sent_at,
-    shown.body,
-    shown.attributes,
-    shown.sent_at,
-    shown.visible_at,
-    shown.first_received_at,
-    shown.receive_count,
-    shown.sender_id,
-    shown.group_id,
-    shown.deduplication_id,
-    shown.sequence_number,
-    shown.dead_letter_source_arn
-  from trunkline._show_messages(
-    v_queue,
-    trunkline._peek_ids(v_queue, message_state, newest_first, max_number_of_messages, v_now),
-    'infinity',
-    v_now
-  ) as shown;
+  select shown.*
+  from unnest(trunkline._peek_ids(v_queue, message_state, newest_first, max_number_of_messages, v_now))
+    with ordinality as given (id, position)
+  cross join lateral (
+    select
+      message.message_id,
+      trunkline._message_state(message, v_now),
+      v_now - message.sent_at,
+      message.body,
+      message.attributes,
+      message.sent_at,
+      message.visible_at,
+      message.first_received_at,
+      message.receive_count,
+      message.sender_id,
+      message.group_id,
+      message.deduplication_id,
+      case when v_queue.is_fifo then trunkline._sequence_number(message.id) end,
+      message.dead_letter_source_arn
+    from trunkline.messages as message
+    where message.queue_id = v_queue.id and message.id = given.id
+    limit 1
+  ) as shown
+  order by given.position;
 end
 $$;
