@@ -14,13 +14,15 @@ import { type Operation, operations } from './operations.ts';
 const database = useDatabase();
 const pool = createTestPool({ connectionString: database.url, max: 1, idleTimeoutMillis: 0 });
 const few = 100;
-const many = runLength({ quick: 1_200, full: 12_000 });
+/** The console counts the reasons of at most 5,000 dead letters. */
+const many = runLength({ quick: 1_200, full: 5_000 });
 
 /**
  * How much a cost per message may grow. `steps` are the rows that plan nodes yield or reject, which shows a bad join of
- * arrays, and calls that PostgreSQL inlines. Pages also grow with the depth of the indexes.
+ * arrays, and calls that PostgreSQL inlines. Pages also grow with the depth of the indexes, and rows
+ * with the index entries that a receive's last few predecessors have left.
  */
-const tolerances = { rows: 1.25, calls: 1.25, steps: 1.25, pages: 2.5 };
+const tolerances = { rows: 1.35, calls: 1.25, steps: 1.25, pages: 2.5 };
 /** A scan of the table for each message may be planned only while the table is small, and so show no growth. */
 const maxRows = 30;
 type Costs = Record<keyof typeof tolerances, number>;
