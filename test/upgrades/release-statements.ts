@@ -40,7 +40,8 @@ export class StatementRecorder {
           ? String(statement.text)
           : String(statement);
       if (/"?trunkline"?\./.test(text)) {
-        texts.add(text);
+        // PostgreSQL describes one statement at a time.
+        texts.add(text.replace(/^(set local [^;]+;\s*)+/, ''));
       }
       return Reflect.apply(query, this, parameters);
     } as typeof query;
@@ -215,7 +216,8 @@ export async function exerciseConsole(call: Call): Promise<void> {
       '/messages/1/report',
       `/messages?id=${id}`,
       '/messages.ndjson',
-      '/messages.ndjson?state=visible&errors=true',
+      '/messages.ndjson?errors=true',
+      '/messages.ndjson?state=visible',
       '/dead-letter-reasons',
       '/retry-reasons',
       '/events',
