@@ -162,7 +162,9 @@ export async function open(client: Client, url: string): Promise<Chores> {
         `^trunkline_queue_messages{.*queue="${setup.name}-.*state="visible".*} 3$`,
         'gm',
       );
-      return async () => setup.check((await metrics.text()).match(counted)?.length, setup.size);
+      // By default, only this many queues have metrics of their own.
+      const reported = Math.min(setup.size, 100);
+      return async () => setup.check((await metrics.text()).match(counted)?.length, reported);
     },
     async console(setup) {
       await fillQueues(setup);
