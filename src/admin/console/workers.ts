@@ -76,7 +76,7 @@ export async function listWorkers(databases: Databases, access: Access): Promise
     let viewable: string[] | null = null;
     if (viewer !== undefined) {
       const rows = await statements.run<{ name: string }>(
-        'select distinct queue_name as name from trunkline.worker_jobs where account_id = $1',
+        'select distinct unnest(queue_names) as name from trunkline.workers where account_id = $1',
         [access.accountId],
       );
       const names = rows.map(({ name }) => name);

@@ -33,7 +33,9 @@ it('finds failed jobs without reading the deltas that others have added since th
   }
 });
 
-it('checks each running delivery once, however often a join reads worker_jobs', async () => {
+/** Deploys a job, of which ten workers report ten running deliveries each. Returns its name. */
+async function reportRunningJobs(): Promise<string> {
+  await pool.query('delete from trunkline.worker_reports');
   const { name } = await deploy();
   await pool.query(`select trunkline.send($1, '{}') from generate_series(1, 100)`, [name]);
   await pool.query(
@@ -47,10 +49,28 @@ it('checks each running delivery once, however often a join reads worker_jobs', 
     group by ordinality % 10`,
     [name],
   );
+  return name;
+}
+
+it('looks up no running delivery during a deploy', async () => {
+  const count = async (query: string) => Number((await pool.query(query)).rows[0].count);
+  const lookups = `select seq_scan + idx_scan as count from pg_stat_user_tables where relname = 'message_locations'`;
+  const otherSessions = `select count(*) from pg_stat_activity
+    where datname = current_database() and backend_type = 'client backend' and application_name <> 'trunkline test'`;
+  await reportRunningJobs();
+  const before = await count(lookups);
+  await deploy();
+  // A session reports its statistics when it ends.
+  await expect.poll(() => count(otherSessions)).toBe(0);
+  expect((await count(lookups)) - before).toBeLessThan(50);
+});
+
+it('checks each running delivery once, however often a join reads worker_jobs', async () => {
+  const name = await reportRunningJobs();
   const session = await openSession(database);
   const query = `select host from trunkline.job_overview
     left join trunkline.worker_jobs on queue_name = job_name and message_id = any (running_message_ids)
-    where phase = 'running'`;
+    where job_name = '${name}' and phase = 'running'`;
   // The planner chooses a nested loop whenever it expects few running jobs.
   await session.query(
     'set enable_hashjoin = off; set enable_mergejoin = off; set enable_material = off',
