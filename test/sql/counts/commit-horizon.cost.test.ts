@@ -190,6 +190,8 @@ it('reads as much beside ten thousand idle queues as beside none', async () => {
     await send(pool, queueId, ['a']);
     await pagesOf(session, 'trunkline._advance_commit_horizon()');
     await send(pool, queueId, ['a']);
+    // Otherwise the machine's speed would decide in which call the session first plans and takes a sample.
+    await letSamplesAge(queueId, 3);
     return await pagesOf(session, 'trunkline._advance_commit_horizon()');
   }
   await measure();
