@@ -96,7 +96,7 @@ it('serves other tenants while one hangs, and ends its requests at the deadline'
     .poll(() => select('backlog.sql'), { timeout: 15_000 })
     .toEqual([{ tenant: 'down', deliveries: '100', paused_until: expect.any(Date) }]);
   expect(idsAt('/200')).toHaveLength(backlogSize);
-  expect(idsAt('/hang')).toHaveLength(2);
+  expect(idsAt('/hang').length).toBeOneOf([2, 3, 4]);
 });
 
 it('keeps the deliveries through days of outage, raises the alert, and recovers', async () => {
@@ -104,10 +104,11 @@ it('keeps the deliveries through days of outage, raises the alert, and recovers'
   const ids = await notifyMany('down');
   for (let day = 1; day <= 5; day++) {
     await db.drain(recipe.jobs);
-    await db.advanceTime(50);
+    // Two requests cause the pause, and a receive that is under way by then can still take their slots.
+    expect(requests.splice(0).length).toBeOneOf([1, 2, 3, 4]);
+    await db.advanceTime(30);
     await db.drain(recipe.jobs);
-    // One pause lets at most two requests through.
-    expect(requests.splice(0).length).toBeOneOf([1, 2]);
+    expect(requests).toEqual([]);
     await db.advanceTime(86_400);
   }
   await db.drain(recipe.jobs);
