@@ -29,6 +29,8 @@ type Costs = Record<keyof typeof tolerances, number>;
 
 let emptyTables: string[] = [];
 let steps = 0;
+/** The plan nodes that search for rows whose TIDs are known. */
+const needlessScans: string[] = [];
 
 /** Makes a session send the plan of each statement as a notice, once `log_min_duration` is zero. */
 const settings = [
@@ -60,7 +62,11 @@ async function explaining<Result>(work: () => Promise<Result>): Promise<Result> 
   await explainFrom(0);
   Client.prototype.emit = function (this: Client, event: string, ...values: { message: string }[]) {
     if (event === 'notice') {
-      countSteps(values[0]?.message ?? '');
+      const plan = values[0]?.message ?? '';
+      countSteps(plan);
+      needlessScans.push(
+        ...plan.split('->').filter((node) => /^ +(Index|Seq|Bitmap).*queue_id \+ 0\)/s.test(node)),
+      );
     }
     return Reflect.apply(emit, this, [event, ...values]);
   };
@@ -133,6 +139,7 @@ describe.each(Object.keys(operations) as Kind[])('%s', (kind) => {
   it.each(operations[kind])('%s costs no more for each of many %s messages', async (...row) => {
     const small = await costsPerMessage(kind, row, few);
     const large = await costsPerMessage(kind, row, many);
+    expect.soft(needlessScans.splice(0)).toEqual([]);
     expect(Math.min(small.calls, small.steps)).toBeGreaterThan(0);
     expect.soft(small.rows).toBeLessThan(maxRows);
     for (const name of ['rows', 'calls', 'steps', 'pages'] as const) {

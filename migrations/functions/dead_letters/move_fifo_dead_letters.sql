@@ -92,7 +92,7 @@ begin
         p_claimed_at
       ) as behind
       join trunkline.message_groups as locked on locked.ctid = behind.tid and locked.queue_id + 0 = (p_queue).id
-      where locked.emptied_at is null and locked.visible_at <= p_claimed_at
+      where locked.emptied_at + interval '0' is null and locked.visible_at <= p_claimed_at
       for update of locked skip locked
     );
     v_affected := v_affected || array(select behind.group_id from unnest(v_behind) as behind);
@@ -169,7 +169,7 @@ begin
       select max(known.visible_at)
       from listed as passed
       join trunkline.message_groups as known on known.ctid = passed.tid and known.queue_id + 0 = (p_queue).id
-      where passed.is_claimed and not passed.is_receivable and known.emptied_at is null
+      where passed.is_claimed and not passed.is_receivable and known.emptied_at + interval '0' is null
     ),
     exists (select from examined group by examined.ordinality having count(*) > v_more),
     array(

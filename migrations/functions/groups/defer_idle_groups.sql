@@ -28,7 +28,7 @@ begin
   visible_from := (
     select max(known.visible_at)
     from trunkline.message_groups as known
-    where known.ctid = any (v_tids) and known.queue_id + 0 = (p_queue).id and known.emptied_at is null
+    where known.ctid = any (v_tids) and known.queue_id + 0 = (p_queue).id and known.emptied_at + interval '0' is null
   );
   v_idle := p_idle || array(
     select row(locked.group_id, locked.head_id, locked.ctid)::trunkline.locked_group
@@ -51,7 +51,7 @@ begin
     ) as head on true
     join trunkline.message_groups as locked
       on locked.ctid = examined.tid and locked.queue_id + 0 = (p_queue).id
-    where locked.emptied_at is null
+    where locked.emptied_at + interval '0' is null
       and locked.visible_at <= p_claimed_at
       and (head.id is null or head.visible_at > p_claimed_at or head.id >= v_first_unseen_id)
     for update of locked skip locked

@@ -22,7 +22,7 @@ declare
       select known.group_id, known.head_id, known.ctid
       from trunkline.message_groups as known
       where known.ctid = latest.tid and known.queue_id + 0 = p_queue.id
-        and known.emptied_at is null and known.visible_at + interval '5 seconds' < v_now
+        and known.emptied_at + interval '0' is null and known.visible_at + interval '5 seconds' < v_now
       for update skip locked
     ) as locked
     limit p_limit

@@ -65,7 +65,7 @@ declare
     select row(locked.group_id, locked.head_id, locked.ctid)::trunkline.locked_group
     from trunkline._exhausted_groups(p_queue, '{}', 2000, p_claimed_at) as blocked
     join trunkline.message_groups as locked on locked.ctid = blocked.tid and locked.queue_id + 0 = (p_queue).id
-    where locked.emptied_at is null and locked.visible_at <= p_claimed_at
+    where locked.emptied_at + interval '0' is null and locked.visible_at <= p_claimed_at
     limit trunkline._max_send_locks()
     for update of locked skip locked
   );
