@@ -1,4 +1,3 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import { Trunkline } from '../../src/client/index.ts';
 import { jobHarness } from '../client/jobs/job-harness.ts';
@@ -32,12 +31,12 @@ async function rowsOf(queue: string) {
 it('keeps the key and the due time', async () => {
   const [from, to] = [await createQueue(pool), await createQueue(pool)];
   await runJson(['send', from, 'remind', '--key', 'booking-7', '--delay', '3600']);
-  const file = await exportOf(from);
-  await sleep(1_500);
+  // The delay in an older file is longer than the time that remains.
+  const file = lines({ ...JSON.parse(await exportOf(from)), DelaySeconds: 7200 });
   expect(await runJson(['import', to], file)).toEqual({ sent: 1 });
   const [[before], [after]] = [await rowsOf(from), await rowsOf(to)];
   expect(after.due - before.due).toBeGreaterThanOrEqual(0);
-  expect(after.due - before.due).toBeLessThan(1_500);
+  expect(after.due - before.due).toBeLessThan(60_000);
   expect(await runJson(['cancel', to, 'booking-7'])).toEqual({ canceled: true });
 });
 
