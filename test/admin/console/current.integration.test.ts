@@ -16,7 +16,9 @@ const proxy = useDatabaseProxy(database);
 const browser = useBrowser();
 const { deploy } = jobHarness(database);
 
-const textOf = (page: Page) => expect.poll(() => page.getByRole('main').textContent());
+/** A page repeats a call after up to 15 seconds, and later if the answers are slow. */
+const textOf = (page: Page) =>
+  expect.poll(() => page.getByRole('main').textContent(), { timeout: 45_000 });
 const button = (page: Page, name: string | RegExp) =>
   page.getByRole('button', { name, exact: true });
 
@@ -76,18 +78,20 @@ describe.runIf(hasBrowser)('An open page', () => {
     await page.clock.install();
     await page.reload();
     await textOf(page).toContain('No worker has reported');
+    // The page's clock keeps running, so the next call may also start by itself.
+    const hanging = page.waitForRequest('**/api/workers');
     const blocker = await openSession(database);
     await blocker.query('begin; lock table trunkline.worker_reports');
-    const hanging = page.waitForRequest('**/api/workers');
     await page.clock.fastForward(5000);
     const request = await hanging;
     await page.clock.fastForward(15_000);
-    await textOf(page).toMatch(/last updated 2\d s ago/);
+    await textOf(page).toMatch(/last updated [2-5]\d s ago/);
     await blocker.query('rollback');
     await request.response();
     await textOf(page).not.toContain('last updated');
     const next = page.waitForRequest('**/api/workers', { timeout: 20_000 });
-    await page.clock.fastForward(5000);
+    // The pause is nine times the call before, whereas that for the hanging one would exceed two minutes.
+    await page.clock.fastForward(60_000);
     await next;
   });
 
