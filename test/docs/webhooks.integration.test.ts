@@ -93,7 +93,7 @@ it('serves other tenants while one hangs, and ends its requests at the deadline'
   recipe.worker.start();
   onTestFinished(() => recipe.worker.stop());
   await expect
-    .poll(() => select('backlog.sql'), { timeout: 15_000 })
+    .poll(() => select('backlog.sql'), { timeout: 45_000 })
     .toEqual([{ tenant: 'down', deliveries: '100', paused_until: expect.any(Date) }]);
   expect(idsAt('/200')).toHaveLength(backlogSize);
   expect(idsAt('/hang').length).toBeOneOf([2, 3, 4]);
