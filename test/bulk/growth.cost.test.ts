@@ -137,9 +137,10 @@ async function costsPerMessage(kind: Kind, [, state, run]: Operation, size: numb
 
 describe.each(Object.keys(operations) as Kind[])('%s', (kind) => {
   it.each(operations[kind])('%s costs no more for each of many %s messages', async (...row) => {
+    needlessScans.length = 0;
     const small = await costsPerMessage(kind, row, few);
     const large = await costsPerMessage(kind, row, many);
-    expect.soft(needlessScans.splice(0)).toEqual([]);
+    expect.soft(needlessScans).toEqual([]);
     expect(Math.min(small.calls, small.steps)).toBeGreaterThan(0);
     expect.soft(small.rows).toBeLessThan(maxRows);
     for (const name of ['rows', 'calls', 'steps', 'pages'] as const) {

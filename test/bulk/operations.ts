@@ -145,6 +145,14 @@ const sql: Operation[] = [
     removing((pool, limit) => expireMessages(pool, limit, new Date('2100-01-01'))),
   ],
   [
+    'receive_message after expiry',
+    'visible',
+    removing(expireMessages, async ({ pool, queueName }) => {
+      await pool.query(`update trunkline.messages set sent_at = '2000-01-01'`);
+      return (await receiveAll(pool, queueName)).length;
+    }),
+  ],
+  [
     'start_message_move_task',
     'dead',
     filling(async ({ pool, dead }) => {
