@@ -46,11 +46,13 @@ export function migrateSourceIn(root: string): string {
 export async function buildCommit(commit: string, afterwards?: Afterwards): Promise<ReleasedBuild> {
   const root = await extractCommit(commit, afterwards);
   await symlink(join(packageDirectory, 'node_modules'), join(root, 'node_modules'));
+  const setup = migrateSourceIn(root);
   const input = {
     main: 'src/main.ts',
     command: 'src/cli/main.ts',
     library: 'src/client/index.ts',
-    setup: migrateSourceIn(root),
+    // Releases before 0.4.0 have no such entry point.
+    ...(existsSync(setup) && { setup }),
   };
   await build({
     root,
