@@ -51,7 +51,7 @@ export async function buildCommit(commit: string, afterwards?: Afterwards): Prom
     main: 'src/main.ts',
     command: 'src/cli/main.ts',
     library: 'src/client/index.ts',
-    // Releases before 0.4.0 have no such entry point.
+    // Before 0.4.0, its source was elsewhere, and no test needs it.
     ...(existsSync(setup) && { setup }),
   };
   await build({
