@@ -23,9 +23,11 @@ beforeAll(async () => {
   );
 });
 afterAll(async () => {
+  // Citus 13 crashes if the new owner is given as current_user.
+  const { rows } = await main.pool.query('select quote_ident(current_user) as owner');
   for (const { pool } of [main, other]) {
     await pool.query(
-      `reassign owned by ${first}, ${second} to current_user; drop owned by ${first}, ${second}`,
+      `reassign owned by ${first}, ${second} to ${rows[0].owner}; drop owned by ${first}, ${second}`,
     );
   }
   await main.pool.query(`drop role ${first}, ${second}`);

@@ -33,7 +33,8 @@ async function addExtension(databaseName: string): Promise<void> {
     // The tests' schemas belong to a superuser, who could give no grants on Citus.
     await client.query(`do $$ begin
       if to_regproc('trunkline._refuse_superuser_owner') is not null then
-        create or replace function trunkline._refuse_superuser_owner(p_role_name text) returns void language sql as '';
+        create or replace function trunkline._refuse_superuser_owner(p_role_name text) returns void
+        language sql stable set search_path = pg_catalog, pg_temp as '';
       end if;
     end $$`);
     await client.query(`create extension ${client.escapeIdentifier(name)}`);
