@@ -86,7 +86,8 @@ const onPg: Use = (url, load) => usePg(openPool(load(), url));
 const onPgNative: Use = (url, _load, require) => {
   const pool = openPool(require('pg').native, url);
   // pg-native keeps watching a lost socket, and crashes if a new connection gets the same descriptor.
-  pool.on('connect', (client) => client.on('error', () => void client.end()));
+  // Ending the client in the same tick would erase the SQLSTATE of its running statement.
+  pool.on('connect', (client) => client.on('error', () => process.nextTick(() => client.end())));
   return usePg(pool);
 };
 const onKysely: Use = (url, load) => useKysely(load(), openPool(pg, url));
