@@ -335,6 +335,23 @@ describe.each(listedClients)('On $title', ({ library, title, use }) => {
     }
   });
 
+  if (library === 'pg-native') {
+    it("reports why a connection was lost, and opens others, with the manual's listener", async () => {
+      const lose = async (transaction: unknown) => {
+        const error = await query(
+          transaction,
+          'select pg_terminate_backend(pg_backend_pid())',
+        ).catch((reason) => reason);
+        // These fill the pool while the lost client is still checked out.
+        await Promise.all(
+          Array.from({ length: 9 }, () => begin((each) => query(each, sleep(0.05)))),
+        );
+        throw error;
+      };
+      await expect(trunkline.transaction(lose)).rejects.toMatchObject({ code: '57P01' });
+    });
+  }
+
   if (library === 'pg') {
     describe.each(ways)('closing the connection of %s', (_name, fail) => {
       const sleepers = `select from pg_stat_activity where datname = current_database() and wait_event = 'PgSleep'`;
