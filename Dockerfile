@@ -2,12 +2,12 @@
 # embedded PostgreSQL, for trying things out and for tests. Nothing depends on the platform.
 
 # No dependency needs its install script.
-FROM node:24-slim AS dependencies
+FROM node:26-slim AS dependencies
 WORKDIR /app
 COPY package.json package-lock.json ./
 RUN npm ci --omit=dev --omit=optional --ignore-scripts
 
-FROM node:24-slim AS build
+FROM node:26-slim AS build
 WORKDIR /app
 COPY package.json package-lock.json ./
 # Compilers are optional dependencies of their packages, one for each platform.
@@ -17,7 +17,7 @@ COPY src src
 COPY console console
 RUN npx vite build console && npx vite build
 
-FROM node:24-slim AS server
+FROM node:26-slim AS server
 LABEL org.opencontainers.image.title="Trunkline" \
       org.opencontainers.image.description="Amazon SQS on your own PostgreSQL" \
       org.opencontainers.image.licenses="Apache-2.0"
@@ -48,7 +48,7 @@ HEALTHCHECK --interval=5s --timeout=5s --start-period=60s --retries=3 \
 # Node.js itself as the first process: it handles SIGTERM, which a shell or npm would keep from it.
 CMD ["node", "dist/main.js"]
 
-FROM node:24-slim AS embedded-postgres
+FROM node:26-slim AS embedded-postgres
 WORKDIR /app
 COPY package.json package-lock.json ./
 # The install scripts link PostgreSQL's shared libraries.

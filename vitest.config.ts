@@ -46,7 +46,7 @@ const preparedTests = [
   'test/core/watcher/watcher.integration.test.ts',
 ];
 
-/** These run again on the clients in `.ci/clients`, which need Node.js 24. */
+/** These run again on the clients in `.ci/clients`. */
 const clientTests = testsContaining(/\blistedClients\b/);
 
 const costTests = testFiles.filter((file) => file.endsWith('.cost.test.ts'));

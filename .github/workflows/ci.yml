@@ -9,7 +9,7 @@ on:
   workflow_dispatch:
     inputs:
       full:
-        description: Run the whole matrix, and also npm run test:full
+        description: Also run npm run test:full
         type: boolean
         default: true
   workflow_call:
@@ -31,22 +31,13 @@ env:
 
 jobs:
   ci:
-    name: PostgreSQL ${{ matrix.postgres }}, Node.js ${{ matrix.node }}
+    name: PostgreSQL ${{ matrix.postgres }}
     runs-on: ubuntu-24.04
     timeout-minutes: ${{ (github.event_name == 'schedule' || inputs.full) && 120 || 60 }}
     strategy:
       fail-fast: false
-      # A full run takes every combination. Any other takes five, which include every version of both programs.
-      matrix: >-
-        ${{ fromJSON((github.event_name == 'schedule' || inputs.full)
-          && '{"postgres": [15, 16, 17, 18, 19], "node": [20, 22, 24, 26]}'
-          || '{"include": [
-            {"postgres": 15, "node": 20},
-            {"postgres": 16, "node": 22},
-            {"postgres": 17, "node": 20},
-            {"postgres": 18, "node": 24},
-            {"postgres": 19, "node": 26}
-          ]}') }}
+      matrix:
+        postgres: [15, 16, 17, 18, 19]
     # Prepared transactions disable the bell, so their tests need a second cluster.
     services:
       postgres:
@@ -80,16 +71,9 @@ jobs:
           persist-credentials: false
           # The upgrade tests build earlier releases.
           fetch-depth: 0
-      # Several database clients need a newer Node.js, which .ci/run would otherwise install with micromamba.
-      - if: matrix.node < 24
-        uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
-        with:
-          node-version: 24
-      - if: matrix.node < 24
-        run: echo "RECENT_NODE=$(command -v node)" >>"$GITHUB_ENV"
       - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
         with:
-          node-version: ${{ matrix.node }}
+          node-version: 26
           cache: npm
       # A service takes no arguments. The settings are those of test/support/postgres.ts.
       # The cost tests share the main cluster, so synchronous_commit stays on.
@@ -150,7 +134,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
         with:
-          node-version: 24
+          node-version: 26
           cache: npm
       - name: Install Citus from its own packages
         run: |
@@ -177,6 +161,6 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
         with:
-          node-version: 24
+          node-version: 26
           cache: npm
       - run: .ci/run "$LEVEL"

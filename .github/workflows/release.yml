@@ -41,8 +41,8 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
         with:
-          node-version: 24
-      # The npm of Node.js 24 can be too old to stage a package.
+          node-version: 26
+      # The npm of Node.js 26 can be too old to stage a package.
       - run: npm install --global npm@12
       - run: npm ci
       - run: npm audit --omit=dev
@@ -78,7 +78,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
         with:
-          node-version: 24
+          node-version: 26
       - run: npm ci --ignore-scripts
       - run: npm run build
       - name: Attach the SQL script to the release

@@ -1,6 +1,5 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
-import { nodeOfPrograms } from '../harness/node.ts';
 import { repository } from '../harness/paths.ts';
 
 /** Runs Node.js to its end with the given DATABASE_URL, and returns what it printed. */
@@ -9,7 +8,7 @@ export async function runNode(
   url: string,
   options: { cwd?: string; signal?: AbortSignal } = {},
 ): Promise<string> {
-  const { stdout } = await promisify(execFile)(nodeOfPrograms, words, {
+  const { stdout } = await promisify(execFile)(process.execPath, words, {
     cwd: repository,
     env: { PATH: process.env['PATH'], DATABASE_URL: url },
     maxBuffer: Infinity,

@@ -4,7 +4,6 @@ import { resolve } from 'node:path';
 import { promisify } from 'node:util';
 import type { Client } from 'pg';
 import type { CloseAtEnd } from '../harness/closers.ts';
-import { nodeOfPrograms } from '../harness/node.ts';
 import { peersDirectory } from '../harness/paths.ts';
 import { installPgmq } from '../sql/pgmq.ts';
 
@@ -96,7 +95,7 @@ export const graphileWorker: Contender = {
   name: 'Graphile Worker',
   async install(owner, url) {
     const env = { ...process.env, DATABASE_URL: url };
-    await promisify(execFile)(nodeOfPrograms, [graphileCli, '--schema-only'], { env });
+    await promisify(execFile)(process.execPath, [graphileCli, '--schema-only'], { env });
     // With the statistics of a small table, each add_job would read all of it.
     await owner.query(`select from graphile_worker.add_jobs(array_fill(
       json_populate_record(null::graphile_worker.job_spec, '{"identifier": "other"}'), '{10000}'

@@ -1,9 +1,6 @@
-import { execFile } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { cpus, totalmem } from 'node:os';
 import { basename, resolve } from 'node:path';
-import { promisify } from 'node:util';
-import { nodeOfPrograms } from './node.ts';
 import { peersDirectory, repository } from './paths.ts';
 import type { PostgresServer } from './postgres.ts';
 
@@ -35,7 +32,6 @@ export async function describeMachine(
   postgres: PostgresServer,
   sqlFiles: Record<string, string | undefined>,
 ): Promise<Record<string, string>> {
-  const { stdout } = await promisify(execFile)(nodeOfPrograms, ['--version']);
   const peers = await describePeers();
   for (const [name, file] of Object.entries(sqlFiles)) {
     if (file !== undefined) {
@@ -47,7 +43,7 @@ export async function describeMachine(
     Machine: `${process.platform} ${process.arch}, ${cpus().length} × ${cpus()[0]?.model.trim()}, ${Math.round(totalmem() / 2 ** 30)} GB`,
     Trunkline: (await readManifest(repository))?.version ?? 'unknown',
     Peers: peers.join(', ') || 'none installed',
-    'Node.js': `${stdout.trim()} for what is measured, ${process.version} for the load generator`,
+    'Node.js': process.version,
     PostgreSQL: postgres.description,
     Commits: postgres.isDurable
       ? 'durable (fsync and synchronous_commit are on)'

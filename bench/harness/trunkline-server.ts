@@ -1,7 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { type Program, startProgram } from './child-process.ts';
 import type { CloseAtEnd } from './closers.ts';
-import { nodeOfPrograms } from './node.ts';
 import { compiledServer } from './paths.ts';
 
 /** The compiled server in a process of its own, on a port that is free. Migrates the database first. */
@@ -12,7 +11,7 @@ export async function startTrunkline(
 ): Promise<Program> {
   const server = await startProgram(
     {
-      command: nodeOfPrograms,
+      command: process.execPath,
       args: [compiledServer],
       environment: { DATABASE_URL: databaseUrl, PORT: '0', LOG_LEVEL: 'warn', ...settings },
       readyPattern: /Trunkline listens on (http:\S+?)\.\n/,

@@ -3,7 +3,6 @@ import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import type { Run } from '../harness/benchmark.ts';
 import { findFreePort, type Program, startProgram } from '../harness/child-process.ts';
-import { nodeOfPrograms } from '../harness/node.ts';
 import { compiledBench, peersDirectory, storesDirectory } from '../harness/paths.ts';
 import { Peers } from '../harness/peers.ts';
 import { startTrunkline } from '../harness/trunkline-server.ts';
@@ -24,7 +23,7 @@ async function startFauxqs(run: Run, dataDirectory?: string): Promise<Program | 
   const port = String(await findFreePort());
   return await startProgram(
     {
-      command: nodeOfPrograms,
+      command: process.execPath,
       args: [resolve(peersDirectory, 'fauxqs.mjs')],
       environment: { PORT: port, ...(dataDirectory !== undefined && { DATA_DIR: dataDirectory }) },
       url: `http://127.0.0.1:${port}`,
@@ -62,7 +61,7 @@ function startCeiling(
 ): Promise<Program | undefined> {
   return startProgram(
     {
-      command: nodeOfPrograms,
+      command: process.execPath,
       args: [compiledBench(file)],
       environment,
       readyPattern: /Listening on (http:\S+)\.\n/,

@@ -1,7 +1,6 @@
 import { fork } from 'node:child_process';
 import { endProcess, ownSession } from '../harness/child-process.ts';
 import type { CloseAtEnd } from '../harness/closers.ts';
-import { nodeOfPrograms } from '../harness/node.ts';
 import { compiledBench } from '../harness/paths.ts';
 import type { Answer, Task } from './worker.ts';
 
@@ -20,7 +19,6 @@ export async function startLibrary(
 ): Promise<LibraryProcess> {
   const child = fork(compiledBench('library/worker.js'), [modulePath, connectionString], {
     ...ownSession,
-    execPath: nodeOfPrograms,
     env: { ...process.env, AWS_EC2_METADATA_DISABLED: 'true' },
   });
   closeAtEnd(() => endProcess(child));

@@ -21,7 +21,7 @@ export async function open(connectionString: string, nextJob: NextJob): Promise<
       }
     },
     async consume(count) {
-      for (let handled = 0; handled < count; ) {
+      for (let handled = 0; handled < count;) {
         const { rows } = await run('receive');
         for (const { body } of rows) {
           JSON.parse(body);

@@ -26,7 +26,7 @@ export async function open(client: Client, url: string, delayedUrl: string): Pro
   /** Fails every job once, and sends so many new ones behind each. */
   async function turnIntoRetries(queueName: string, followers: number): Promise<void> {
     const handles: string[] = [];
-    for (let received = 1; received > 0; ) {
+    for (let received = 1; received > 0;) {
       const { rows } = await client.query(
         'select receipt_handle from trunkline.receive_message($1::text, 1000, 600)',
         [queueName],

@@ -56,7 +56,7 @@ export async function open(client, connectionString) {
       await fill(setup);
       return async () => {
         let count = 0;
-        for (let page = await boss.findJobs(setup.name); page.length > 0; ) {
+        for (let page = await boss.findJobs(setup.name); page.length > 0;) {
           count += page.length;
           page = await boss.findJobs(setup.name, { after: page.at(-1).id });
         }

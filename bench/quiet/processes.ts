@@ -2,7 +2,6 @@ import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { endProcess, ownSession } from '../harness/child-process.ts';
 import type { CloseAtEnd } from '../harness/closers.ts';
-import { nodeOfPrograms } from '../harness/node.ts';
 import { compiledBench } from '../harness/paths.ts';
 import type { Setup } from './adapter.ts';
 import type { Answer, Tasks } from './program.ts';
@@ -19,7 +18,6 @@ export const senderName = 'sender';
 function startProcess(closeAtEnd: CloseAtEnd): Ask {
   const child = fork(compiledBench('quiet/program.js'), {
     ...ownSession,
-    execPath: nodeOfPrograms,
   });
   closeAtEnd(() => endProcess(child));
   const ended = new AbortController();

@@ -4,7 +4,6 @@ import { promisify } from 'node:util';
 import type { Client } from 'pg';
 import type { Run } from '../harness/benchmark.ts';
 import { endProcess, ownSession, type Program } from '../harness/child-process.ts';
-import { nodeOfPrograms } from '../harness/node.ts';
 import { compiledBench } from '../harness/paths.ts';
 import { openClient, startOwnPostgres } from '../harness/postgres.ts';
 import { parentOf, postgresProcessorSeconds, processorSeconds } from '../harness/processor-time.ts';
@@ -47,7 +46,6 @@ export async function startContender(kind: Kind, run: Run): Promise<Contender> {
   }
   const child = fork(compiledBench('soak/traffic.js'), [kind, url], {
     ...ownSession,
-    execPath: nodeOfPrograms,
   });
   run.closeAtEnd(() => endProcess(child));
   const exited = new AbortController();

@@ -49,9 +49,7 @@ export function copyCommand(parser: Argv<{ json: boolean }>) {
       if (timeout < 2 || timeout > 3_600) {
         throw invalidValue('--timeout must be from 2 to 3600 seconds.', timeout);
       }
-      // The SDK would print it to everybody with Node.js 20.
-      process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED = 'true';
-      // It takes longer to load than most commands take.
+      // The SDK takes longer to load than most commands take.
       const { openEndpoint } = await import('./copy/endpoint.ts');
       const { copyQueues, findQueues } = await import('./copy/queues.ts');
       const from = openEndpoint(sides.from, sides.fromProfile, timeout);

@@ -16,8 +16,6 @@ export function relayCommand(parser: Argv<{ json: boolean }>) {
         })
         .example('$0 relay outbox --to https://sqs.us-east-1.amazonaws.com/123456789012/jobs', ''),
     async ({ queue, to, concurrency, timeout: timeoutSeconds }) => {
-      // The SDK would print a warning to everybody with Node.js 20.
-      process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED = 'true';
       // These take longer to load than most commands take to run.
       const { runDeliveries } = await import('./delivery/runner.ts');
       const { openSqsTarget } = await import('./delivery/sqs-target.ts');

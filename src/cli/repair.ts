@@ -131,7 +131,7 @@ export async function repairMatches(
     const counts = { ...noCounts };
     const context = { databases, queue, counts, actor: { ...actor, operationId: randomUUID() } };
     await untilStopped(async (signal) => {
-      for (let position: typeof first.next = first.start; position !== null; ) {
+      for (let position: typeof first.next = first.start; position !== null;) {
         if (signal.aborted) {
           throw new CommandError(
             action === 'replay'

@@ -161,7 +161,7 @@ async function serveWeb(given: Request | HonoContext, respond: Respond): Promise
     body.destroy();
     return new Response(null, init);
   }
-  return new Response(toWebStream(body), init);
+  return new Response(Readable.toWeb(body), init);
 }
 
 /** Merges them in the context, because Hono lets the context's headers replace those of a handler's response. */
@@ -170,16 +170,4 @@ function mergeHeaders(context: HonoContext, headers: Record<string, string>): He
     context.header(name, value);
   }
   return context.res.headers;
-}
-
-/** On Node.js 20, `Readable.toWeb` throws an uncaught exception when a download is canceled. */
-function toWebStream(body: Readable): ReadableStream<Buffer> {
-  const chunks = body[Symbol.asyncIterator]();
-  return new ReadableStream({
-    async pull(controller) {
-      const { done, value } = await chunks.next();
-      return done ? controller.close() : controller.enqueue(value);
-    },
-    cancel: () => void body.destroy(),
-  });
 }

@@ -102,7 +102,7 @@ export async function waitForOtherBuilds(
 ): Promise<void> {
   const reportBlockers = blockerReporter(index, log);
   let namedPid: number | undefined;
-  for (let builder = await findBuilder(client, index); builder !== undefined; ) {
+  for (let builder = await findBuilder(client, index); builder !== undefined;) {
     if (builder.pid !== namedPid) {
       namedPid = builder.pid;
       log(`Waiting for ${builder.description}, which is building an index.`);

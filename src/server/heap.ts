@@ -1,7 +1,7 @@
 import { PerformanceObserver } from 'node:perf_hooks';
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 
-/** Just under the 32 MB at which Node.js 20 stops. */
+/** The young generation stops growing once it has reached this size. */
 const youngGenerationBytes = 30 * 2 ** 20;
 
 /**

@@ -7,14 +7,7 @@ export type Kind = 'standard' | 'FIFO' | 'job';
 
 /** Where the messages are when an operation starts. Long ones are visible, and fill enough pages to change a plan. */
 export type State =
-  | 'unsent'
-  | 'visible'
-  | 'long'
-  | 'in flight'
-  | 'retrying'
-  | 'exhausted'
-  | 'dead'
-  | 'archived';
+  'unsent' | 'visible' | 'long' | 'in flight' | 'retrying' | 'exhausted' | 'dead' | 'archived';
 
 export interface Fixture {
   database: TestDatabase;

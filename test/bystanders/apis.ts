@@ -60,7 +60,7 @@ function sqlCaller(session: Client): Caller {
     if (name === 'run_maintenance') {
       await session.query('call trunkline.run_maintenance()');
     } else if (name === 'run_maintenance_step') {
-      for (let hasMore = true; hasMore; ) {
+      for (let hasMore = true; hasMore;) {
         const [step] = await call<Record<string, boolean>>(session, name, input);
         hasMore = step?.[name] === true;
       }

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import {
   connectionStringProblem,
@@ -36,9 +36,9 @@ it.each([
   expect(connectionStringProblem(text)).not.toContain('secret');
 });
 
-it('reads back any value that it added, and keeps it out of messages', () => {
+it('reads back any value that it added, and keeps it out of messages', async () => {
   const texts = fc.constantFrom('postgres://h/d', 'postgres://u@/d?host=h', 'host=h dbname=d');
-  fc.assert(
+  await fc.assert(
     fc.property(texts, fc.string({ minLength: 1 }), (text, password) => {
       const extended = withDefaultParameter(text, 'password', password);
       expect(parseConnectionString(extended)).toEqual({ ...parseConnectionString(text), password });

@@ -63,7 +63,7 @@ async function setStandby(name: string): Promise<void> {
 /** The setting takes effect asynchronously, so this writes until a commit waits. */
 async function stall(): Promise<void> {
   await setStandby('absent');
-  for (let pids: number[] = []; pids.length === 0; ) {
+  for (let pids: number[] = []; pids.length === 0;) {
     let isDone = false;
     const written = pool.query('insert into canaries default values').then(() => {
       isDone = true;

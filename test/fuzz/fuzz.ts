@@ -1,4 +1,4 @@
-import fc, { type IAsyncProperty } from 'fast-check';
+import * as fc from 'fast-check';
 import { it } from 'vitest';
 import { runLength } from '../support/run-length.ts';
 
@@ -9,7 +9,7 @@ const usualCases = runLength({ quick: 60, full: 400 });
 const minutes = Number(process.env['FUZZ_MINUTES'] ?? 0);
 
 /** Defines a test that looks for a case in which a property does not hold. All tests of a file run at the same time. */
-export function fuzz<Case>(name: string, property: () => IAsyncProperty<Case>): void {
+export function fuzz<Case>(name: string, property: () => fc.Property<Case>): void {
   const milliseconds = minutes * 60_000;
   it.concurrent(
     name,
@@ -19,7 +19,7 @@ export function fuzz<Case>(name: string, property: () => IAsyncProperty<Case>): 
         minutes > 0
           ? {
               numRuns: Number.MAX_SAFE_INTEGER,
-              interruptAfterTimeLimit: milliseconds,
+              plugins: [fc.interruptAfterTimeLimit(milliseconds)],
               seed: Date.now(),
             }
           : { numRuns: usualCases, seed: 1 },

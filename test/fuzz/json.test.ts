@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { useDatabase } from '../support/database.ts';
 import { runLength } from '../support/run-length.ts';
@@ -60,7 +60,7 @@ async function matches(policy: object, body: string): Promise<boolean> {
 it('shows a body in a bounded size, or not at all', async () => {
   let shown = 0;
   await fc.assert(
-    fc.asyncProperty(fc.oneof(json, json, damaged), async (body) => {
+    fc.property(fc.oneof(json, json, damaged), async (body) => {
       const { rows } = await pool.query(
         'select octet_length(trunkline._body_json($1)::text) as bytes',
         [body],
@@ -79,7 +79,7 @@ it('shows a body in a bounded size, or not at all', async () => {
 
 it('filters on one key whatever another contains, if the body is JSON', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.oneof(json, json, damaged), async (other) => {
+    fc.property(fc.oneof(json, json, damaged), async (other) => {
       const body = `{"z":${other},"a":1}`;
       expect(await matches({ a: [1] }, body)).toBe(parse(body) !== undefined);
     }),
@@ -89,7 +89,7 @@ it('filters on one key whatever another contains, if the body is JSON', async ()
 
 it('changes only NUL and unpaired surrogates in strings', async () => {
   await fc.assert(
-    fc.asyncProperty(string, async (value) => {
+    fc.property(string, async (value) => {
       const expected = String(parse(value)).replace(/[\0\p{Surrogate}]/gu, '\ufffd');
       expect(await matches({ a: [expected] }, `{"a":${value},"z":1e1000000}`)).toBe(true);
     }),
@@ -99,7 +99,7 @@ it('changes only NUL and unpaired surrogates in strings', async () => {
 
 it('compares numbers of any size in bodies and attributes', async () => {
   await fc.assert(
-    fc.asyncProperty(number, async (text) => {
+    fc.property(number, async (text) => {
       const sign = Math.sign(Number(text.split(/e/i)[0]));
       const isSmall = Math.abs(Number(text)) < 1e100;
       const ranges = isSmall
@@ -128,7 +128,7 @@ it('compiles a filter to a bounded size, or refuses it', async () => {
   // The pool would reconnect after each error.
   const session = await openSession(database);
   await fc.assert(
-    fc.asyncProperty(json, async (operand) => {
+    fc.property(json, async (operand) => {
       const policy = `{"a":[{"anything-but":${operand}}]}`;
       const bytes = await session
         .query(

@@ -1,9 +1,10 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect } from 'vitest';
 import { type Decision, decide } from '../../src/access/policy/decide.ts';
 import { compilePolicy } from '../../src/access/policy/policy.ts';
 import { useDatabase } from '../support/database.ts';
 import { acceptedPolicies, refusedPolicies } from '../support/policies.ts';
+import { requireDefined } from '../support/values.ts';
 import { fuzz } from './fuzz.ts';
 
 const { pool } = useDatabase();
@@ -51,17 +52,20 @@ function mutate(value: Json, next: () => { isKept: boolean; replacement: Json })
 const policy = fc
   .tuple(
     fc.constantFrom(...examples),
-    fc.infiniteStream(
+    fc.iterator(
       fc.record({
         isKept: fc.integer({ min: 0, max: 15 }).map((number) => number > 0),
         replacement: part,
       }),
+      { minLength: Number.POSITIVE_INFINITY },
     ),
   )
-  .map(([example, choices]) => JSON.stringify(mutate(example, () => choices.next().value)));
+  .map(([example, choices]) =>
+    JSON.stringify(mutate(example, () => requireDefined(choices.next().value))),
+  );
 
 fuzz('decides by every policy that the database accepts, and by no other', () =>
-  fc.asyncProperty(policy, fc.constantFrom('identity', 'resource'), async (document, kind) => {
+  fc.property(policy, fc.constantFrom('identity', 'resource'), async (document, kind) => {
     // pool.query would reconnect after every error.
     const client = await pool.connect();
     const isAccepted = await client

@@ -1,4 +1,4 @@
-import fc, { type Arbitrary } from 'fast-check';
+import * as fc from 'fast-check';
 import { expect } from 'vitest';
 import { operations } from '../../src/api/operations/registry.ts';
 import { type TSchema, Type } from '../../src/sqs/shapes/schema.ts';
@@ -38,7 +38,7 @@ const text = fc.oneof(
 );
 
 /** Whole seconds small enough to wait for, and numbers that no member accepts. */
-const integer: Arbitrary<unknown> = fc.constantFrom(
+const integer: fc.Arbitrary<unknown> = fc.constantFrom(
   -1,
   0,
   1,
@@ -51,8 +51,8 @@ const integer: Arbitrary<unknown> = fc.constantFrom(
 );
 
 /** Values that often fit a shape, so that they get past the decoding, and sometimes are anything. */
-function nearlyOfShape(schema: TSchema): Arbitrary<unknown> {
-  const fitting = (): Arbitrary<unknown> => {
+function nearlyOfShape(schema: TSchema): fc.Arbitrary<unknown> {
+  const fitting = (): fc.Arbitrary<unknown> => {
     if (Type.IsArray(schema)) {
       return fc.array(nearlyOfShape(schema.items), { maxLength: 12 });
     }
@@ -102,7 +102,7 @@ async function expectAnswer(url: string, options: RequestInit): Promise<void> {
 }
 
 fuzz('answers any body in JSON', () =>
-  fc.asyncProperty(request, async ({ action, input, path }) => {
+  fc.property(request, async ({ action, input, path }) => {
     await createQueue();
     await expectAnswer(`${server.url}${path}`, {
       method: 'POST',
@@ -116,7 +116,7 @@ fuzz('answers any body in JSON', () =>
 );
 
 fuzz('answers any form', () =>
-  fc.asyncProperty(request, async ({ action, shape, input, path }) => {
+  fc.property(request, async ({ action, shape, input, path }) => {
     await createQueue();
     const form = new URLSearchParams([['Action', action], ...formParameters(shape, input, '')]);
     await expectAnswer(`${server.url}${path}`, { method: 'POST', body: form });
@@ -141,7 +141,7 @@ fuzz('answers any parameters, headers and body', () => {
     traceId: fc.option(headerValue),
     body: fc.oneof(fc.json(), fc.webQueryParameters(), fc.uint8Array()),
   });
-  return fc.asyncProperty(anything, async (given) => {
+  return fc.property(anything, async (given) => {
     const parameters = new URLSearchParams(given.parameters);
     if (given.action !== null) {
       parameters.set('Action', given.action);

@@ -1,6 +1,6 @@
 import { urlToHttpOptions } from 'node:url';
 import aws4 from 'aws4';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { rootKey, useGuardedServer } from '../access/access-keys.ts';
 import { sendOnOwnConnection } from '../support/protocol-requests.ts';
@@ -87,7 +87,7 @@ async function sendChanged({ header, value, ...changed }: Change): Promise<numbe
 }
 
 fuzz('refuses a signed request in which anything was changed', () =>
-  fc.asyncProperty(change, async (changed) => {
+  fc.property(change, async (changed) => {
     expect(refusals).toContain(await sendChanged(changed));
   }),
 );

@@ -2,7 +2,8 @@ import fs, { cp, mkdir, readdir, readFile, symlink, writeFile } from 'node:fs/pr
 import path, { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { transform } from 'esbuild';
-import { FileMigrationProvider, Kysely, type Migration, Migrator, PostgresDialect } from 'kysely';
+import { Kysely, PostgresDialect } from 'kysely';
+import { FileMigrationProvider, type Migration, Migrator } from 'kysely/migration';
 import { Pool } from 'pg';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { Trunkline } from '../../src/client/index.ts';

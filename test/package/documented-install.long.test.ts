@@ -5,7 +5,7 @@ import { describe, expect, inject, it } from 'vitest';
 import { packageDirectory, version } from '../../src/config/package.ts';
 import { startServerProcess } from '../support/compiled-server.ts';
 import { createQueue, receive, send } from '../support/plain-requests.ts';
-import { createProject, isNodeRecent, runShell, timeout, useClone } from './projects.ts';
+import { createProject, runShell, timeout, useClone } from './projects.ts';
 
 // Runs the commands of docs/installation.md.
 
@@ -78,8 +78,7 @@ async function megabytesIn(project: string): Promise<number> {
 }
 
 describe('The installation guide', { timeout }, () => {
-  it.for(['10', '11', '12'])('works with npm %s', async (major, { skip }) => {
-    skip(major === '12' && !isNodeRecent);
+  it.for(['10', '11', '12'])('works with npm %s', async (major) => {
     const environment = await install(`npm@${major}`);
     const application = await follow('The library alone', 'function', environment);
     expect((await runShell(`node ${libraryJob}`, application)).stdout).toBe(jobOutput);

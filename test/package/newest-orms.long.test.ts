@@ -2,14 +2,14 @@ import { cp } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, inject, it } from 'vitest';
 import { packageDirectory } from '../../src/config/package.ts';
-import { createProject, isNodeRecent, runShell, timeout, useClone } from './projects.ts';
+import { createProject, runShell, timeout, useClone } from './projects.ts';
 
-// These ORMs cannot be development dependencies, since they need Node.js 22. Their tests are in orms/.
+// The programs in orms/ are compiled against the newest release of each ORM.
 
 const clone = useClone();
 const compiler = join(packageDirectory, 'node_modules/typescript/bin/tsc');
 
-it.runIf(isNodeRecent).for([
+it.for([
   { program: 'prisma', packages: '@prisma/orm-postgres@8' },
   { program: 'mikro-orm', packages: '@mikro-orm/core@7 @mikro-orm/postgresql@7' },
 ])('compiles and works with $packages', { timeout }, async ({ program, packages }) => {

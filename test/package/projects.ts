@@ -10,9 +10,6 @@ import { temporaryDirectory } from '../server/embedded/temporary-directory.ts';
 
 export const timeout = 900_000;
 
-/** npm 12, Prisma 8 and MikroORM 7 do not support Node.js 20. */
-export const isNodeRecent: boolean = Number.parseInt(process.versions.node, 10) >= 22;
-
 /** Runs shell commands until one fails, and then rejects with all that they printed. */
 export async function runShell(
   commands: string,

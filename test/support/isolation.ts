@@ -10,7 +10,7 @@ export async function setDefaultLevel(session: Connection, level: IsolationLevel
 
 /** Does what receives have left to maintenance, and nothing else. */
 export async function finishPendingReceives(connection: Connection, now?: Instant): Promise<void> {
-  for (let hadOne = true; hadOne; ) {
+  for (let hadOne = true; hadOne;) {
     const { rows } = await connection.query('select trunkline._finish_receive($1) as had_one', [
       now,
     ]);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Client, DatabaseError } from 'pg';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { advanceCommitHorizon, expireMessages, reapQueueTombstones } from './background-work.ts';
@@ -351,7 +351,7 @@ export class ModelHarness<Model extends QueueModel, Settings extends DeadLetterS
         size: 'max',
       });
       await fc.assert(
-        fc.asyncProperty(anySettings, anyCommands, async (settings, commands) => {
+        fc.property(anySettings, anyCommands, async (settings, commands) => {
           const real = await this.#createQueues(isElsewhere);
           const model = this.#type.createModel(this.#clockMs, await this.configure(real, settings));
           model.defersDeadLetters = level !== 'read committed';

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Pool } from 'pg';
 import { describe, expect, it } from 'vitest';
 import { migrate } from '../../src/migrator/migrate.ts';
@@ -53,7 +53,7 @@ const step = fc.tuple(
 
 async function createRandomQueues(pool: Pool, count: number): Promise<void> {
   const queue = fc.tuple(fc.boolean(), fc.array(step, { minLength: 4, maxLength: 14 }));
-  for (const [isFifo, steps] of fc.sample(queue, { numRuns: count, unbiased: true })) {
+  for (const [isFifo, steps] of await fc.sample(fc.noBias(queue), { numRuns: count })) {
     const name = await createQueue(
       pool,
       isFifo ? { FifoQueue: true, ContentBasedDeduplication: true } : {},

@@ -58,7 +58,7 @@ export async function buildCommit(commit: string, afterwards?: Afterwards): Prom
     root,
     configFile: false,
     logLevel: 'error',
-    build: { ssr: true, target: 'node20', rolldownOptions: { input } },
+    build: { ssr: true, target: 'node26', rolldownOptions: { input } },
   });
   return {
     main: join(root, 'dist/main.js'),

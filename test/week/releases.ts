@@ -40,7 +40,7 @@ export async function buildRelease(commit: string): Promise<Release> {
     root: packageOf(server),
     configFile: false,
     logLevel: 'error',
-    build: { ssr: true, target: 'node20', emptyOutDir: false, rolldownOptions: { input } },
+    build: { ssr: true, target: 'node26', emptyOutDir: false, rolldownOptions: { input } },
   });
   return await addShop(server);
 }

@@ -35,7 +35,7 @@ export async function cancelGroup(
   let cursor: string | null = null;
   do {
     let step: ClearStep = await cancelFrom(cursor);
-    for (let retries = 0; step.locked !== null && !hasLastingLock; ) {
+    for (let retries = 0; step.locked !== null && !hasLastingLock;) {
       const { locked } = step;
       await pauseForLock();
       step = await cancelFrom(locked);

@@ -13,7 +13,6 @@ interface RunningHandler {
   hasEnded: boolean;
 }
 
-/** From its first `run` on, it slows every promise of a Node.js 20 process. So only the middleware below uses it. */
 const handlers = perProcess('waitingHandlers', () => new AsyncLocalStorage<RunningHandler>());
 
 function refusingWaits(objection: Objection): JobMiddleware {

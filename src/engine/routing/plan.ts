@@ -46,7 +46,7 @@ export function plan(places: readonly Place[], isUp: Availability, wantedIn?: st
 
   function planRoute(place: Place): Step[] {
     const hops: Place[] = [];
-    for (let hop = place; hop.forwardsTo !== undefined && hops.length <= places.length; ) {
+    for (let hop = place; hop.forwardsTo !== undefined && hops.length <= places.length;) {
       hop = placeIn(hop.forwardsTo);
       hops.push(hop);
     }

@@ -196,7 +196,7 @@ function readOptionalFile(path: string | undefined): string | undefined {
   }
 }
 
-/** Of Debian, Red Hat, and Alpine or macOS. Node.js 20 has no API for the system's store. */
+/** Of Debian, Red Hat, and Alpine or macOS. `getCACertificates` would not notice a renewed file. */
 const systemBundles = [
   '/etc/ssl/certs/ca-certificates.crt',
   '/etc/pki/tls/certs/ca-bundle.crt',

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { decide } from '../../../src/access/policy/decide.ts';
 import { compilePattern } from '../../../src/access/policy/pattern.ts';
@@ -25,9 +25,9 @@ describe('A pattern', () => {
     expect(compilePattern(pattern)(text)).toBe(isMatch);
   });
 
-  it('agrees with a regular expression', () => {
+  it('agrees with a regular expression', async () => {
     const stringOf = (characters: string) => fc.string({ unit: fc.constantFrom(...characters) });
-    fc.assert(
+    await fc.assert(
       fc.property(stringOf('ab**?'), stringOf('aab*'), (pattern, text) => {
         const expression = new RegExp(`^${pattern.replaceAll('?', '.').replaceAll('*', '.*')}$`);
         return compilePattern(pattern)(text) === expression.test(text);

@@ -1,5 +1,5 @@
 import { BlockList, isIPv4 } from 'node:net';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { decide } from '../../../src/access/policy/decide.ts';
 import { compilePolicy } from '../../../src/access/policy/policy.ts';
@@ -73,11 +73,11 @@ function compile(statements: Statement[], kind: 'identity' | 'resource') {
   return policy;
 }
 
-it('admits no request that 1.1.0 refused', () => {
+it('admits no request that 1.1.0 refused', async () => {
   const policy = fc.array(statement, { maxLength: 3 });
   const address = fc.constantFrom('10.0.0.1', '127.0.0.1', '::ffff:10.0.0.1', '::1', '2001:db8::1');
   const outcomes = new Set<string>();
-  fc.assert(
+  await fc.assert(
     fc.property(policy, policy, address, (ofKey, ofQueue, sourceIp) => {
       const matched = [...ofKey, ...ofQueue].filter((one) => matchedBefore(one, sourceIp));
       const wasAllowed = matched.length > 0 && matched.every(({ Effect }) => Effect === 'Allow');

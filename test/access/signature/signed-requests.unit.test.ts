@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { readSignature } from '../../../src/access/signature/read-signature.ts';
 import type { SignableRequest } from '../../../src/access/signature/signable-request.ts';
@@ -94,7 +94,7 @@ const changes: Record<string, (request: SignableRequest) => SignableRequest> = {
 describe.each(Object.entries(signers))('A request signed %s', (_name, sign) => {
   it('is accepted', async () => {
     await fc.assert(
-      fc.asyncProperty(anyRequest, async (request) => {
+      fc.property(anyRequest, async (request) => {
         expect(verify(await sign(request, now))).toBe(credentials.accessKeyId);
       }),
       { numRuns: 100, seed: 1 },

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { operations } from '../../../src/api/operations/registry.ts';
 import { decodeJsonRequest } from '../../../src/api/protocol/aws-json.ts';
@@ -21,12 +21,12 @@ function withoutYielding(shape: TSchema, input: unknown): unknown {
 }
 
 describe('Both protocols', () => {
-  it.each([...operations.keys()])('reads the same input in both protocols: %s', (action) => {
+  it.each([...operations.keys()])('reads the same input in both protocols: %s', async (action) => {
     const shape = operations.get(action)?.shapes.input;
     if (shape === undefined) {
       throw new Error(`There is no action ${action}.`);
     }
-    fc.assert(
+    await fc.assert(
       fc.property(shapeArbitrary(shape), (input) => {
         const json = decodeJsonRequest(`AmazonSQS.${action}`, Buffer.from(JSON.stringify(input)));
         // Over the wire and back, so that the escapes of a form are part of it.

@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { readParameters, requireUtf8Messages } from '../../../src/api/protocol/aws-query.ts';
 
@@ -21,9 +21,9 @@ const validPiece = fc.oneof(
 const textOf = (piece: fc.Arbitrary<string>): fc.Arbitrary<string> =>
   fc.array(piece).map((pieces) => pieces.join(''));
 
-it('reads any mixture of characters, escapes and stray percent signs', () => {
+it('reads any mixture of characters, escapes and stray percent signs', async () => {
   const pairs = fc.array(fc.tuple(textOf(validPiece), textOf(validPiece)), { maxLength: 3 });
-  fc.assert(
+  await fc.assert(
     fc.property(pairs, (given) => {
       const form = given.map((pair) => pair.join('=')).join('&');
       expect([...readParameters(`&${form}`)]).toEqual(
@@ -40,12 +40,12 @@ it('ignores a leading question mark, whatever follows it', () => {
   }
 });
 
-it('refuses a message if and only if its bytes or its escapes are not UTF-8', () => {
+it('refuses a message if and only if its bytes or its escapes are not UTF-8', async () => {
   const piece = fc.oneof(
     { weight: 9, arbitrary: validPiece.map((text) => Buffer.from(text)) },
     { weight: 1, arbitrary: fc.constantFrom('\xE9', '\xC3', '%E9', '%A9', '%F0%9F').map(toBytes) },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(piece), (pieces) => {
       const form = Buffer.concat([toBytes('Action=Publish&Message='), ...pieces]);
       const check = (): void =>

@@ -1,4 +1,4 @@
-import fc, { type Arbitrary } from 'fast-check';
+import * as fc from 'fast-check';
 import { queryNames, type TSchema, Type } from '../../../src/sqs/shapes/schema.ts';
 
 /** Random inputs of an action's shape, and their writing as a form. */
@@ -15,7 +15,7 @@ const integer = fc.integer({ min: -(2 ** 31) + 1, max: 2 ** 31 - 1 });
  * Inputs that say something wherever a form can say it: a form has no empty lists or maps beside absent
  * ones, and no structures without a member.
  */
-export function shapeArbitrary(schema: TSchema): Arbitrary<unknown> {
+export function shapeArbitrary(schema: TSchema): fc.Arbitrary<unknown> {
   if (Type.IsArray(schema)) {
     return fc.array(shapeArbitrary(schema.items), { minLength: 1, maxLength: 4 });
   }

@@ -26,7 +26,7 @@ beforeAll(async () => {
   );
 });
 
-const histories = sampleHistories(runLength({ quick: 1, full: 8 }));
+const histories = await sampleHistories(runLength({ quick: 1, full: 8 }));
 
 // `describe.for` would run them one after another.
 for (const [number, { poolSize, episodes, ...setup }] of histories.entries()) {

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Pool, type PoolClient } from 'pg';
 import { beforeAll, expect, it } from 'vitest';
 import {
@@ -35,22 +35,24 @@ const faults: Fault[] = [
 ];
 
 /** Returns a function that injects every fault twice within its first 30 calls, in an order given by the seed. */
-function injector(salt: number, kinds: Fault[] = faults): Fault {
+async function injector(salt: number, kinds: Fault[] = faults): Promise<Fault> {
   const all = [...kinds, ...kinds, ...Array<Fault>(20).fill(noFault)];
   const shuffled = fc.shuffledSubarray(all, { minLength: all.length });
-  const [plan = []] = fc.sample(shuffled, {
+  const [plan = []] = await fc.sample(fc.noBias(shuffled), {
     seed: seed * 1_000 + salt,
     numRuns: 1,
-    unbiased: true,
   });
   return (call) => (plan.shift() ?? noFault)(call);
 }
 
-function withFaults<Source extends MessageSource>(source: Source, salt: number): Source {
+async function withFaults<Source extends MessageSource>(
+  source: Source,
+  salt: number,
+): Promise<Source> {
   const names = ['receive', 'delete', 'changeVisibility', 'deleteAllWith', 'fail', 'release'];
   for (const [index, name] of names.entries()) {
     const method: unknown = Reflect.get(source, name);
-    const inject = injector(salt + index);
+    const inject = await injector(salt + index);
     if (typeof method === 'function') {
       Reflect.set(source, name, (...values: unknown[]) =>
         inject(() => method.apply(source, values)),
@@ -82,9 +84,9 @@ it.concurrent.for(cases)(
       );
     }
     const pool = new Pool({ connectionString: database.url, max: 5 });
-    const source = withFaults(new DatabaseSource(new Trunkline(pool), queueName), salt);
-    const plainSource = over === 'HTTP' ? withFaults(openOverHttp(queueName), salt) : source;
-    const inject = injector(salt + 9);
+    const source = await withFaults(new DatabaseSource(new Trunkline(pool), queueName), salt);
+    const plainSource = over === 'HTTP' ? await withFaults(openOverHttp(queueName), salt) : source;
+    const inject = await injector(salt + 9);
     const options = {
       concurrency: 3,
       visibilityTimeout: 2,
@@ -175,16 +177,15 @@ it.concurrent.for([
         }),
       })),
     });
-    const mishaps = fc.sample(fc.nat(99), {
+    const mishaps = await fc.sample(fc.noBias(fc.nat(99)), {
       seed: seed * 1_000 + salt,
       numRuns: 1_000,
-      unbiased: true,
     });
     const handled: Message[] = [];
-    const consumers = [0, 5].map((offset) => {
+    const starting = [0, 5].map(async (offset) => {
       const source = new DatabaseSource(trunkline, queueName);
       // A receive whose response is lost does use an attempt, so these faults come before the call.
-      const inject = injector(salt + offset, [fail, (call) => sleep(300).then(call)]);
+      const inject = await injector(salt + offset, [fail, (call) => sleep(300).then(call)]);
       const [receive, release] = [source.receive.bind(source), source.release.bind(source)];
       let releases = 0;
       source.receive = (...values) => inject(() => receive(...values));
@@ -209,6 +210,7 @@ it.concurrent.for([
       consumer.on('error', () => {}).start();
       return consumer;
     });
+    const consumers = await Promise.all(starting);
     onTestFinished(async () => {
       await Promise.all(consumers.map((consumer) => consumer.stop({ timeoutMs: 0 })));
     });

@@ -3,7 +3,7 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeAll, expect, it, vi } from 'vitest';
 import { Delivery } from '../../../src/client/consumer/delivery.ts';
 import { Waiting } from '../../../src/client/consumer/running/waiting.ts';
@@ -77,9 +77,14 @@ beforeAll(async () => {
     for each row execute function record_change()`);
 });
 
-const runs = fc
-  .sample(scenarios, kinds.length * runLength({ quick: 1, full: 6 }))
-  .map((scenario, number) => ({ ...scenario, number, kind: kinds[number % kinds.length] ?? '' }));
+const samples = await fc.sample(scenarios, {
+  numRuns: kinds.length * runLength({ quick: 1, full: 6 }),
+});
+const runs = samples.map((scenario, number) => ({
+  ...scenario,
+  number,
+  kind: kinds[number % kinds.length] ?? '',
+}));
 
 it.concurrent.for(runs)(
   'keeps its invariants with a $kind and a pool of $poolSize (run $number)',
@@ -228,7 +233,7 @@ it.concurrent.for(runs)(
 );
 
 // The processes rarely have a group waiting for its handler while a batch gathers, so this drives the waiting directly.
-it('starts the messages of a FIFO group, and those of a receive that came alone, in one batch', () => {
+it('starts the messages of a FIFO group, and those of a receive that came alone, in one batch', async () => {
   const batchSize = 4;
   const groups = ['a', 'b', 'c', 'd'];
   const group = fc.constantFrom(...groups);
@@ -264,5 +269,5 @@ it('starts the messages of a FIFO group, and those of a receive that came alone,
     expect(units.filter((unit) => new Set(unit.map(batchOf)).size > 1)).toEqual([]);
     expect(batches.filter(({ length }) => length > batchSize)).toEqual([]);
   });
-  fc.assert(property, { numRuns: runLength({ quick: 200, full: 5_000 }) });
+  await fc.assert(property, { numRuns: runLength({ quick: 200, full: 5_000 }) });
 });

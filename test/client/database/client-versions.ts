@@ -54,7 +54,7 @@ const current = {
   MikroORM: (url: string) => useMikroOrm(mikroOrm, url),
 };
 
-/** Opens the clients that run on every supported Node.js, in their newest such versions. */
+/** Opens the clients that are development dependencies. */
 export function useCurrentClients({ url }: TestDatabase) {
   return Object.fromEntries(Object.entries(current).map(([name, use]) => [name, use(url)])) as {
     [Name in keyof typeof current]: ReturnType<(typeof current)[Name]>;
@@ -103,9 +103,9 @@ export const clientVersions = [
   row('pg-native', '.ci/clients', 'pg-native', onPgNative),
   row('Kysely', '.ci/clients', 'kysely-0.27', onKysely),
   row('Kysely', '.ci/application', 'kysely', onKysely),
-  row('Kysely', '.', 'kysely', current.Kysely),
+  row('Kysely', '.ci/clients', 'kysely-0.28', onKysely),
   row('Kysely', '.ci/clients/older', 'kysely', onKysely),
-  row('Kysely', '.ci/clients', 'kysely', onKysely),
+  row('Kysely', '.', 'kysely', current.Kysely),
   row('Drizzle', '.', 'drizzle-orm', current.Drizzle),
   row('Drizzle', '.', 'drizzle-orm', current['Drizzle on postgres.js'], 'on postgres.js'),
   row('postgres.js', '.', 'postgres', current['postgres.js']),

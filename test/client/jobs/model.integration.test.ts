@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, inject, it, vi } from 'vitest';
 import { startTestDatabase, type TestDatabase } from '../../../src/testing/index.ts';
 import { runLength } from '../../support/run-length.ts';
@@ -73,7 +73,8 @@ async function shorten(failure: Failure): Promise<Failure> {
 }
 
 it.for(Object.entries(stories))('keeps the promises of jobs with %s', async ([, story]) => {
-  for (const history of fc.sample(histories(story), runLength({ quick: 3, full: 60 }))) {
+  const numRuns = runLength({ quick: 3, full: 60 });
+  for (const history of await fc.sample(histories(story), { numRuns })) {
     const failure = await play(history);
     if (failure) {
       const { error, log } = await shorten(failure);

@@ -38,7 +38,7 @@ it('follows at most 100 heirs in a poll, and none of them again', async () => {
     perform trunkline.fail_message('${job.name}', v_handle, 'down');
   end loop; end $$`);
   const pages: number[] = [];
-  for (let id: string | undefined = first; id !== undefined; ) {
+  for (let id: string | undefined = first; id !== undefined;) {
     const values: unknown[] = [job.name, id, true, false];
     const { rows } = await session.query(findJobsStatement, values);
     pages.push(pagesIn(await explain(session, findJobsStatement, values)));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { applyQueues } from '../../../src/admin/declared-queues/apply.ts';
 import { defaults } from '../../../src/sqs/defaults.ts';
@@ -42,8 +42,8 @@ class History {
   readonly #withLongRetention = new Set<string>();
   #number = 0;
 
-  constructor(seed: number) {
-    this.#draws = fc.sample(fc.noBias(fc.nat()), { seed, numRuns: 20 * stepsPerHistory });
+  constructor(seed: number, draws: number[]) {
+    this.#draws = draws;
     this.#isFifo = seed % 4 !== 0;
     this.#source = `source-${seed}${this.#isFifo ? '.fifo' : ''}`;
     this.#dead = this.#source.replace('source', 'dead');
@@ -295,7 +295,8 @@ class History {
 }
 
 it.each(seeds)('loses, duplicates and reorders nothing in history %i', async (seed) => {
-  const history = new History(seed);
+  const draws = await fc.sample(fc.noBias(fc.nat()), { seed, numRuns: 20 * stepsPerHistory });
+  const history = new History(seed, draws);
   await history.play();
   expect(history.faults, history.log.join('\n')).toEqual([]);
   expect(history.delivered).toBeGreaterThan(0);

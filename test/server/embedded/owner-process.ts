@@ -4,11 +4,10 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { onTestFinished } from 'vitest';
 
-/** Node.js 20 cannot run TypeScript, and vite is here anyway. Says when it is ready, then waits to be killed. */
+/** Says when it is ready, then waits to be killed. */
 const SCRIPT = `
-  import { runnerImport } from 'vite';
   const [module, dataDirectory] = process.argv.slice(1);
-  const { startEmbeddedPostgres } = (await runnerImport(module)).module;
+  const { startEmbeddedPostgres } = await import(module);
   const options = { dataDirectory, log: () => {}, settings: { fsync: 'off' } };
   const { connectionString } = await startEmbeddedPostgres(options);
   console.log(connectionString);

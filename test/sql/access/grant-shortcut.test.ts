@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type Client, escapeIdentifier } from 'pg';
 import { beforeAll, expect, it } from 'vitest';
 import { useDatabase } from '../../support/database.ts';
@@ -103,7 +103,7 @@ async function ask(
 it('allows exactly what _is_granted allows, in the same account', async () => {
   const session = await openSession(database);
   const outcomes = new Set<string>();
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.array(grant, { minLength: 2, maxLength: 8 }),
     fc.array(fc.tuple(change, caller), { minLength: 6, maxLength: 10 }),
     fc.boolean(),

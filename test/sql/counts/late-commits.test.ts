@@ -160,7 +160,7 @@ describe('A message that is committed after the commit horizon passed its time',
     }
 
     async function consume(): Promise<void> {
-      for (let isDone = false; !isDone; ) {
+      for (let isDone = false; !isDone;) {
         const areSendersDone = openSenders === 0;
         const messages = await receive(clockDatabase.pool, queueId);
         received.push(...messages.map(({ messageId }) => messageId));

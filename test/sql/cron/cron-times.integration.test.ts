@@ -1,5 +1,5 @@
 import { Cron, CronPattern } from 'croner';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { useDatabase } from '../../support/database.ts';
 import '../../support/seed.ts';
@@ -220,7 +220,7 @@ it('accepts or refuses any mixture of dialects, and fails in no other way', asyn
   const text = fc.array(field, { minLength: 4, maxLength: 7 }).map((fields) => fields.join(' '));
   const form = fc.constantFrom('%', '%', 'cron(%)', 'cron(%)', 'rate(%)', '@every %', 'TZ=%');
   await fc.assert(
-    fc.asyncProperty(form, text, async (around, fields) => {
+    fc.property(form, text, async (around, fields) => {
       await times(around.split('%').join(fields), 'Europe/Berlin', 0, 2).catch((error) => {
         expect(error).toMatchObject({ code: 'TQ012' });
       });
@@ -304,7 +304,7 @@ describe('Random expressions', () => {
 
   it('fire when Croner says', async () => {
     await fc.assert(
-      fc.asyncProperty(expression, start, async (cron, { zone, after }) => {
+      fc.property(expression, start, async (cron, { zone, after }) => {
         const peer = peerOf(cron, zone);
         expect(await times(cron, zone, after, 4)).toEqual(peer.nextRuns(4, new Date(after)));
       }),
@@ -348,7 +348,7 @@ describe('Random expressions', () => {
     const eventBridgeWeekend = fc.constantFrom('7,1', '7-1', 'SAT-SUN', '1,L');
     const rest = fc.tuple(any, weekend, eventBridgeWeekend);
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         spellings(0, 59, 30),
         spellings(0, 23, 2),
         rest,
@@ -368,7 +368,7 @@ describe('Random expressions', () => {
 
   it('have a latest time that agrees with their next times', async () => {
     await fc.assert(
-      fc.asyncProperty(expression, start, fc.nat(59), async (cron, { zone, after }, index) => {
+      fc.property(expression, start, fc.nat(59), async (cron, { zone, after }, index) => {
         const all = await times(cron, zone, after, 60);
         const { rows } = await pool.query(
           `select trunkline._latest_cron_time(trunkline._parse_cron($1), $2, $3, $4::timestamptz - early) as time

@@ -164,7 +164,7 @@ describe.each(kinds)('A $name queue', { timeout: 60_000 }, (kind) => {
     await kind.send(pool, source, bodies);
     const all: Receive[] = [];
     await withSessions(6, async (session) => {
-      for (let idle = 0; idle < 20; ) {
+      for (let idle = 0; idle < 20;) {
         await finishReceive(session, source);
         const { received, hasMoved } = await receiveOnce(session, kind, source, 7);
         all.push(...received);

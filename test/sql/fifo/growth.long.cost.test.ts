@@ -257,7 +257,7 @@ it('reads each page with deduplication ids once to remove them, also under an ol
   );
   const pagesOfPass = async () => {
     const pages: number[] = [];
-    for (let fromPage = '0'; fromPage !== null; ) {
+    for (let fromPage = '0'; fromPage !== null;) {
       pages.push(await pagesOf(session, 'trunkline._reap_deduplications(20, $1)', [fromPage]));
       const { rows } = await session.query(
         'select next_page from trunkline._reap_deduplications(20, $1)',

@@ -575,7 +575,7 @@ export class FifoQueueModel {
     );
 
     let latestMs = Number.NEGATIVE_INFINITY;
-    for (let index = 0; index < answer.length; ) {
+    for (let index = 0; index < answer.length;) {
       const group = answer[index]?.group ?? '';
       const offer = offers.get(group);
       check(offer !== undefined, `${group} has nothing to give, or was given already.`);

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { reapFifoHistory } from '../../support/background-work.ts';
 import { useDatabase } from '../../support/database.ts';
@@ -301,18 +301,18 @@ describe('Concurrent sends, publishes and redrives', () => {
         minLength: length,
         maxLength: length,
       }),
-      sessions,
+      { numRuns: sessions },
     );
 
   it('never deadlock with one call each, and commit in order', async () => {
-    await check(scripts(6, count, ['send', 'publish', 'redrive', 'server'], someGroups));
+    await check(await scripts(6, count, ['send', 'publish', 'redrive', 'server'], someGroups));
   });
 
   it('never deadlock single sends with a sender of many calls', async () => {
     const oneGroup = fc.shuffledSubarray(groups, { minLength: 1, maxLength: 1 });
     await check([
-      ...scripts(1, count, ['trigger'], someGroups),
-      ...scripts(4, 10 * count, ['send', 'server'], oneGroup),
+      ...(await scripts(1, count, ['trigger'], someGroups)),
+      ...(await scripts(4, 10 * count, ['send', 'server'], oneGroup)),
     ]);
   });
 });

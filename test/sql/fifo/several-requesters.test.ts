@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { MessageStatements } from '../../../src/engine/messages/message-statements.ts';
 import { StatementRunner } from '../../../src/postgres/statements/statement.ts';
@@ -80,7 +80,7 @@ describe('Several requesters in one statement', () => {
       .map((groups) => groups.map((group, index) => `${group}${index}`));
     const anyLimits = fc.array(fc.integer({ min: 1, max: 10 }), { minLength: 1, maxLength: 8 });
     await fc.assert(
-      fc.asyncProperty(anyNames, anyLimits, async (names, limits) => {
+      fc.property(anyNames, anyLimits, async (names, limits) => {
         const received = await receiveFor(await queueOf(names), limits);
         const groups = received.map((messages) => [...new Set(messages.map(groupOf))]);
         const allGroups = groups.flat();

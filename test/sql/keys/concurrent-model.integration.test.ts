@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Client } from 'pg';
 import { beforeAll, expect, it } from 'vitest';
 import { advanceCommitHorizon, expireMessages } from '../../support/background-work.ts';
@@ -385,7 +385,7 @@ class History {
 
 it('keeps the invariants of keys under open transactions', { timeout: 900_000 }, async () => {
   const parties = await Promise.all([connect(), connect(), connect(), connect()]);
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.array(steps, { minLength: 20, maxLength: 80, size: 'max' }),
     async (run) => {
       const queue = await createQueue(pool, { MessageRetentionPeriod: 60 });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { advanceCommitHorizon, expireMessages } from '../../support/background-work.ts';
 import { useDatabase } from '../../support/database.ts';
@@ -109,7 +109,7 @@ it('does what the model of keyed messages does', { timeout: 300_000 }, async () 
   let now = Date.UTC(2030, 0) / 1000;
   const at = () => new Date(now * 1000);
 
-  const property = fc.asyncProperty(runs, async (run) => {
+  const property = fc.property(runs, async (run) => {
     let queueId = await createQueue(client, {
       message_retention_seconds: retentionSeconds,
       delay_seconds: queueDelaySeconds,

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Client } from 'pg';
 import { expect, it, onTestFinished } from 'vitest';
 import { advanceCommitHorizon } from '../../support/background-work.ts';
@@ -11,7 +11,7 @@ const database = useDatabase();
 const { pool } = database;
 
 const timeoutSeconds = 1;
-const rolls = fc.sample(fc.noBias(fc.nat(99_999)), 10_007);
+const rolls = await fc.sample(fc.noBias(fc.nat(99_999)), { numRuns: 10_007 });
 let turn = 0;
 const roll = (count: number) => (rolls[turn++ % rolls.length] ?? 0) % count;
 const pick = <Item>(items: readonly Item[]) => items[roll(items.length)] as Item;
@@ -274,7 +274,7 @@ it('holds groups to their limit and drains while sessions race, roll back and ar
   const { client } = await new Session().connect();
   for (const history of histories) {
     const drain = async () => {
-      for (let holds = await history.receive(50, client); holds.length > 0; ) {
+      for (let holds = await history.receive(50, client); holds.length > 0;) {
         history.confirmDeleted(await history.delete(holds, client));
         holds = await history.receive(50, client);
       }

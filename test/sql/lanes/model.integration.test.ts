@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Client } from 'pg';
 import { beforeAll, expect, it } from 'vitest';
 import { advanceCommitHorizon, expireMessages } from '../../support/background-work.ts';
@@ -508,34 +508,29 @@ it('holds each group to its limit, delivers by priority and age, and strands not
 
   // Each run omits some of the steps that reset the queue's state, so that it reaches deeper ones.
   const anyOmitted = fc.subarray<Step['do']>(['purge', 'pause', 'limit groups', 'limit queue']);
-  const property = fc.asyncProperty(
-    anyLimit,
-    anySteps,
-    anyOmitted,
-    async (limit, steps, omitted) => {
-      const dead = await TenantQueue.create(first, null, { MessageRetentionPeriod: '1209600' });
-      const deadLetterTargetArn = `arn:aws:sqs:us-east-1:000000000000:${dead.name}`;
-      const queue = await TenantQueue.create(first, limit, {
-        MessageRetentionPeriod: '345600',
-        RedrivePolicy: JSON.stringify({ deadLetterTargetArn, maxReceiveCount }),
-      });
-      const run = new Run(queue, dead, sessions, limit);
-      try {
-        for (const step of steps.filter((each) => !omitted.includes(each.do))) {
-          await run.apply(step);
-        }
-        await run.drain();
-      } finally {
-        await Promise.all(sessions.map((session) => session.query('rollback')));
-        for (const { name } of [queue, dead]) {
-          await first.query('select trunkline.delete_queue($1)', [name]);
-        }
+  const property = fc.property(anyLimit, anySteps, anyOmitted, async (limit, steps, omitted) => {
+    const dead = await TenantQueue.create(first, null, { MessageRetentionPeriod: '1209600' });
+    const deadLetterTargetArn = `arn:aws:sqs:us-east-1:000000000000:${dead.name}`;
+    const queue = await TenantQueue.create(first, limit, {
+      MessageRetentionPeriod: '345600',
+      RedrivePolicy: JSON.stringify({ deadLetterTargetArn, maxReceiveCount }),
+    });
+    const run = new Run(queue, dead, sessions, limit);
+    try {
+      for (const step of steps.filter((each) => !omitted.includes(each.do))) {
+        await run.apply(step);
       }
-    },
-  );
+      await run.drain();
+    } finally {
+      await Promise.all(sessions.map((session) => session.query('rollback')));
+      for (const { name } of [queue, dead]) {
+        await first.query('select trunkline.delete_queue($1)', [name]);
+      }
+    }
+  });
   // The engine's random choices make shrinking unreliable.
   await fc.assert(property, {
-    unbiased: true,
+    plugins: [fc.unbiased()],
     numRuns: runLength({ quick: 10, full: 150 }),
     endOnFailure: true,
   });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Client } from 'pg';
 import { expect, it, onTestFinished } from 'vitest';
 import { useDatabase } from '../../support/database.ts';
@@ -74,7 +74,7 @@ it('never exceeds a limit, and delivers all that it allows while no transaction 
   timeout: 600_000,
 }, async () => {
   const sessions = await Promise.all([0, 1, 2].map(connect));
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.constantFrom(...kinds),
     anyLimits,
     fc.array(anyStep, { minLength: 40, maxLength: 60 }),
@@ -181,12 +181,10 @@ it('never exceeds a limit, and delivers all that it allows while no transaction 
       }
     },
   );
-  await fc.assert(
-    property.afterEach(async () => {
-      await Promise.all(sessions.map(({ client }) => client.query('rollback')));
-    }),
-    { numRuns: runLength({ quick: 8, full: 80 }) },
-  );
+  const rollBack = fc.afterEach(async () => {
+    await Promise.all(sessions.map(({ client }) => client.query('rollback')));
+  });
+  await fc.assert(property, { plugins: [rollBack], numRuns: runLength({ quick: 8, full: 80 }) });
 });
 
 /** Resolves to undefined on a serialization failure. */
@@ -206,7 +204,7 @@ it.each([
     const total = runLength({ quick: 130, full: 600 });
     const queue = await LimitedQueue.create(pool, limits, kind, total);
     const times: number[] = [];
-    const rolls = fc.sample(fc.noBias(fc.nat(19)), 1_000);
+    const rolls = await fc.sample(fc.noBias(fc.nat(19)), { numRuns: 1_000 });
     let turn = 0;
     let held = 0;
     let mostHeld = 0;

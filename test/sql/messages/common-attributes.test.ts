@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { requireMessageAttributes } from '../../../src/sqs/message-attribute-checks.ts';
 import { useDatabase } from '../../support/database.ts';
@@ -61,7 +61,7 @@ it('skips the detailed validation only for attributes that would pass it unchang
     `select trunkline._validate_message_attributes(given), given = jsonb_strip_nulls(given) as is_unchanged
     from jsonb_array_elements($1) as given
     where trunkline._are_common_attributes(array[given])`,
-    [JSON.stringify(fc.sample(attributes, 10_000))],
+    [JSON.stringify(await fc.sample(attributes, { numRuns: 10_000 }))],
   );
   expect(rows.length).toBeGreaterThan(300);
   expect(rows.filter((row) => !row.is_unchanged)).toEqual([]);
@@ -76,7 +76,10 @@ it('accepts a batch only if it accepts each message', async () => {
       trunkline._are_common_attributes(array[$2, given, $2]),
       trunkline._are_common_attributes(array[$2, null, given])
     ])`,
-    [JSON.stringify([...fc.sample(attributes, 1_000), {}, [], null, '', 1]), { a: valid }],
+    [
+      JSON.stringify([...(await fc.sample(attributes, { numRuns: 1_000 })), {}, [], null, '', 1]),
+      { a: valid },
+    ],
   );
   expect(rows).toEqual([]);
 });
@@ -103,7 +106,9 @@ it('accepts the same priorities as the HTTP API', async () => {
     DataType: fc.constantFrom('Number', 'Number', 'Number.int', 'String', 'Numbers'),
     StringValue: joined('0', '1', '2', '3', '.', '+', '-', 'e0', ' ', '\n', '٢'),
   });
-  const samples = fc.sample(priority, 3_000).map((one) => ({ 'Trunkline.Priority': one }));
+  const samples = (await fc.sample(priority, { numRuns: 3_000 })).map((one) => ({
+    'Trunkline.Priority': one,
+  }));
   const isAcceptedOverHttp = (given: (typeof samples)[number]) => {
     try {
       return requireMessageAttributes(given) !== undefined;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { DatabaseError } from 'pg';
 import { expect, it } from 'vitest';
 import { useDatabase } from '../../support/database.ts';
@@ -78,7 +78,7 @@ it.each([false, true])(
     }
     let accepted = 0;
     await fc.assert(
-      fc.asyncProperty(fc.noBias(anyMessage), async (values) => {
+      fc.property(fc.noBias(anyMessage), async (values) => {
         const expected = await outcomeOf(batchOf(2), queueName, values);
         expect(await outcomeOf(single, queueName, values)).toEqual(expected);
         expect(await outcomeOf(batchOf(1), queueName, values)).toEqual(expected);
@@ -184,23 +184,20 @@ it.each([false, true])(
 
     let reopened = 0;
     await fc.assert(
-      fc.asyncProperty(
-        fc.noBias(fc.array(anyStep, { minLength: 30, maxLength: 30 })),
-        async (steps) => {
-          const queueNames = await Promise.all(calls.map(() => createQueue(pool, attributes)));
-          let empty = 0;
-          for (const step of steps) {
-            const states = [];
-            for (const [index, call] of calls.entries()) {
-              states.push(await perform(step, call, String(queueNames[index])));
-            }
-            expect(states.slice(1)).toEqual([states[0], states[0]]);
-            const stillEmpty = states[0].groups.filter((row: string) => /^\(.,f/.test(row)).length;
-            reopened += stillEmpty < empty ? 1 : 0;
-            empty = stillEmpty;
+      fc.property(fc.noBias(fc.array(anyStep, { minLength: 30, maxLength: 30 })), async (steps) => {
+        const queueNames = await Promise.all(calls.map(() => createQueue(pool, attributes)));
+        let empty = 0;
+        for (const step of steps) {
+          const states = [];
+          for (const [index, call] of calls.entries()) {
+            states.push(await perform(step, call, String(queueNames[index])));
           }
-        },
-      ),
+          expect(states.slice(1)).toEqual([states[0], states[0]]);
+          const stillEmpty = states[0].groups.filter((row: string) => /^\(.,f/.test(row)).length;
+          reopened += stillEmpty < empty ? 1 : 0;
+          empty = stillEmpty;
+        }
+      }),
       { numRuns: runLength({ quick: 8, full: 50 }), endOnFailure: true },
     );
     expect(reopened).toBeGreaterThan(0);

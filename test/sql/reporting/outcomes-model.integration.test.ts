@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import {
   advanceCommitHorizon,
@@ -428,7 +428,7 @@ it.each([
     await pool.query('update trunkline.settings set purge_cooldown_seconds = 0');
     const session = await openSession(database);
     await fc.assert(
-      fc.asyncProperty(steps, async (history) => {
+      fc.property(steps, async (history) => {
         const world = new World(variant.kind === 'FIFO', variant.hasArchive, session);
         await world.start();
         for (const { action, queue, count } of history) {

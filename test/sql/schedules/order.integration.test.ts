@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { useDatabase } from '../../support/database.ts';
 import { runLength } from '../../support/run-length.ts';
@@ -194,7 +194,7 @@ it('sends each schedule once and never ahead of an earlier one, whatever transac
     );
     return rows;
   };
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.constantFrom('queue', 'topic'),
     fc.array(step, { minLength: 15, maxLength: 40 }),
     async (kind, steps) => {

@@ -95,7 +95,7 @@ describe('Under an old snapshot', () => {
     }
 
     async function change(times: number): Promise<void> {
-      for (let changed = 0; changed < times; ) {
+      for (let changed = 0; changed < times;) {
         await traffic(queueId);
         changed += Number(await advanceCommitHorizon(pool));
       }

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 /** The histories of short-paths.test.ts. Their times are multiples of this, so no stall changes what is due. */
 export const stepSeconds = 900;

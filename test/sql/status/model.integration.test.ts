@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { useDatabase } from '../../support/database.ts';
 import { runLength } from '../../support/run-length.ts';
@@ -32,7 +32,7 @@ it.each([false, true])(
     const seen = new Set<string>();
     const history = fc.array(step, { minLength: 40, maxLength: 60 });
     await fc.assert(
-      fc.asyncProperty(history, async (steps) => {
+      fc.property(history, async (steps) => {
         const names = await createArchivedPair(pool, { isFifo, maxReceiveCount });
         const model = new Map<string, Modeled>();
         const run = async (call: string, ...values: unknown[]) =>

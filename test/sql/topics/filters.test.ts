@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { useDatabase } from '../../support/database.ts';
 import { runLength } from '../../support/run-length.ts';
@@ -74,7 +74,7 @@ it.each([
   const queues = [await subscribeNewQueue(pool, topic), await subscribeNewQueue(pool, topic)];
   const isBody = scope === 'MessageBody';
   let delivered = 0;
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.tuple(policy, policy),
     fc.array<object>(message, { minLength: 20, maxLength: 20 }),
     async (policies, messages) => {

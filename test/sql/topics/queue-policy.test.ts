@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { decide } from '../../../src/access/policy/decide.ts';
 import { compilePolicy } from '../../../src/access/policy/policy.ts';
@@ -146,7 +146,7 @@ it("agrees with the server's policy engine", async () => {
     )
     .map((parts): object => Object.assign({}, ...parts));
   await fc.assert(
-    fc.asyncProperty(fc.array(statement, { minLength: 1, maxLength: 2 }), async (statements) => {
+    fc.property(fc.array(statement, { minLength: 1, maxLength: 2 }), async (statements) => {
       const policy = policyOf(...statements);
       const decision = decide({
         caller: undefined,

@@ -127,7 +127,7 @@ export class Waiting {
   take(): Delivery[] {
     const taken: Delivery[] = [];
     const size = this.isDue ? (this.#options.batchSize ?? 1) : 0;
-    for (let index = 0; index < this.#entries.length && taken.length < size; ) {
+    for (let index = 0; index < this.#entries.length && taken.length < size;) {
       const entry = this.#entries[index] as Entry;
       const canJoin = !entry.isAlone && taken.length + entry.deliveries.length <= size;
       if (this.#isBlocked(entry.deliveries) || (taken.length > 0 && !canJoin)) {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 /** What a handler does with a message. It fails only the first attempt, and postpones only once. */
 export type Action = 'succeed' | 'fail' | 'postpone' | 'dead-letter';
@@ -103,7 +103,7 @@ function episodes(work: Episode['work'], end?: Episode['end']): fc.Arbitrary<Epi
 }
 
 /** Every setup meets every kind of transaction, so that a short run does not depend on luck for those. */
-export function sampleHistories(perSetup: number): History[] {
+export async function sampleHistories(perSetup: number): Promise<History[]> {
   const history = fc.record({
     poolSize: fc.integer({ min: 1, max: 4 }),
     episodes: fc.tuple(
@@ -115,7 +115,9 @@ export function sampleHistories(perSetup: number): History[] {
       episodes('cancel past the timeout'),
     ),
   });
-  return fc
-    .sample(fc.noBias(history), perSetup * setups.length)
-    .map((sampled, index) => ({ ...sampled, ...(setups[index % setups.length] as Setup) }));
+  const samples = await fc.sample(fc.noBias(history), { numRuns: perSetup * setups.length });
+  return samples.map((sampled, index) => ({
+    ...sampled,
+    ...(setups[index % setups.length] as Setup),
+  }));
 }

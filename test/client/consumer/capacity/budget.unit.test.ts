@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import {
   Budget,
@@ -17,7 +17,7 @@ function simulate(size: number, durationsMs: number[], totalMs: number): number[
   const budget = new Budget(size);
   const kinds = durationsMs.map((durationMs) => ({ durationMs, share: join(budget), usedMs: 0 }));
   const running: { kind: (typeof kinds)[number]; endMs: number }[] = [];
-  for (let nowMs = 0; nowMs < totalMs; ) {
+  for (let nowMs = 0; nowMs < totalMs;) {
     for (const kind of kinds) {
       while (kind.share.free > 0) {
         kind.share.take();
@@ -87,7 +87,7 @@ const step = fc.record({
   need: fc.constantFrom<Need>('now', 'now', 'soon', 'none'),
 });
 
-it('never exceeds its size, loses a permit, or frees one past a share that waits', () => {
+it('never exceeds its size, loses a permit, or frees one past a share that waits', async () => {
   const steps = fc.array(step, { minLength: 30, maxLength: 120 });
   const property = fc.property(fc.integer({ min: 1, max: 5 }), steps, (size, history) => {
     const budget = new Budget(size);
@@ -140,5 +140,5 @@ it('never exceeds its size, loses a permit, or frees one past a share that waits
     }
     expect(outsider.free).toBe(size);
   });
-  fc.assert(property, { numRuns: 60 });
+  await fc.assert(property, { numRuns: 60 });
 });

@@ -85,7 +85,7 @@ it('waits for a batch without a transaction until all of its messages are cancel
   await cancel(0);
   expect(deadlines()).toEqual([]);
   await cancel(1);
-  await expect.poll(deadlines).toHaveLength(1);
+  await expect.poll(() => deadlines()).toHaveLength(1);
 });
 
 it('keeps waiting for a handler that has only missed its heartbeats', async () => {

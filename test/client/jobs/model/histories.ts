@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 /** All times in a history are whole hours, so the seconds that a busy machine adds change nothing. */
 export type Hours = number;
