@@ -196,12 +196,15 @@ export function readConfig(environment: NodeJS.ProcessEnv): GivenConfig {
       TRUNKLINE_REQUEST_LOG: share({ default: 0 }),
     },
     {
-      reporter: ({ errors }) => {
+      reporter: ({ errors, env }) => {
         const wrong = Object.entries(errors).map(([name, error]) => {
           // A URL may hold a password.
           const setting = /URL$|KEY|SECRET/.test(name) ? name : `${name}=${given[name]}`;
           return `${setting}: ${error?.message}`;
         });
+        // envalid takes these as unset, so a secret that is only a line break would select the default.
+        const blank = Object.keys(Object(env)).filter((name) => given[name]?.trim() === '');
+        wrong.push(...blank.map((name) => `${name}: Contains only whitespace`));
         if (wrong.length > 0) {
           throw new ConfigError(`Invalid settings in the environment:\n  ${wrong.join('\n  ')}`);
         }

@@ -139,3 +139,11 @@ it('names variables that are misspelled, and none that Kubernetes sets', () => {
     'TRUNKLINE_ROOT_ACCESS_KEY_ID_FILE',
   ]);
 });
+
+it.each(['DATABASE_URL', 'TRUNKLINE_ENCRYPTION_KEY', 'TRUNKLINE_PUSH_SECRET', 'PORT'])(
+  'refuses a blank %s, but takes an empty one as unset',
+  (name) => {
+    expect(() => readConfig({ [name]: ' \n' })).toThrow(`${name}: Contains only whitespace`);
+    expect(readConfig({ [name]: '', OTHER_PROGRAM: ' ' })).toEqual(readConfig({}));
+  },
+);
