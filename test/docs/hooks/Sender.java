@@ -12,7 +12,7 @@ import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionTemplate;
 import software.amazon.awssdk.core.SdkBytes;
 import software.amazon.awssdk.http.*;
-import software.amazon.awssdk.http.apache.ApacheHttpClient;
+import software.amazon.awssdk.http.apache5.Apache5HttpClient;
 import software.amazon.awssdk.services.sqs.SqsClient;
 import software.amazon.awssdk.services.sqs.model.*;
 
@@ -47,7 +47,7 @@ public class Sender {
         var source = connect();
         var transaction = new TransactionTemplate(new DataSourceTransactionManager(source));
         var jdbc = new JdbcTemplate(source);
-        var http = new TransactionalHttpClient(ApacheHttpClient.create(), jdbc);
+        var http = new TransactionalHttpClient(Apache5HttpClient.create(), jdbc);
         var sqs = SqsClient.builder().endpointOverride(URI.create(getenv("AWS_ENDPOINT_URL"))).httpClient(http).build();
         var template = SqsTemplate.newTemplate(TransactionalHttpClient.onCallingThread(sqs));
 
