@@ -1,6 +1,7 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import createKnex from 'knex';
 import { Client, Pool } from 'pg';
-import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import {
   type DatabaseLike,
   DatabaseSource,
@@ -62,7 +63,7 @@ describe('A consumer whose database is read-only for a while', () => {
   });
 
   it('closes the read-only sessions behind a writable one, and keeps that', async () => {
-    const pool = new Pool({ connectionString: database.url });
+    const pool = new Pool({ connectionString: database.url, idleTimeoutMillis: 0 });
     onTestFinished(() => pool.end());
     const clients = await Promise.all([1, 2, 3, 4].map(() => pool.connect()));
     const ended = new Set<number>();
@@ -70,9 +71,13 @@ describe('A consumer whose database is read-only for a while', () => {
       await client.query(`set default_transaction_read_only = ${index !== 2}`);
       client.once('end', () => ended.add(index)).release();
     }
-    await new DatabaseSource(new Trunkline(pool), 'any').ping();
-    await expect.poll(() => ended).toContain(1);
-    expect(ended).not.toContain(2);
+    // A sweep ends at a slow session, or at one younger than itself. So these are older, and each visit takes 5 ms.
+    await sleep(50);
+    vi.useFakeTimers({ toFake: ['performance', 'setTimeout', 'clearTimeout'] });
+    onTestFinished(() => void vi.useRealTimers());
+    pool.on('acquire', () => vi.advanceTimersByTime(5));
+    await new DatabaseSource(new Trunkline(pool), 'any').ping().finally(() => vi.useRealTimers());
+    await expect.poll(() => ended).toEqual(new Set([0, 1, 3]));
   });
 
   it.for(['Knex', 'Kysely', 'postgres.js', 'Prisma'] as const)(
