@@ -11,7 +11,7 @@ const layers =
 /** The same for src/client. */
 const clientLayers =
   `index.ts opentelemetry.ts telemetry worker consumer trunkline jobs typed handlers watcher requests
-  database mistakes shared`.split(/\s+/);
+  database option-checks shared`.split(/\s+/);
 
 const root = resolve(import.meta.dirname, '../../src');
 const depthOf = (file: string) => layers.indexOf(file.split('/')[0] ?? '');

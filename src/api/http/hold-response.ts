@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream';
 import type { FastifyReply } from 'fastify';
 import { budgets } from '../../engine/byte-budget.ts';
-import { Transfer } from './transfer.ts';
+import { BytesInTransit } from './bytes-in-transit.ts';
 
 /** Node.js reports no progress within one write, so a response is written in slices of this size. */
 const sliceBytes = 128 * 1024;
@@ -20,14 +20,14 @@ export function holdResponse(reply: FastifyReply, holder: string, body: Buffer):
     slices.push(body.subarray(start, start + sliceBytes));
   }
   slices.push(null);
-  const transfer = new Transfer(reply.request, {
+  const inTransit = new BytesInTransit(reply.request, {
     budget: budgets.responses,
     holder,
     position: () => slices.readableLength,
     stream: reply.raw,
   });
-  transfer.hold(body.length);
-  return { slices, release: transfer.end };
+  inTransit.hold(body.length);
+  return { slices, release: inTransit.end };
 }
 
 /** Returns what an `onSend` hook sends instead of a large body, which then waits for its client outside the heap. */

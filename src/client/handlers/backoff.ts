@@ -1,5 +1,5 @@
-import { checkOptions } from '../mistakes/unknown-options.ts';
-import { warnOnce } from '../mistakes/warn-once.ts';
+import { checkOptions } from '../option-checks/unknown-options.ts';
+import { warnOnce } from '../option-checks/warn-once.ts';
 
 /** Returns after how many seconds a failed message is visible again. */
 export type Backoff = (receiveCount: number, error: unknown) => number;

@@ -12,14 +12,14 @@ export interface LongPollOptions {
   /** Longest pause between two looks, in milliseconds. */
   maximumPauseMs: number;
   signal: AbortSignal | undefined;
-  renew?: Look<Message>['renew'];
+  renew?: ReceiveOnce<Message>['renew'];
 }
 
 /**
  * Runs a receive. If the queue's rate allows no message, it calls `onLimited` with the time until it does. A caller
  * that has drained the queue after `unchangedSinceMs` may skip the receive.
  */
-export interface Look<Item> {
+export interface ReceiveOnce<Item> {
   (onLimited?: (waitMs: number) => void, unchangedSinceMs?: number): Promise<Item[]>;
   /** Asked when the time of a long poll is up. If it returns true, the poll waits as long again. */
   renew?: (() => boolean) | undefined;
@@ -28,7 +28,7 @@ export interface Look<Item> {
 /** A hidden member of a request to `receiveMessages`, with which a consumer replaces the statement. */
 export const lookKey: unique symbol = Symbol.for('trunkline.look');
 
-export type LookFor = (request: ReceiveMessagesRequest, executor: Executor) => Look<Message>;
+export type LookFor = (request: ReceiveMessagesRequest, executor: Executor) => ReceiveOnce<Message>;
 
 /** Pauses begin short, so that a message that comes right after the first look is found soon. */
 const firstPauseMs = 20;
@@ -43,7 +43,7 @@ export const defaultMaximumPauseMs = 500;
  * checks take over when the backoff ends, or immediately if `skipsBackoff`.
  */
 export async function pollUntilFound(
-  look: Look<Message>,
+  look: ReceiveOnce<Message>,
   { queueName, waiters, waitTimeSeconds, maximumPauseMs, signal, renew }: LongPollOptions,
 ): Promise<Message[]> {
   let deadlineMs = performance.now() + waitTimeSeconds * 1000;

@@ -4,7 +4,7 @@ import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { SQS } from '@aws-sdk/client-sqs';
 import { afterEach, expect, it, onTestFinished } from 'vitest';
-import { stallLimit } from '../../../src/api/http/transfer.ts';
+import { stallLimit } from '../../../src/api/http/bytes-in-transit.ts';
 import { budgets } from '../../../src/engine/byte-budget.ts';
 import { jsonClient, queryClient } from '../../support/clients.ts';
 import { useDatabase } from '../../support/database.ts';

@@ -5,7 +5,7 @@ import {
   HandlerAbortedError,
   NotStartedError,
 } from '../../handlers/errors.ts';
-import { warnOnce } from '../../mistakes/warn-once.ts';
+import { warnOnce } from '../../option-checks/warn-once.ts';
 import type { Message } from '../../requests/message.ts';
 import type { Delivery } from '../delivery.ts';
 import type { ConsumerEvents, FailedCall } from '../events.ts';

@@ -28,7 +28,7 @@ import {
   type receivedMembers,
   requestMembers,
   type storedScheduleMembers,
-} from '../../../src/client/mistakes/members.ts';
+} from '../../../src/client/option-checks/members.ts';
 import { applyQueues } from '../../../src/entries/migrate/index.ts';
 import { useDatabase } from '../../support/database.ts';
 

@@ -7,7 +7,7 @@ export const stallLimit: { checks: number; intervalMs: number } = { checks: 10, 
 
 const hangUps = new HangUpSignals();
 
-interface TransferOptions {
+interface BytesInTransitOptions {
   budget: ByteBudget;
   holder: string;
   /** Returns a number that changes whenever the client makes progress. */
@@ -17,13 +17,13 @@ interface TransferOptions {
 }
 
 /** Holds the bytes on their way from or to a client, and disconnects the client if it stalls while room is short. */
-export class Transfer {
-  readonly #options: TransferOptions;
+export class BytesInTransit {
+  readonly #options: BytesInTransitOptions;
   readonly #hangUp: AbortSignal;
   #timer: NodeJS.Timeout | undefined;
   #heldBytes = 0;
 
-  constructor(request: FastifyRequest, options: TransferOptions) {
+  constructor(request: FastifyRequest, options: BytesInTransitOptions) {
     this.#options = options;
     this.#hangUp = hangUps.of(request.raw.socket);
     if (this.#hangUp.aborted) {
@@ -46,7 +46,7 @@ export class Transfer {
     }, stallLimit.intervalMs).unref();
   }
 
-  /** Sets how many bytes are held. This has no effect once the transfer has ended. */
+  /** Sets how many bytes are held. This has no effect after `end`. */
   hold(bytes: number): void {
     if (this.#timer !== undefined) {
       this.#options.budget.add(this.#options.holder, bytes - this.#heldBytes);

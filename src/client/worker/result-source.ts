@@ -28,7 +28,7 @@ interface Reporting {
  * Returns the source of a job that has a result or progress. Its receives fail while a result could not be stored, so
  * the consumer takes no job, says why, is not healthy, and keeps trying.
  */
-export function createReportingSource(
+export function createResultSource(
   Source: typeof DatabaseSource,
   job: AnyJob,
   { poolSize }: DatabaseSourceOptions,
@@ -44,7 +44,7 @@ export function createReportingSource(
     }
   }
 
-  class ReportingSource extends Source<DatabaseLike> {
+  class ResultSource extends Source<DatabaseLike> {
     override async receive(request: ReceiveRequest, given?: CallOptions): Promise<Message[]> {
       try {
         await check(executorFor(given?.signal ?? request.signal));
@@ -62,7 +62,7 @@ export function createReportingSource(
     }
   }
 
-  const source = new ReportingSource(trunkline as Trunkline, job.name, { poolSize });
+  const source = new ResultSource(trunkline as Trunkline, job.name, { poolSize });
   const connections = source.transactions as Connections;
 
   /** Like a heartbeat, its statements use the overflow connection of a full `pg` Pool. */
