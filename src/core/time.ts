@@ -8,3 +8,9 @@ export function epochMsOf(time: unknown): number | undefined {
   const ms: unknown = types.isDate(time) ? time.getTime() : Object(time).epochMilliseconds;
   return typeof ms === 'number' ? ms : undefined;
 }
+
+/** Copies a `Time` into a `Date` that the caller cannot change. Anything else stays as it is, for a check to refuse. */
+export function copyTime<Given>(given: Given): Given | Date {
+  const ms = epochMsOf(given);
+  return ms === undefined ? given : new Date(ms);
+}
