@@ -1,6 +1,7 @@
 import type { Argv } from 'yargs';
 import { parseDuration } from '../admin/duration.ts';
-import { mergeEvents, type QueueEvent, readEvents } from '../admin/events.ts';
+import type { QueueEvent } from '../admin/event-shapes.ts';
+import { mergeEvents, readEvents } from '../admin/events.ts';
 import { typedDatabase } from '../postgres/statements/typed-database.ts';
 import { requireSchema, withEachDatabase } from './command-database.ts';
 import { invalidValue, wholeNumber } from './options.ts';

@@ -1,5 +1,4 @@
-import type { EventList } from '../../../src/admin/console/event-routes.ts';
-import type { QueueEvent } from '../../../src/admin/events.ts';
+import type { EventList, QueueEvent } from '../../../src/admin/event-shapes.ts';
 import { useFilters } from '../../addresses.ts';
 import { withQuery } from '../../api.ts';
 import { formatDuration, formatTime, secondsSince } from '../../format.ts';

@@ -1,7 +1,8 @@
-import Type, { type Static } from 'typebox';
+import Type from 'typebox';
 import { queueDoesNotExist } from '../../sqs/errors.ts';
 import { isPossible } from '../../sqs/queue-address.ts';
-import { mergeEvents, queueEvent, readEvents } from '../events.ts';
+import { type EventList, eventList } from '../event-shapes.ts';
+import { mergeEvents, readEvents } from '../events.ts';
 import { type ConsoleApp, type ConsoleRouteOptions, isAllowed } from './console-app.ts';
 import { queuePath } from './queue-routes.ts';
 
@@ -10,9 +11,6 @@ const eventQuery = Type.Object({
   offset: Type.Integer({ minimum: 0, maximum: 100_000, default: 0 }),
   limit: Type.Integer({ minimum: 1, maximum: 1_000, default: 50 }),
 });
-
-const eventList = Type.Object({ events: Type.Array(queueEvent), hasMore: Type.Boolean() });
-export type EventList = Static<typeof eventList>;
 
 export function addEventRoutes(app: ConsoleApp, { database, accessOf }: ConsoleRouteOptions): void {
   app.get(
