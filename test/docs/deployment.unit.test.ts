@@ -166,7 +166,9 @@ const hasSystemd = prerequisite('systemd-analyze', isRunnable('systemd-analyze',
 it.skipIf(!hasSystemd)('The systemd unit', () => {
   const unit = join(root, 'deploy/systemd/trunkline.service');
   const { status, stderr } = spawnSync('systemd-analyze', ['verify', unit], { encoding: 'utf8' });
-  expect({ status, stderr }).toEqual({ status: 0, stderr: '' });
+  // It also warns about the machine's other units.
+  const warnings = stderr.split('\n').filter((line) => line.includes('trunkline'));
+  expect({ status, warnings }).toEqual({ status: 0, warnings: [] });
 });
 
 it('The examples of push and relay use options that exist, and outlast a request', async () => {

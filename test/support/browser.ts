@@ -11,6 +11,12 @@ const executablePath = existsSync(headlessShell) ? headlessShell : '/usr/bin/chr
 
 export const hasBrowser = prerequisite(executablePath, existsSync(executablePath));
 
+/** A notice disappears after a few seconds, which a stalled test would miss. So the timer that it sets never starts. */
+const keepNotices = `{
+  const start = setTimeout;
+  window.setTimeout = (...given) => (window.event?.type === 'trunkline:said' ? 0 : start(...given));
+}`;
+
 export interface TestBrowser {
   /**
    * Opens a page, which may write no error to its console.
@@ -38,6 +44,7 @@ export function useBrowser(): TestBrowser {
       const context =
         beside?.context() ?? (await browser.newContext({ viewport: { width, height: 800 } }));
       const page = await context.newPage();
+      await page.addInitScript(keepNotices);
       // Others may be busy on the machine.
       page.setDefaultTimeout(60_000);
       const errors: string[] = [];

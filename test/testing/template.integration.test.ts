@@ -72,9 +72,15 @@ it('drops a database with a session that its role may not terminate', async () =
   // This session stands for autovacuum, which leaves when an ordinary drop waits for it.
   const visitor = new Client(urlOf({ pathname: new URL(database.url).pathname }));
   await visitor.connect();
-  const waitingDrop = `select from pg_stat_activity where usename = '${role}' and query ~ '^drop database [\\w ]+$'`;
-  const leave = () => expect.poll(() => run(waitingDrop), { timeout: 20_000 }).toHaveLength(1);
-  await Promise.all([database.stop(), leave().finally(() => visitor.end())]);
+  visitor.on('error', () => {});
+  // A drop waits for only five seconds, so the session does not rely on this process to end it.
+  const leaving = visitor.query(`do $$ begin
+    while not exists (select from pg_stat_activity where usename = '${role}' and query ~ '^drop database [\\w ]+$') loop
+      perform pg_sleep(0.02), pg_stat_clear_snapshot();
+    end loop;
+    perform pg_terminate_backend(pg_backend_pid());
+  end $$`);
+  await Promise.all([database.stop(), expect(leaving).rejects.toMatchObject({ code: '57P01' })]);
   expect(await ownDatabases()).toEqual([template]);
 });
 

@@ -15,19 +15,9 @@ async function bodiesIn(queue: string): Promise<string[]> {
   return (await pool.query(text, [queue])).rows.map(({ body }) => body);
 }
 
-/** A notice disappears after a few seconds, which a slow test can miss. So the page records it as it appears. */
 async function clickForNotice(button: Locator, notice: string | RegExp): Promise<void> {
-  const seen = await button.page().evaluateHandle<string[]>(`(() => {
-    const texts = [];
-    const box = document.querySelector('.notices');
-    new MutationObserver(() => texts.push(box.textContent))
-      .observe(box, { childList: true, characterData: true, subtree: true });
-    return texts;
-  })()`);
   await button.click();
-  await expect
-    .poll(async () => (await seen.jsonValue()).join('\n'), { timeout: 60_000 })
-    .toMatch(notice);
+  await button.page().locator('.notices').getByText(notice).waitFor();
 }
 
 // Each step has its own deadline. On a busy machine, their sum can exceed the usual limit for a test.

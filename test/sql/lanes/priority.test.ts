@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { beforeAll, describe, expect, it } from 'vitest';
 import { finishReceive } from '../../support/background-work.ts';
 import { useDatabase } from '../../support/database.ts';
 import { openSession } from '../../support/sessions.ts';
@@ -6,10 +6,19 @@ import { priorityOf, TenantQueue } from './tenant-queue.ts';
 
 const database = useDatabase();
 const { pool } = database;
+/** Only here does the oldest message get its turn. */
+const withTurns = useDatabase();
+
+// After a stall of ten seconds, one receive in ten would start with the oldest message.
+beforeAll(() =>
+  pool.query(
+    'create or replace function trunkline._roll(p_count integer) returns integer return p_count - 1',
+  ),
+);
 
 /** Receives at a fixed time, so that a slow machine cannot make a message overdue. */
 async function receiveAfter(queue: TenantQueue, seconds: number, limit: number): Promise<string[]> {
-  const { rows } = await pool.query(
+  const { rows } = await queue.pool.query(
     `select body
     from trunkline._find_queue($1, 'any') as queue
     cross join lateral (select max(sent_at) as at from trunkline.messages where queue_id = queue.id) as latest
@@ -88,11 +97,14 @@ describe.each([null, 100])('With a limit per group of %s', (limit) => {
   });
 
   it('gives about one receive in ten to the oldest message once it has waited ten seconds', async () => {
-    const queue = await TenantQueue.create(pool, limit);
+    const queue = await TenantQueue.create(withTurns.pool, limit);
     await queue.fill(100, `'old' || number`);
     await queue.fill(500, `'new' || number`, { priority: 2 });
-    await pool.query(
-      `update trunkline.messages set body = 'old' where queue_id = $1 and precedence is null`,
+    // Their age must not depend on how long the sends took.
+    await queue.pool.query(
+      `update trunkline.messages
+      set body = 'old', visible_at = (select max(sent_at) - interval '1 second' from trunkline.messages where queue_id = $1)
+      where queue_id = $1 and precedence is null`,
       [await queue.id()],
     );
     const countOld = async (receives: number, seconds: number) => {
@@ -112,11 +124,11 @@ describe.each([null, 100])('With a limit per group of %s', (limit) => {
   it.each(['message', 'slot'])(
     'passes that turn on while a transaction holds a %s',
     async (held) => {
-      const queue = await TenantQueue.create(pool, limit && 1);
+      const queue = await TenantQueue.create(withTurns.pool, limit && 1);
       await queue.fill(limit ? 2 : 1, `'held'`, { priority: 2 });
       await queue.send('old');
       await queue.fill(150, 'null', { priority: 2 });
-      const session = await openSession(database);
+      const session = await openSession(withTurns);
       await session.query('begin');
       if (held === 'message') {
         await queue.receive(1, 600, session);
