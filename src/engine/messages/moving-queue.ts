@@ -37,6 +37,17 @@ export async function retryAtOldPlace<Place, Item, Outcome extends DeleteOutcome
   return outcomes.map((outcome) => (outcome === 'invalid' ? there.shift() : undefined) ?? outcome);
 }
 
+/** A FIFO queue that is moving gets its messages through the old place while their order depends on that. */
+export async function findPlaceToSend<Place extends MovableQueue<Place>>(
+  statements: StatementRunner,
+  queue: Place,
+  messages: readonly MessageToSend[],
+): Promise<Place> {
+  const oldPlace = await queue.findOldPlace?.();
+  await waitForDetour(statements, queue, messages);
+  return oldPlace ?? queue;
+}
+
 /**
  * Waits for what is on the detour of a queue now, in the groups of messages to send, so that these do not come before
  * it.
