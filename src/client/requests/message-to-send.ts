@@ -32,10 +32,6 @@ export function toSendParameters(messages: readonly MessageToSend[]): SendParame
   ];
 }
 
-export function isOneMessage([bodies]: SendParameters): boolean {
-  return !bodies?.includes(separator);
-}
-
 /** Combines the parameters of single messages into those of a batch. */
 export function mergeSendParameters(singles: readonly SendParameters[]): SendParameters {
   const joined = (index: number): string => singles.map((single) => single[index]).join(separator);

@@ -1,4 +1,3 @@
-import type { MessageToSend } from '../requests.ts';
 import { delaySql } from '../send-at.ts';
 
 /** What an entry of a job's batch has beyond a message. */
@@ -12,7 +11,7 @@ export interface JobKey {
 /** Holds the {@link JobKey} of an entry. It is a symbol, so that `sendMessageBatch` gains no option. */
 export const jobKey: unique symbol = Symbol('trunkline.jobKey');
 
-const sendJobs = `
+export const sendJobs = `
 select json_build_object('message_id', sent.message_id)::text as result
 from trunkline._send_jobs(
   $1::text,
@@ -25,13 +24,3 @@ from trunkline._send_jobs(
   $8::text::jsonb
 ) with ordinality as sent (message_id, position)
 order by sent.position`;
-
-/** Returns the statement and parameters for a batch that has keys, given the parameters of a plain batch. */
-export function toKeyedBatch(
-  messages: readonly (MessageToSend & { [jobKey]?: JobKey })[],
-  values: readonly unknown[],
-): [statement: string, values: unknown[]] | undefined {
-  return messages.some((message) => jobKey in message)
-    ? [sendJobs, [...values, messages.map((message) => message[jobKey])]]
-    : undefined;
-}
