@@ -207,6 +207,20 @@ it('is retried without its writes when it throws, and is then reported', async (
   );
 });
 
+it('fails into a dead-letter queue that keeps its job for ten years', async () => {
+  const job = await deploy({ attempts: 1, onFailed });
+  const attributes = { MessageRetentionPeriod: 315_360_000 };
+  await trunkline.setQueueAttributes({ queueName: 'failed-jobs', attributes });
+  const id = await job.send('a');
+  await failNext(job);
+  const queueName = hookOf(job);
+  const messageId = String(await noticesOf(job));
+  const { receiptHandle } = await start({ name: queueName });
+  await trunkline.deadLetterMessage({ queueName, receiptHandle, reason: 'broken hook' });
+  expect((await trunkline.messageStatus({ queueName, messageId })).state).toBe('dead_lettered');
+  expect((await job.status(id)).state).toBe('dead_lettered');
+});
+
 it('waits for a worker that has the hook, until a deploy removes it', async () => {
   const job = await deploy({ attempts: 1, onFailed });
   const without = trunkline.defineJob(job.name, {
