@@ -214,7 +214,7 @@ describe.runIf(hasPromtool)('TrunklineMessagesKeepFailing', () => {
     for (const instance of ['a', 'b']) {
       const labels = `account="1",queue="orders",instance="${instance}"`;
       series[`trunkline_queue_messages{${labels},state="in_flight"}`] = `${stored}x30`;
-      for (const [outcome, count] of Object.entries(perMinute)) {
+      for (const [outcome, count] of Object.entries({ timed_out: 0, ...perMinute })) {
         series[`trunkline_queue_messages_${outcome}_total{${labels}}`] = `0+${count}x30`;
       }
     }
@@ -293,7 +293,11 @@ it.runIf(hasPromtool).each([
   ['TrunklineQueueIsPaused', { paused_timestamp_seconds: '-3600x30' }],
   [
     'TrunklineMessagesKeepFailing',
-    { messages_failed_total: '0+60x30', messages_deleted_total: '0x30' },
+    {
+      messages_failed_total: '0+60x30',
+      messages_timed_out_total: '0x30',
+      messages_deleted_total: '0x30',
+    },
   ],
   ['TrunklineMessagesKeepFailing', { problem: '1x30', messages: '5000x30' }],
 ])('fires %s only for the queue without a deadline, given %o', async (name, metrics) => {

@@ -91,7 +91,7 @@ begin
     return found;
   elsif v_move.closed_at is null then
     if v_move.started_at > v_now - interval '1 second'
-      -- Servers of 0.1.0 copy no deduplication ids, but wait for them to expire.
+      -- Deduplication ids that have not been copied expire after five minutes.
       or (v_move.copy_until_id is not null and v_move.started_at > v_now - interval '5 minutes')
       or exists (
         select

@@ -24,7 +24,7 @@ begin
   from trunkline.queues as queue
   where queue.account_id = split_part(p_arn, ':', 5)
     and queue.name = split_part(p_arn, ':', 6)
-    -- Servers of 0.1.0 check no permissions for an ARN of another partition. Later ones rewrite the partition.
+    -- The server rewrites the partitions of AWS to this one, and checks no permissions for any other.
     and split_part(p_arn, ':', 2) = 'aws';
   if not found then
     raise exception 'The resource that you specified for the % parameter doesn''t exist.', p_parameter

@@ -58,23 +58,23 @@ it('receives again only when a queue has a message or is gone', async () => {
     createQueue(),
   ]);
   const { count, results } = pollAll([standard, fifo, deleted]);
-  await until(() => count('_find_idle_queues') >= 3 && count('receive_message') >= 3);
+  await until(() => count('_check_idle_queues') >= 3 && count('receive_message') >= 3);
   expect(count('receive_message')).toBe(3);
   await Promise.all([send(standard), send(fifo), sender.deleteQueue({ queueName: deleted })]);
   expect(await results).toEqual([1, 1, 'QueueDoesNotExist']);
 });
 
 it('falls back to receives after a failed check', async () => {
-  await pool.query('alter function trunkline._find_idle_queues rename to _hidden');
+  await pool.query('alter function trunkline._check_idle_queues rename to _hidden');
   onTestFinished(async () => {
-    await pool.query('alter function trunkline._hidden rename to _find_idle_queues');
+    await pool.query('alter function trunkline._hidden rename to _check_idle_queues');
   });
   const names = [await createQueue(), await createQueue()];
   const { count, results } = pollAll(names);
   await until(() => count('receive_message') >= 12);
   await Promise.all(names.map(send));
   expect(await results).toEqual([1, 1]);
-  expect(count('_find_idle_queues')).toBeLessThanOrEqual(names.length);
+  expect(count('_check_idle_queues')).toBeLessThanOrEqual(names.length);
 });
 
 it('reveals only queues that the role may receive from', async () => {
@@ -86,8 +86,9 @@ it('reveals only queues that the role may receive from', async () => {
   });
   await pool.query(`select trunkline.grant_queues($1, $2, '{receive}')`, [role, names[0]]);
   const session = await openSessionAs(database, role);
-  const { rows } = await session.query('select trunkline._find_idle_queues($1) as name', [
-    JSON.stringify(names),
-  ]);
+  const { rows } = await session.query(
+    'select queue_name as name from trunkline._check_idle_queues($1, false)',
+    [JSON.stringify(names)],
+  );
   expect(rows).toEqual([{ name: names[0] }]);
 });

@@ -40,8 +40,10 @@ async function startWorker({ queues = 3, waitTimeSeconds = 20, watchCommits = tr
   pool.on('connect', (client) => {
     const query = client.query.bind(client) as (...args: unknown[]) => unknown;
     Object.assign(client, {
-      query(statement: string | { text: string }, ...rest: unknown[]) {
-        statements.push(typeof statement === 'string' ? statement : statement.text);
+      query(statement: string | { text: string; values?: unknown }, ...rest: unknown[]) {
+        const { text, values = rest[0] } =
+          typeof statement === 'string' ? { text: statement } : statement;
+        statements.push(`${text} ${values}`);
         return query(statement, ...rest);
       },
     });
@@ -115,7 +117,8 @@ describe('An idle worker', () => {
 
   it('checks no queue that stays quiet', async () => {
     const { count } = await startWorker();
-    await until(() => count('_check_idle_queues(') > 0);
+    // The arguments of a check that looks ahead end in this way.
+    await until(() => count('"],true') > 0);
     const [reads, checks] = [count('_find_commits('), count('_idle_queues(')];
     await until(() => count('_find_commits(') >= reads + 20);
     // The look-ahead may have ended in between.

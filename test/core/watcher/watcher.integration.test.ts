@@ -163,7 +163,7 @@ it('keeps polling its own database if watcherPool connects to another', async ()
   const pool = openPool();
   const query = vi.spyOn(pool, 'query');
   const polled = poll(new Trunkline(pool, { maximumPauseMs: 5, watcherPool }));
-  await expect.poll(() => String(query.mock.lastCall?.[0])).toContain('_find_idle_queues');
+  await expect.poll(() => String(query.mock.lastCall?.[0])).toContain('_check_idle_queues');
   await send();
   expect(await polled).toHaveLength(1);
   expect(watcherPool.totalCount).toBe(0);

@@ -28,7 +28,7 @@ async function emptyManyGroups(queueId: string): Promise<void> {
 
 async function isIdle(queueId: string): Promise<boolean> {
   const { rows } = await pool.query(
-    'select trunkline._find_idle_queues(json_build_array((trunkline._require_queue($1)).name))',
+    'select trunkline._check_idle_queues(json_build_array((trunkline._require_queue($1)).name), false)',
     [queueId],
   );
   return rows.length > 0;

@@ -33,7 +33,7 @@ function holdResponses(pattern: string) {
   return { trunkline: new Trunkline(connection, { maximumPauseMs: 1 }), counts, release };
 }
 
-it.for(['_find_commits(', '_find_idle_queues', 'run_maintenance_step', 'transaction'])(
+it.for(['_find_commits(', '_check_idle_queues', 'run_maintenance_step', 'transaction'])(
   'stops only after a pending %s',
   async (pattern) => {
     const { trunkline, counts, release } = holdResponses(pattern);

@@ -8,7 +8,6 @@ export const spacedKey = 'Acme Ltd';
 
 export type Outcome = 'succeed' | 'throw' | 'postpone' | 'give up';
 
-/** An SQL client receives as a worker of an older release does. */
 export type Receiver = 'a worker' | 'a worker that loses the response' | 'an SQL client';
 
 /** What a deploy can change in the job's definition. */

@@ -18,9 +18,8 @@ beforeAll(async () => {
 
 async function receive(queueName: string) {
   const { rows } = await pool.query(
-    `select receive_count, report::json from trunkline._receive_messages_for_consumer(
-      $1, '{}', 1, 1, 30, set_config('trunkline.records_runs', 'single', true), false
-    )`,
+    `select receive_count, report::json
+    from trunkline._receive_messages_for_consumer($1, '{}', 1, 1, 30, 'single', false)`,
     [queueName],
   );
   return { receiveCount: rows[0].receive_count, ...rows.at(-1).report };
