@@ -27,7 +27,7 @@ import { type RunRecords, suspectFrom } from './run-records.ts';
  * - *Started.* Last attempts stay in their queues, or the pause goes on, until the suspect has an outcome. Its handler
  *   may hang, so this ends after five minutes in any case.
  *
- * See "Interruptions" in docs/internals/consumer.md.
+ * See docs/internals/consumer-crashes.md.
  */
 
 /** How long a message can hold up others, since its handler may hang. */
