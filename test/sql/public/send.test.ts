@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import postgres from 'postgres';
+import { beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { useDatabase } from '../../support/database.ts';
 import { openParty, openSessionAs } from '../../support/sessions.ts';
 import { createQueue } from '../../support/sql-api-calls.ts';
@@ -58,6 +59,22 @@ describe.each(['text', 'json', 'jsonb'])('send with a body of %s', (type) => {
   });
 });
 
+it('refuses what postgres.js 3 makes of an object', async () => {
+  const queue = await createQueue(pool);
+  const sql = postgres(database.url, { max: 1 });
+  onTestFinished(() => sql.end());
+  await expect(
+    sql`select trunkline.send(${queue}, ${{ order: 7 } as never})`,
+  ).rejects.toMatchObject({
+    code: 'TQ014',
+    message: expect.stringContaining('JSON.stringify'),
+  });
+  await sql`select trunkline.send(${queue}, ${JSON.stringify({ text: String({}) })})`;
+  expect(await sql`select body from trunkline.message_peek(${queue})`).toEqual([
+    { body: '{"text":"[object Object]"}' },
+  ]);
+});
+
 describe('The transactions guide', () => {
   const guide = readFileSync(
     resolve(import.meta.dirname, '../../../docs/guides/transactions.md'),
@@ -92,7 +109,7 @@ describe('The transactions guide', () => {
   });
 
   beforeEach(async () => {
-    // With such statistics, the planner reuses the results of a lateral call.
+    // Such statistics invite the planner to reuse the results of calls.
     await pool.query(`
       truncate public.orders restart identity;
       insert into public.orders (customer) select ('{Ada, Alan, Grace}'::text[])[n % 3 + 1] from generate_series(1, 300) as n;
@@ -155,7 +172,8 @@ describe('The transactions guide', () => {
   );
 
   it.each([
-    [`select from public.orders, trunkline.send_message('orders', customer)`, 3],
+    [`select from public.orders, trunkline.send_message_batch('orders', array[customer])`, 3],
+    [`select sent.* from public.orders, lateral (select ${sending}) as sent`, 3],
     [`update public.orders set message_id = ${sending}`, 600],
     [`select ${sending} from public.orders for update`, 600],
     [`select unnest(array[customer]), ${sending} from public.orders`, 600],
