@@ -1,5 +1,6 @@
 -- The upgrade to 0.8.0 fills two tables from the stored dead letters, but a logical replica gets those rows from its
--- publisher. If it takes over from a publisher that was never upgraded, this fills them. Otherwise it does nothing.
+-- publisher. If it takes over from a publisher that was never upgraded, this fills them. Otherwise it only adds what later
+-- upgrades leave out on a replica.
 --
 -- The caller must ensure that no subscription is left. Clients may already be using the database.
 create or replace function trunkline._recount_dead_letters()
@@ -16,6 +17,7 @@ begin
   ) then
     return;
   elsif exists (select from trunkline.earlier_dead_letter_queues) then
+    perform trunkline._record_earlier_dead_letter_queues();
     return;
   end if;
   -- The lock keeps deltas from being folded. Readers add them to these counts, so they are subtracted here.
