@@ -15,7 +15,8 @@ export interface Matches {
   queueNames: string[];
 }
 
-type Outcome = 'erased' | 'not_found' | 'locked' | 'other_database';
+/** `notice_erased` means that only the failure notice of a job was left under its ID. */
+type Outcome = 'erased' | 'notice_erased' | 'not_found' | 'locked' | 'other_database';
 
 /** Searches a queue, its dead letters and their archives in one snapshot, which cannot miss a message that moves. */
 export async function searchEverywhere(
@@ -65,8 +66,7 @@ export async function eraseBatch(
   actor: Actor,
 ): Promise<Outcome[]> {
   const run = async (some: readonly string[]): Promise<Outcome[]> => {
-    const text =
-      'select outcome from trunkline._erase_messages(trunkline._require_home_queue($1), $2)';
+    const text = `select outcome from trunkline._erase_messages(trunkline._require_home_queue($1), $2, 'notice_erased')`;
     const { rows } = await queue.home.pools.requests.query(
       ...actingFor(actor, ...onQueue(queue, text, [some])),
     );

@@ -17,6 +17,14 @@ import { untilStopped } from './stopping.ts';
 const batchSize = 5_000;
 const maxSearches = 5;
 
+const countedAs = {
+  erased: 'done',
+  notice_erased: 'done',
+  locked: 'locked',
+  not_found: 'notFound',
+  other_database: 'notFound',
+} as const;
+
 export function eraseCommand(parser: Argv<{ json: boolean }>) {
   return parser.command(
     'erase <queue>',
@@ -65,16 +73,18 @@ async function eraseMatches(
   await untilStopped(async (signal) => {
     for (let ids = matches, searches = 1; ; searches += 1) {
       counts.notFound = 0;
+      let hasVanished = false;
       for (let index = 0; index < ids.length; index += batchSize) {
         if (signal.aborted) {
           throw new CommandError('Interrupted. Run the command again to continue.');
         }
         showProgress(`${index} of ${ids.length}`, index / ids.length);
         for (const outcome of await eraseBatch(queue, ids.slice(index, index + batchSize), actor)) {
-          counts[outcome === 'erased' ? 'done' : outcome === 'locked' ? 'locked' : 'notFound'] += 1;
+          counts[countedAs[outcome]] += 1;
+          hasVanished ||= outcome !== 'erased';
         }
       }
-      if (counts.locked + counts.notFound === 0) {
+      if (!hasVanished) {
         return;
       }
       if (counts.locked > 0 || searches === maxSearches) {

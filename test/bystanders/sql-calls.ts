@@ -114,6 +114,11 @@ export const sqlCalls: Call[] = [
   ['cancel_messages', 'deleteHeld', selected('held/1')],
   ['discard_messages', 'discard', selected('retrying/1')],
   ['erase_messages', 'erase', selected('retrying/1')],
+  [
+    'erase_matching',
+    'erase',
+    (target) => ({ filter: { text: 'retrying/1' }, queue_pattern: target.queue }),
+  ],
   ['expedite_messages', 'expedite', selected('retrying/1')],
   ['redrive_messages', 'redrive', selected('dead/1', 'dead')],
   ['replay_messages', 'replay', selected('archived/1')],

@@ -10,7 +10,7 @@ import { findKeyGroup } from './groups.ts';
 
 /** The result of `_erase_jobs`. */
 interface EraseAttempt {
-  count: number;
+  messageIds: string[];
   isLocked: boolean;
   isElsewhere: boolean;
 }
@@ -35,10 +35,11 @@ export async function erase(
       ? requireGroup((await findKeyGroup(job, value, executor))?.groupId ?? value)
       : null,
   ];
-  let total = 0;
+  // A job and its notice can go in different attempts.
+  let erased = new Set<string>();
   for (let retries = 0; ; retries += 1) {
     const attempt = await callForValue<EraseAttempt>(statements.eraseJobs, values, executor);
-    total += attempt.count;
+    erased = erased.union(new Set(attempt.messageIds));
     if (!attempt.isLocked) {
       if (attempt.isElsewhere) {
         throw new TrunklineError(
@@ -46,7 +47,7 @@ export async function erase(
           `Jobs of ${queue.name} may remain, because its queue or dead-letter queue has messages in another database. Erase them there.`,
         );
       }
-      return total;
+      return erased.size;
     }
     if (retries === maxLockRetries) {
       // The selector may be personal data itself, so the error does not repeat it.
