@@ -3,6 +3,7 @@ import { withoutForbiddenCharacters } from '../../sqs/text.ts';
 import { isDrizzleWrapper, plainMessageOf, withoutParameters } from './orm-messages.ts';
 
 const maxCauses = 3;
+const maxFailedDisposals = 10;
 
 /** Enough UTF-16 code units for the 1,024 characters that the database keeps. */
 const maxLength = 2_048;
@@ -34,6 +35,9 @@ function describe(thrown: unknown, depth: number): string {
         inspect(thrown, { depth: 0, breakLength: Infinity })
       );
     }
+    if (depth < maxCauses && isSuppressedError(thrown)) {
+      return describeSuppressed(thrown, depth + 1);
+    }
     if (cause && depth < maxCauses && isDrizzleWrapper(message)) {
       return describe(cause, depth + 1);
     }
@@ -47,4 +51,20 @@ function describe(thrown: unknown, depth: number): string {
   } catch {
     return 'The handler threw a value that cannot be read.';
   }
+}
+
+/** Compilers and other realms have classes of their own for it. */
+function isSuppressedError(thrown: unknown): thrown is { error: unknown; suppressed: unknown } {
+  return Object(thrown).name === 'SuppressedError' && 'suppressed' in Object(thrown);
+}
+
+/** Each failed disposal of a `using` wraps the error before it. That of the work itself says most, so it comes first. */
+function describeSuppressed(thrown: unknown, depth: number): string {
+  const lines: string[] = [];
+  let earlier = thrown;
+  while (isSuppressedError(earlier) && lines.length < maxFailedDisposals) {
+    lines.unshift(`Disposal also failed: ${describe(earlier.error, depth)}`);
+    earlier = earlier.suppressed;
+  }
+  return [describe(earlier, depth), ...lines].join('\n');
 }

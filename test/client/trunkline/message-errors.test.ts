@@ -47,6 +47,28 @@ it('records the error of a transaction that rolled back', async () => {
   expect(await deadLetters()).toMatchObject([{ lastError: 'division by zero' }]);
 });
 
+it('records the error of the work and of each failed disposal', async () => {
+  const { source, deadLetters } = await openFailingQueue();
+  const open = (name: string) => ({
+    [Symbol.asyncDispose]: () => Promise.reject(new Error(`The ${name} is closed`)),
+  });
+  startConsumer({
+    source,
+    async handler() {
+      await using _browser = open('browser');
+      await using _page = open('page');
+      throw new TypeError('No invoice', { cause: new Error('404') });
+    },
+  });
+  const [{ lastError = '' } = {}] = await deadLetters();
+  expect(lastError.split('\n')).toEqual([
+    'TypeError: No invoice',
+    'Caused by: 404',
+    'Disposal also failed: The page is closed',
+    'Disposal also failed: The browser is closed',
+  ]);
+});
+
 it('records nothing with recordErrors: false', async () => {
   const { source, deadLetters } = await openFailingQueue();
   startConsumer({ source, recordErrors: false, handler: () => Promise.reject('private') });
