@@ -1,6 +1,7 @@
 import { Gauge, Registry } from 'prom-client';
 // Unlike config/package.ts, this reads no file at run time, so an application can bundle it.
 import manifest from '#package.json' with { type: 'json' };
+import { emitWarning } from '../../core/standard-error.ts';
 import { hasCluster } from '../../postgres/connections/citus-nodes.ts';
 import { topicMetrics } from '../topics/topic-metrics.ts';
 import { commitHorizonLag } from './database-metrics.ts';
@@ -52,7 +53,7 @@ function ownMetrics(statements: MetricStatements): () => Promise<Metric[]> {
     const { seconds, is_cluster: isCluster } = (await readLag())?.[0] ?? {};
     if (isCluster && !hasWarned) {
       hasWarned = true;
-      process.emitWarning(
+      emitWarning(
         'createMetrics covers only the queues on one node of this Citus cluster. For the others, scrape a server, or call it once for each node.',
         'TrunklineMetrics',
       );

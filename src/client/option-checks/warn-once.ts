@@ -1,3 +1,5 @@
+import { emitWarning } from '../../core/standard-error.ts';
+
 /** A program that spreads data into its requests could otherwise fill the memory and the log with names. */
 const maxWarnings = 100;
 const warned = new Set<string>();
@@ -6,6 +8,6 @@ const warned = new Set<string>();
 export function warnOnce(key: string, toText: () => string): void {
   if (warned.size < maxWarnings && !warned.has(key)) {
     warned.add(key);
-    process.emitWarning(toText(), 'TrunklineWarning');
+    emitWarning(toText(), 'TrunklineWarning');
   }
 }

@@ -8,6 +8,7 @@ import { setPublicOrigin } from '../../admin/console/cross-site.ts';
 import { QuietLogController } from '../../api/http/log-controller.ts';
 import { describeError } from '../../api/http/request-errors.ts';
 import type { GivenConfig } from '../../config/config.ts';
+import { guardStandardError } from '../../core/standard-error.ts';
 import { type MountedRequest, type MountedResponse, serve } from '../frameworks.ts';
 import { checkDatabase } from './check-database.ts';
 import { internalFailure, refuse, signedOut } from './refusals.ts';
@@ -37,7 +38,11 @@ export function createHandler<Given>(
     },
   });
   const app = fastify({
-    logger: { level: 'warn', stream: process.stderr, serializers: { err: describeError } },
+    logger: {
+      level: 'warn',
+      stream: { write: (line) => guardStandardError().write(line) },
+      serializers: { err: describeError },
+    },
     logController: new QuietLogController(),
   });
   if (prefix !== '') {

@@ -2,6 +2,7 @@ import type { PoolClient, QueryResultRow } from 'pg';
 import type { MetricStatements } from '../../admin/metrics/metric.ts';
 import { scrapeLimitMs } from '../../admin/metrics/shared-query.ts';
 import { describeError } from '../../core/errors/describe-error.ts';
+import { emitWarning } from '../../core/standard-error.ts';
 import { PostgresPool } from '../../postgres/connections/postgres-client.ts';
 import { isDatabaseError } from '../../postgres/statements/is-database-error.ts';
 import { createKysely } from '../../postgres/statements/typed-database.ts';
@@ -125,7 +126,7 @@ export class MetricsDatabase {
     if (this.#closed === undefined && !this.#reportedCauses.has(cause)) {
       this.#reportedCauses.add(cause);
       const sentences = ['Cannot read metrics from the database.', remedy, describeError(error)];
-      process.emitWarning(sentences.filter(Boolean).join(' '), 'TrunklineMetrics');
+      emitWarning(sentences.filter(Boolean).join(' '), 'TrunklineMetrics');
     }
   }
 }

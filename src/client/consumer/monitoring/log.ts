@@ -1,4 +1,5 @@
 import { describeError } from '../../../core/errors/describe-error.ts';
+import { guardStandardError } from '../../../core/standard-error.ts';
 import type { Message } from '../../requests/message.ts';
 
 const linesPerMinute = 10;
@@ -40,7 +41,8 @@ export class LimitedLog {
 }
 
 export function print(line: string): void {
-  // biome-ignore lint/suspicious/noConsole: unlike a write to the stream, this cannot fail with EPIPE.
+  guardStandardError();
+  // biome-ignore lint/suspicious/noConsole: loggers and test runners capture the console.
   console.error('Trunkline: %s', line);
 }
 

@@ -1,5 +1,6 @@
 import type { EventEmitter } from 'node:events';
 import { ReceiptHandleExpiredError } from '../../../core/errors/error.ts';
+import { emitWarning } from '../../../core/standard-error.ts';
 import {
   type DeadLetterError,
   HandlerAbortedError,
@@ -62,7 +63,7 @@ export class Reporter {
   readonly #interruptions = new LimitedLog(() => `interrupted messages of ${this.#queue}`, print);
   readonly #errors = new LimitedLog(
     () => `errors of ${this.#queue}`,
-    (line) => process.emitWarning(line, 'TrunklineConsumer'),
+    (line) => emitWarning(line, 'TrunklineConsumer'),
   );
 
   constructor(

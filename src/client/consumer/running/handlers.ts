@@ -1,5 +1,6 @@
 import { AsyncResource } from 'node:async_hooks';
 import { sqlStateOf } from '../../../core/errors/database-error.ts';
+import { emitWarning } from '../../../core/standard-error.ts';
 import { HandlerFailure } from '../../handlers/errors.ts';
 import { type Gate, gateKey, openBatches } from '../../handlers/gate.ts';
 import type { BatchContext, HandlerContext } from '../../handlers/types.ts';
@@ -88,10 +89,7 @@ function forBatches<Transaction>(
       fail(message, error = new Error('The batch handler failed the message.')) {
         const delivery = find(message);
         if (isOver && call.abortReason === undefined) {
-          process.emitWarning(
-            'fail() has no effect after its batch has ended.',
-            'TrunklineConsumer',
-          );
+          emitWarning('fail() has no effect after its batch has ended.', 'TrunklineConsumer');
         }
         // After one statement has failed, PostgreSQL refuses those of the other messages too, which is not their fault.
         const isBlameless =
