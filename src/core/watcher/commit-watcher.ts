@@ -27,8 +27,11 @@ const maxIgnored = 1_000;
 const firstRetryMs = 1_000;
 const maxRetryMs = 32_000;
 
-/** The watcher outlives the call that starts it, so it must not inherit that call's ORM transaction or trace. */
-export const rootContext = new AsyncResource('TrunklineCommitWatcher');
+/**
+ * The watcher outlives the call that starts it, so it must not inherit that call's ORM transaction or trace. The resource
+ * only holds a context, and is marked as destroyed so that Jest does not report it as an open handle.
+ */
+export const rootContext = new AsyncResource('TrunklineCommitWatcher').emitDestroy();
 
 /** Reports commits to waiting polls. It only makes them faster: they still poll, so a failure loses nothing. */
 export class CommitWatcher {
