@@ -1,6 +1,8 @@
 import { compareVersions } from 'compare-versions';
 import { sql } from 'kysely';
 import type { ClientBase, Pool } from 'pg';
+import { checkOptions } from '../core/options/check-options.ts';
+import { flag, text } from '../core/options/option-types.ts';
 import { readOnlyCauses } from '../postgres/statements/database-fault.ts';
 import { typedDatabase } from '../postgres/statements/typed-database.ts';
 import { format1Notice } from './format-1.ts';
@@ -105,8 +107,10 @@ export async function checkCompatibility(connection: ClientBase | Pool): Promise
  */
 export async function findDatabaseProblem(
   pool: Pool,
-  { onlyReads = false, urlSetting = 'DATABASE_URL' } = {},
+  options: { onlyReads?: boolean | undefined; urlSetting?: string | undefined } = {},
 ): Promise<string | undefined> {
+  checkOptions('reasonAgainstUse', options, { onlyReads: flag, urlSetting: text });
+  const { onlyReads = false, urlSetting = 'DATABASE_URL' } = options;
   const known = await readMigrationNames(thisRelease.migrationsDirectory);
   const { rows: tables } = await pool.query<{
     is_format_1: boolean;

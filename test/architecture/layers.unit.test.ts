@@ -65,7 +65,7 @@ it('keeps queue code independent of topic code, from the API down', () => {
     depthOf(file) >= layers.indexOf('api') &&
     !isAboutTopics(file) &&
     // The library's entry points offer both, and a job has schedules.
-    !/^client\/(index|trunkline\/trunkline|jobs\/schedules)\.ts$/.test(file);
+    !/^client\/(index|trunkline\/(trunkline|request-options)|jobs\/schedules)\.ts$/.test(file);
   expect(imports.filter(({ file, target }) => isQueueCode(file) && isAboutTopics(target))).toEqual(
     [],
   );

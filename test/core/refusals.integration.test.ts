@@ -126,7 +126,7 @@ it.each<[string, () => Promise<unknown>]>([
     () => trunkline.setQueueLimits({ queueName, maxPerSecond: '10/s' as never }),
   ],
   [
-    "up to 365 days, or 0 for no archive, but is the string '90d'",
+    "retentionSeconds must be a number of seconds, but is the string '90d'",
     () => trunkline.setArchiveRetention({ queueName, retentionSeconds: '90d' as never }),
   ],
 ])('says %s', async (expected, call) => {

@@ -1,8 +1,14 @@
-import { checkOptions } from '../option-checks/unknown-options.ts';
-import { warnOnce } from '../option-checks/warn-once.ts';
+import { requireBetween } from '../../core/number-range.ts';
+import { checkOptions } from '../../core/options/check-options.ts';
+import { type OptionTable, seconds } from '../../core/options/option-types.ts';
 
 /** Returns after how many seconds a failed message is visible again. */
 export type Backoff = (receiveCount: number, error: unknown) => number;
+
+const backoffOptions: OptionTable<Parameters<typeof exponentialBackoff>[0]> = {
+  baseSeconds: seconds,
+  maximumSeconds: seconds,
+};
 
 /**
  * Returns a backoff that doubles with every receive up to a maximum. A random part of it, up to a half, is taken off,
@@ -12,49 +18,25 @@ export type Backoff = (receiveCount: number, error: unknown) => number;
 export function exponentialBackoff(
   options: { baseSeconds?: number; maximumSeconds?: number } = {},
 ): Backoff {
-  if (typeof options === 'number') {
-    warnOnce(
-      'exponentialBackoff(number)',
-      () =>
-        `exponentialBackoff ignores a number. Call exponentialBackoff({ baseSeconds: ${options} }).`,
-    );
-  }
-  checkOptions('exponentialBackoff', options);
+  checkOptions('exponentialBackoff', options, backoffOptions);
   const { baseSeconds = 1, maximumSeconds = Math.max(baseSeconds, 900) } = options;
+  requireBetween('baseSeconds', baseSeconds, 0, Infinity);
+  requireBetween('maximumSeconds', maximumSeconds, 0, Infinity);
   return (receiveCount) => {
     const ceiling = Math.min(baseSeconds * 2 ** (receiveCount - 1), maximumSeconds);
     return ceiling * (1 - Math.random() / 2);
   };
 }
 
-/** Returns the backoff for a consumer's option. */
-export function toBackoff(given: Backoff | undefined): Backoff {
-  const backoff = given ?? exponentialBackoff();
-  if (typeof backoff !== 'function') {
-    warnOnce(
-      'backoff is no function',
-      () =>
-        'Consumer ignores a backoff that is not a function, and retries after the visibility timeout. Pass backoff: exponentialBackoff({ baseSeconds }), or backoff: () => seconds for a fixed delay.',
-    );
-  }
-  return backoff;
-}
-
 /**
  * Calls a backoff.
  *
- * @throws {TypeError} when it is no function
  * @throws {RangeError} when it returns NaN
  */
 export function backoffSeconds(backoff: Backoff, receiveCount: number, error: unknown): number {
-  if (typeof backoff !== 'function') {
-    throw new TypeError(
-      'backoff must be a function, such as exponentialBackoff({ baseSeconds: 1 }).',
-    );
-  }
-  const seconds = Math.ceil(backoff(receiveCount, error));
-  if (Number.isNaN(seconds)) {
+  const delaySeconds = Math.ceil(backoff(receiveCount, error));
+  if (Number.isNaN(delaySeconds)) {
     throw new RangeError('backoff must return a number of seconds, but returned NaN.');
   }
-  return seconds;
+  return delaySeconds;
 }

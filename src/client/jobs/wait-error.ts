@@ -1,4 +1,6 @@
 import { shareAcrossCopies } from '../../core/library-copies.ts';
+import { checkOptions } from '../../core/options/check-options.ts';
+import { anything, type OptionTable, text } from '../../core/options/option-types.ts';
 
 const explanations = {
   failed: 'has failed',
@@ -16,6 +18,8 @@ interface Details extends ErrorOptions {
   explanation?: string | undefined;
 }
 
+const detailOptions: OptionTable<Details> = { lastError: text, explanation: text, cause: anything };
+
 /** Why `job.wait` has no result. */
 export class JobWaitError extends Error {
   override readonly name = 'JobWaitError';
@@ -24,11 +28,9 @@ export class JobWaitError extends Error {
   /** The error of a failed job's last attempt. Undefined after a crash, and without the `peek` privilege. */
   readonly lastError: string | undefined;
 
-  constructor(
-    reason: JobWaitError['reason'],
-    messageId: string,
-    { lastError, explanation = explanations[reason], cause }: Details = {},
-  ) {
+  constructor(reason: JobWaitError['reason'], messageId: string, details: Details = {}) {
+    checkOptions('JobWaitError', details, detailOptions);
+    const { lastError, explanation = explanations[reason], cause } = details;
     const ending = lastError === undefined ? '.' : `: ${lastError}`;
     super(`The job ${messageId} ${explanation}${ending}`, cause === undefined ? {} : { cause });
     this.reason = reason;

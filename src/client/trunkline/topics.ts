@@ -127,9 +127,10 @@ export abstract class Topics<Transaction> extends KeyedMessages<Transaction> {
 
   /** Returns the names of the topics that the caller may use, in order. */
   async listTopics(
-    _request: Record<string, never> = {},
+    request: Record<string, never> = {},
     transaction?: Transaction,
   ): Promise<string[]> {
+    checkRequest('listTopics', request, transaction);
     return await this.call(statements.listTopics, [], transaction);
   }
 

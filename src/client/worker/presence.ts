@@ -1,7 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
 import { call, onlyResult } from '../../core/call.ts';
-import { show } from '../../core/number-range.ts';
 import { endsWithin, pause } from '../../core/timers.ts';
 import { Calls } from '../consumer/calls.ts';
 import { briefLockTimeoutMs, withLockTimeout } from '../consumer/database/lock-waits.ts';
@@ -46,16 +45,8 @@ interface Report {
  *
  * @throws {TypeError} unless it is a string or missing
  */
-export function toLabel(label: unknown): string | undefined {
-  if (label === undefined || label === null) {
-    return undefined;
-  }
-  if (typeof label !== 'string') {
-    throw new TypeError(
-      `A Worker's label must be a string, such as a version, not ${show(label)}.`,
-    );
-  }
-  return label.slice(0, maxLabelLength).replace(/[\0\p{Surrogate}]/gu, '\uFFFD');
+export function toLabel(label: string | undefined): string | undefined {
+  return label?.slice(0, maxLabelLength).replace(/[\0\p{Surrogate}]/gu, '\uFFFD');
 }
 
 /** Shows a Worker in the view `workers` of one database, for as long as any of its consumers there is running. */

@@ -1,5 +1,7 @@
 import type { ErrorCode as QueueErrorCode, topicErrorCodes } from '../../sqs/error-codes.ts';
 import { shareAcrossCopies } from '../library-copies.ts';
+import { checkOptions } from '../options/check-options.ts';
+import { anything, text } from '../options/option-types.ts';
 
 export type ErrorCode = QueueErrorCode | (typeof topicErrorCodes)[keyof typeof topicErrorCodes];
 
@@ -13,11 +15,12 @@ export class TrunklineError extends Error {
   constructor(
     code: ErrorCode,
     message: string,
-    { sqlState, cause }: { sqlState?: string; cause?: unknown } = {},
+    details: { sqlState?: string; cause?: unknown } = {},
   ) {
-    super(message, { cause });
+    super(message, { cause: details.cause });
+    checkOptions('TrunklineError', details, { sqlState: text, cause: anything });
     this.code = code;
-    this.sqlState = sqlState;
+    this.sqlState = details.sqlState;
   }
 }
 

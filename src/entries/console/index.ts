@@ -2,7 +2,8 @@
 
 import { readConfig } from '../../config/config.ts';
 import { connectionStringProblem } from '../../config/connection-string.ts';
-import { refuseUnknownOptions } from '../unknown-options.ts';
+import { checkOptions } from '../../core/options/check-options.ts';
+import { callback, type OptionTable, text } from '../../core/options/option-types.ts';
 import { createHandler } from './handler.ts';
 import type { ConsoleHandler, ConsoleOptions } from './types.ts';
 
@@ -10,6 +11,13 @@ export type { ConsoleHandler, ConsoleOptions, ConsoleUser } from './types.ts';
 
 /** The path goes into the page and into routes as it is, so it must have no character that is special in either. */
 const plainPath = /^(?=\/)(\/[\w~-][\w.~-]*)*\/?$/;
+
+const consoleOptions: OptionTable<ConsoleOptions<unknown>> = {
+  databaseUrl: text,
+  path: text,
+  origin: text,
+  authorize: callback,
+};
 
 /**
  * Returns a route handler for Express, Fastify, Hono, Next.js or `node:http`. It connects on the first request, never
@@ -40,7 +48,7 @@ export function createConsole<Request = any>(
     );
   }
   const origin = options.origin === undefined ? undefined : parseOrigin(options.origin);
-  refuseUnknownOptions('createConsole', options, ['databaseUrl', 'path', 'origin', 'authorize']);
+  checkOptions('createConsole', options, consoleOptions);
   // The environment is not read, because PORT and LOG_LEVEL belong to the application.
   const config = readConfig({ DATABASE_URL: databaseUrl });
   return createHandler(config, { databaseUrl, path, origin, authorize });

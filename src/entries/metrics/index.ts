@@ -4,13 +4,16 @@ import { Readable } from 'node:stream';
 import { libraryMetrics } from '../../admin/metrics/library-metrics.ts';
 import { contentType, type Metric, writeMetrics } from '../../admin/metrics/metric.ts';
 import { connectionStringProblem } from '../../config/connection-string.ts';
+import { checkOptions } from '../../core/options/check-options.ts';
+import { number, type OptionTable, text as textOption } from '../../core/options/option-types.ts';
 import { serve } from '../frameworks.ts';
-import { refuseUnknownOptions } from '../unknown-options.ts';
 import { MetricsDatabase } from './database.ts';
 import { register } from './registry.ts';
 import type { MetricsHandler, MetricsOptions, MetricsRegistry } from './types.ts';
 
 export type { MetricsHandler, MetricsOptions, MetricsRegistry } from './types.ts';
+
+const metricsOptions: OptionTable<MetricsOptions> = { databaseUrl: textOption, queueLimit: number };
 
 /**
  * Returns a route handler for Express, Fastify, Hono, Next.js or `node:http`, which checks no credentials. It connects
@@ -27,10 +30,10 @@ export function createMetrics(options: MetricsOptions): MetricsHandler {
       `createMetrics needs databaseUrl, a PostgreSQL connection string: ${problem}.`,
     );
   }
+  checkOptions('createMetrics', options, metricsOptions);
   if (!Number.isInteger(queueLimit) || queueLimit < 0 || queueLimit > 1_000) {
     throw new TypeError('The queueLimit of createMetrics must be a whole number from 0 to 1000.');
   }
-  refuseUnknownOptions('createMetrics', options, ['databaseUrl', 'queueLimit']);
   const database = new MetricsDatabase(databaseUrl);
   const read = libraryMetrics(database.statements, database.slowStatements, queueLimit);
   const registrations: Promise<() => void>[] = [];

@@ -78,7 +78,7 @@ it('skips a schedule whose last year is over, and applies the rest', async () =>
   expect(await apply(`schedules:\n  ended: ${ended}`)).toContainEqual(
     expect.stringMatching(/ended: Skipped, because/),
   );
-  await trunkline.deleteSchedule(stored);
+  await trunkline.deleteSchedule({ scheduleName: stored.scheduleName });
 });
 
 it.each([

@@ -24,12 +24,6 @@ describe('A consumer that would not do what was meant', () => {
   const schema = z.string();
 
   it.each<[string, () => unknown]>([
-    ['exponentialBackoff({ baseSeconds: 60 })', () => exponentialBackoff(60 as never)],
-    [
-      'backoff: exponentialBackoff({ baseSeconds',
-      () =>
-        new Consumer({ source, handler, backoff: { type: 'exponential', delay: 1_000 } as never }),
-    ],
     [
       'emails has a handler of the queue orders',
       () => new Consumer({ source, handler: defineQueue('orders', { schema }).handler(handler) }),
@@ -53,6 +47,13 @@ describe('A consumer that would not do what was meant', () => {
     new Consumer({ source, handler: defineTopic('sales', { schema }).handler(handler) });
     expect(warn).not.toHaveBeenCalled();
   });
+});
+
+it('refuses a backoff in the form of another queue', () => {
+  expect(() => exponentialBackoff(60 as never)).toThrow('It takes baseSeconds');
+  expect(() => exponentialBackoff({ baseSeconds: Number.NaN })).toThrow(RangeError);
+  const backoff = { type: 'exponential', delay: 1_000 } as never;
+  expect(() => new Consumer({ source, handler, backoff })).toThrow('exponentialBackoff({');
 });
 
 it('does not cut a long backoff short unless a maximum is given', () => {

@@ -51,10 +51,12 @@ beforeAll(async () => {
 describe.each(executors)('The executor $name', ({ name, trunkline, adapt, inTransaction }) => {
   const queueName = 'standard';
 
-  it('is ignored in a request as a pool, and refused as a transaction', async () => {
+  it('is an unknown option of a request, with advice if it is a transaction', async () => {
     const callWith = (db: object) => trunkline.listQueueTags({ queueName, ...{ db } });
-    await callWith(databaseOf(trunkline));
-    await callWith(nativeTransactionOf(databaseOf(trunkline)));
+    await expect(callWith(databaseOf(trunkline))).rejects.toThrow('no option db');
+    await expect(callWith(nativeTransactionOf(databaseOf(trunkline)))).rejects.toThrow(
+      'no option db',
+    );
     await inTransaction(async (transaction) => {
       await expect(callWith(transaction)).rejects.toThrow('second argument');
       await expect(callWith(nativeTransactionOf(transaction))).rejects.toThrow('second argument');

@@ -163,13 +163,13 @@ const define = (options: object, name = 'a') => trunkline.defineJob(name, { hand
 it.for<[string, () => unknown]>([
   ["A job's name", () => define({}, 'send email')],
   ["'email.send'. Write defineJob('email-send'", () => define({}, 'email.send')],
-  ["1000, not the string '3'", () => define({ attempts: '3' })],
+  ["attempts must be a number, but is the string '3'", () => define({ attempts: '3' })],
   [
-    "archiveRetentionSeconds is the string '90d'",
+    'archiveRetentionSeconds must be a number of seconds',
     () => applyQueues(database.url, { jobs: [define({ archiveRetentionSeconds: '90d' })] }),
   ],
   [
-    "or null, not the string 'many'",
+    'limits.maxInFlight must be a number',
     () => applyQueues(database.url, { jobs: [define({ limits: { maxInFlight: 'many' } })] }),
   ],
   [
@@ -182,7 +182,7 @@ it.for<[string, () => unknown]>([
   ['needs either', () => define({ transactionalHandler: handler })],
   ['whole number of attempts', () => define({ attempts: 0 })],
   ['exponentialBackoff', () => define({ backoff: { type: 'fixed' } })],
-  ['as its deadLetterQueueName', () => define({ deadLetterQueueName: define({}, 'b') })],
+  ['deadLetterQueueName must be a string', () => define({ deadLetterQueueName: define({}, 'b') })],
   ['no option runAt', () => define({}).send(1, { runAt: 1 } as never)],
   ['Expected a transaction', () => define({}).send(1, new Date() as never)],
   ['Expected a transaction', () => define({}).send(1, null as never)],

@@ -225,7 +225,7 @@ it('needs receive only to remove a running job', async () => {
 
 it('refuses a key that cannot work', async () => {
   const job = await deploy();
-  await expect(job.send(1, { key: 7 as never })).rejects.toThrow('String(id), not 7');
+  await expect(job.send(1, { key: 7 as never })).rejects.toThrow('String(id), but is 7');
   await expect(job.cancel({} as never)).rejects.toThrow('not undefined');
   await expect(job.send(1, { maxDelaySeconds: 1 })).rejects.toThrow('needs a key');
   await expect(job.sendBatch([1], { key } as never)).rejects.toThrow('no option key');

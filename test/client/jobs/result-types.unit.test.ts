@@ -64,7 +64,9 @@ test('mistakes name what to change', () => {
   // @ts-expect-error: only declareJob takes it
   expect(() => trunkline.defineJob('a', { result, handler() {} })).toThrow('Only declareJob');
   // @ts-expect-error: it is no schema
-  expect(() => trunkline.declareJob('a', { result: true })).toThrow('needs a schema');
+  expect(() => trunkline.declareJob('a', { result: true })).toThrow(
+    'result must be a Standard Schema',
+  );
   expect(() => trunkline.declareJob('a', { result, archiveRetentionSeconds: 0 })).toThrow(
     'cannot be 0',
   );

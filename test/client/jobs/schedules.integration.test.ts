@@ -410,7 +410,7 @@ describe('queue_problems', () => {
     ]);
 
     await grant();
-    await trunkline.pauseSchedule(plain);
+    await trunkline.pauseSchedule({ scheduleName: plain.scheduleName });
     await pass(1, 1);
     expect(await alerts('revoked')).toEqual([]);
   });

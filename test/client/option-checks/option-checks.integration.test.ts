@@ -1,34 +1,21 @@
 import { sql } from 'drizzle-orm';
 import { drizzle } from 'drizzle-orm/node-postgres';
 import { Client, DatabaseError } from 'pg';
-import { beforeAll, describe, expect, expectTypeOf, it, onTestFinished, vi } from 'vitest';
+import { beforeAll, describe, expect, expectTypeOf, it } from 'vitest';
 import { z } from 'zod';
 import { fromDrizzle } from '../../../src/client/database/adapters/drizzle.ts';
 import {
   Consumer,
-  type ConsumerOptions,
   DatabaseSource,
-  type DatabaseSourceOptions,
   defineQueue,
   defineTopic,
   exponentialBackoff,
   type FailedJob,
-  type JobMessage,
-  type JobOptions,
-  type ListedJob,
   type QueueDefinition,
-  type Schedule,
   SqsSource,
   Trunkline,
-  type TrunklineOptions,
-  type WorkerOptions,
 } from '../../../src/client/index.ts';
-import {
-  type optionMembers,
-  type receivedMembers,
-  requestMembers,
-  type storedScheduleMembers,
-} from '../../../src/client/option-checks/members.ts';
+import { type Method, requestOptions } from '../../../src/client/trunkline/request-options.ts';
 import { applyQueues } from '../../../src/entries/migrate/index.ts';
 import { useDatabase } from '../../support/database.ts';
 
@@ -48,12 +35,6 @@ async function call(method: string, ...values: unknown[]): Promise<unknown> {
 
 function create(type: new (...values: never[]) => unknown, ...values: unknown[]): unknown {
   return Reflect.construct(type, values);
-}
-
-function watchWarnings(): () => unknown[] {
-  const spy = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-  onTestFinished(() => spy.mockRestore());
-  return () => spy.mock.calls.map(([text]) => text);
 }
 
 async function countMessages(): Promise<number> {
@@ -82,8 +63,8 @@ describe('A connection inside a request', () => {
     expect(await countMessages()).toBe(before);
   });
 
-  it.each(Object.entries(requestMembers))('is refused by %s', async (method, members) => {
-    const request = Object.fromEntries(members.split(', ').map((name) => [name, undefined]));
+  it.each(Object.entries(requestOptions))('is refused by %s', async (method, members) => {
+    const request = Object.fromEntries(Object.keys(members).map((name) => [name, undefined]));
     await expect(call(method, { client: unconnected, ...request })).rejects.toThrow(
       `second argument: ${method}(`,
     );
@@ -105,12 +86,12 @@ describe('An unknown option', () => {
     ['jobId', () => call('sendMessage', { ...message, jobId: 'a' }), 'sendKeyedMessage({'],
     ['startAfter', () => call('sendMessage', { ...message, startAfter: 5 }), 'sendAt'],
     [
-      'group',
+      'entries[0].group',
       () => call('sendMessageBatch', { queueName, entries: [{ messageBody, group: 'a' }] }),
       'messageGroupId',
     ],
     [
-      'id',
+      'entries[0].id',
       () => call('sendMessageBatch', { queueName, entries: [{ messageBody, id: '1' }] }),
       'It takes messageBody',
     ],
@@ -142,8 +123,27 @@ describe('An unknown option', () => {
       () => create(DatabaseSource, trunkline, queueName, { concurrency: 5 }),
       'new Consumer({',
     ],
+    ['limits', () => call('createQueue', { queueName, limits: {} }), 'setQueueLimits({'],
+    [
+      'messageGroupId',
+      () => call('purgeQueue', { queueName, messageGroupId: 'a' }),
+      'It takes queueName.',
+    ],
+    [
+      'filterPolicy',
+      () => call('subscribe', { topicName: 'a', queueName, filterPolicy: {} }),
+      'attributes',
+    ],
+    ['text', () => call('searchMessages', { queueName, text: 'a' }), 'filter'],
+    [
+      'filter.tenant',
+      () => call('searchMessages', { queueName, filter: { tenant: 'a' } }),
+      'group',
+    ],
+    ['reason', () => call('failMessage', { queueName, receiptHandle: 'a', reason: 'a' }), 'error'],
+    ['dryrun', () => applyQueues(empty.url, {}, { dryrun: true } as never), 'Did you mean dryRun?'],
     ['base', () => exponentialBackoff({ base: 1 } as never), 'baseSeconds'],
-  ])('%s is refused by a send or a constructor', async (name, attempt, advice) => {
+  ])('%s is refused with advice', async (name, attempt, advice) => {
     const before = await countMessages();
     const failed = Promise.resolve().then(attempt);
     await expect(failed).rejects.toThrow(`has no option ${name}. `);
@@ -151,19 +151,7 @@ describe('An unknown option', () => {
     expect(await countMessages()).toBe(before);
   });
 
-  it.each<[string, () => unknown, string]>([
-    ['limits', () => call('createQueue', { queueName, limits: {} }), 'setQueueLimits({'],
-    ['fifo', () => call('createQueue', { queueName, fifo: true }), 'queueName, attributes, tags'],
-  ])('%s is ignored by another method, with one warning', async (name, attempt, advice) => {
-    const warnings = watchWarnings();
-    await attempt();
-    await attempt();
-    expect(warnings()).toEqual([expect.stringContaining(`ignores the option ${name}. `)]);
-    expect(warnings()[0]).toContain(advice);
-  });
-
-  it('causes no warning if it is undefined, part of a reused object, or added by a consumer', async () => {
-    const warnings = watchWarnings();
+  it('is accepted if it is undefined, part of a spread, or added by a consumer', async () => {
     await call('sendMessage', { ...message, notSet: undefined });
     const [received] = await trunkline.receiveMessages({ queueName });
     await call('releaseMessage', { ...received, queueName });
@@ -181,37 +169,11 @@ describe('An unknown option', () => {
       ...message,
     });
     await trunkline.createSchedule(schedule);
-    await call('updateSchedule', { ...(await trunkline.getSchedule(schedule)), cron: '0 4 * * *' });
+    const stored = await trunkline.getSchedule({ scheduleName: 'nightly' });
+    await call('updateSchedule', { ...stored, cron: '0 4 * * *' });
     const consumer: Consumer = new Consumer({ source, handler: async () => void consumer.stop() });
     await consumer.run();
-    expect(warnings()).toEqual([]);
-  });
-
-  it('is never one that the types allow', () => {
-    type Names<Text> = Text extends `${infer Name}, ${infer Rest}`
-      ? Names<Name> | Names<Rest>
-      : Text extends `${infer Name}?`
-        ? Name
-        : Text;
-    type Unlisted<Given, Text> = Given extends object ? Exclude<keyof Given, Names<Text>> : never;
-    type Requests = typeof requestMembers;
-    type Options = typeof optionMembers;
-    expectTypeOf<Exclude<keyof Trunkline, keyof Requests>>().toEqualTypeOf<
-      'transaction' | 'listTopics' | 'declareJob' | 'defineJob'
-    >();
-    expectTypeOf<
-      | {
-          [Name in keyof Requests]: Unlisted<Parameters<Trunkline[Name]>[0], Requests[Name]>;
-        }[keyof Requests]
-      | Unlisted<JobMessage | ListedJob | FailedJob, typeof receivedMembers>
-      | Unlisted<Schedule, `${typeof storedScheduleMembers}, ${Requests['updateSchedule']}`>
-      | Unlisted<ConsumerOptions, Options['Consumer']>
-      | Unlisted<JobOptions, Options['defineJob']>
-      | Unlisted<WorkerOptions, Options['Worker']>
-      | Unlisted<TrunklineOptions, Options['Trunkline']>
-      | Unlisted<DatabaseSourceOptions, Options['DatabaseSource']>
-      | Unlisted<Parameters<typeof defineQueue>[1], Options['defineQueue']>
-    >().toBeNever();
+    expect(await trunkline.deleteSchedule({ ...stored, scheduleName: 'nightly' })).toBe(true);
   });
 });
 
@@ -226,7 +188,7 @@ it.each<[string, unknown[], string]>([
   ['sendMessage', [message, { delaySeconds: 5 }], 'options go in the first'],
   ['sendMessage', [{ queueName, messageBody: Promise.resolve('a') }], 'messageBody: await'],
   ['sendMessage', [{ queueName, messageBody: { ids: new Set() } }], 'ids: JSON leaves out'],
-  ['sendMessage', [{ ...message, messageAttributes: new Map() }], 'Object.fromEntries'],
+  ['sendMessage', [{ ...message, messageAttributes: new Map() }], 'an object, but is a Map'],
   ['publishBatch', [{ topicName: 'a', entries: [{ message: new Map() }] }], 'content of a Map'],
   ['createSchedule', [{ scheduleName: 'a', queueName, messageBody: new Error() }], 'an Error'],
   ['sendMessage', [{ queueName: 'absent', messageBody }], 'no queue named absent'],
@@ -235,21 +197,21 @@ it.each<[string, unknown[], string]>([
   ['sendMessage', [{ ...message, delaySeconds: '5' }], "is the string '5'"],
   ['sendMessage', [{ ...message, messageDeduplicationId: 'a' }], 'sendKeyedMessage({'],
   ['sendMessage', [{ ...message, messageAttributes: { a: undefined } }], 'Pass a string, a number'],
-  ['sendMessage', [{ ...message, messageAttributes: { a: null } }], 'Pass a string, a number'],
+  ['sendMessage', [{ ...message, messageAttributes: { a: null } }], 'a must be a string, a number'],
   ['sendMessageBatch', [{ queueName, messages: [] }], `no entries. Call ${sendBatch}`],
-  ['sendMessageBatch', [{ queueName, entries: ['a'] }], `got string. Call ${sendBatch}`],
-  ['sendMessageBatch', [{ queueName }], `must be an array. Call ${sendBatch}`],
+  ['sendMessageBatch', [{ queueName, entries: ['a'] }], 'entries[0] must be an object'],
+  ['sendMessageBatch', [{ queueName }], 'entries must be an array'],
   ['deleteMessage', [{ queueName, messageId: 'a' }], 'deleteMessage({ queueName, receiptHandle })'],
   ['messageStatus', ['an ID'], 'messageStatus({ queueName, messageId })'],
-  ['messageStatus', [{ queueName }], 'must contain the parameter MessageId'],
-  ['messageStatus', [{ queueName, messageId: null }], 'must contain the parameter MessageId'],
+  ['messageStatus', [{ queueName }], 'messageId must be a string'],
+  ['messageStatus', [{ queueName, messageId: null }], 'messageId must be a string'],
   ['createQueue', [{ queueName: 'a.fifo' }], '"FifoQueue": true'],
   ['createQueue', [{ queueName, attributes: { maxReceiveCount: 3 } }], 'RedrivePolicy: {'],
   ['createQueue', [{ queueName, attributes: { DelaySeconds: 5 } }], 'setQueueAttributes({'],
   ['createQueue', [{ queueName: 'a', attributes: { RedrivePolicy } }], 'dead-letter queue first'],
   ['setQueueLimits', [{ queueName, maxInFlightPerGroup: 101 }], '101 for maxInFlightPerGroup'],
   ['publish', [{ topicName: 'absent', message: 'a' }], 'createTopic({ topicName })'],
-  ['createSchedule', [{ ...message, scheduleName: 'a', sendAt: 1 }], 'such as new Date('],
+  ['createSchedule', [{ ...message, scheduleName: 'a', sendAt: 1 }], 'must be a valid Date'],
   ['transaction', [{}], 'transaction takes a function'],
 ])('shows the right call for %s with %j', async (method, values, advice) => {
   await expect(call(method, ...values)).rejects.toThrow(advice);
@@ -292,12 +254,8 @@ it('has types that allow a definition as every queueName', () => {
     : never;
   expectTypeOf<
     {
-      [Name in keyof typeof requestMembers]: [Refuses<Parameters<Trunkline[Name]>[0]>] extends [
-        never,
-      ]
-        ? never
-        : Name;
-    }[keyof typeof requestMembers]
+      [Name in Method]: [Refuses<Parameters<Trunkline[Name]>[0]>] extends [never] ? never : Name;
+    }[Method]
   >().toBeNever();
 });
 

@@ -73,7 +73,7 @@ describe.each(Object.entries(uses))('%s', (_name, use) => {
   it('refuses a time without a zone', async () => {
     // @ts-expect-error: the compiler refuses it too.
     await expect(use(Temporal.Now.plainDateTimeISO(), await setUp())).rejects.toThrow(
-      /^(sendAt|after) must be a valid Date, Temporal.Instant or Temporal.ZonedDateTime/,
+      /(sendAt|after) must be a valid Date, Temporal.Instant or Temporal.ZonedDateTime/,
     );
   });
 });

@@ -39,11 +39,11 @@ it("creates a schedule in the caller's transaction", async () => {
   const request = { scheduleName: 'undone', queueName, messageBody: 'x', sendAt: new Date(4e12) };
   const work = trunkline.transaction(async (transaction) => {
     expect(await trunkline.createSchedule(request, transaction)).toEqual(request.sendAt);
-    expect(await trunkline.getSchedule(request, transaction)).toBeDefined();
+    expect(await trunkline.getSchedule({ scheduleName: 'undone' }, transaction)).toBeDefined();
     throw new Error('Roll back.');
   });
   await expect(work).rejects.toThrow('Roll back.');
-  expect(await trunkline.getSchedule(request)).toBeUndefined();
+  expect(await trunkline.getSchedule({ scheduleName: 'undone' })).toBeUndefined();
 });
 
 it('manages a recurring schedule', async () => {
@@ -58,14 +58,15 @@ it('manages a recurring schedule', async () => {
     messageBody: '{"a": "\\u0000"}',
     messageAttributes: { bytes: { dataType: 'Binary', binaryValue: new Uint8Array([0, 1]) } },
   } as const;
+  const named = { scheduleName: request.scheduleName };
   const nextRunAt = await trunkline.createSchedule(request);
   expect(nextRunAt.toISOString()).toMatch(/-02-29T03:00:00.000Z$/);
   expect(
     await trunkline.cronTimes({ cron: request.cron, timeZone: request.timeZone, count: 1 }),
   ).toEqual([nextRunAt]);
   expect(await trunkline.getSchedule({ scheduleName: 'leap' })).toBeUndefined();
-  await trunkline.pauseSchedule(request);
-  expect(await trunkline.sendScheduleNow(request)).toHaveLength(36);
+  await trunkline.pauseSchedule(named);
+  expect(await trunkline.sendScheduleNow(named)).toHaveLength(36);
   expect(await trunkline.listSchedules({ scheduleNamePrefix: 'leap' })).toEqual([
     {
       ...request,
@@ -75,10 +76,10 @@ it('manages a recurring schedule', async () => {
       createdBy: expect.any(String),
     },
   ]);
-  expect(await trunkline.resumeSchedule(request)).toEqual(nextRunAt);
-  expect(await trunkline.deleteSchedule(request)).toBe(true);
-  expect(await trunkline.deleteSchedule(request)).toBe(false);
-  await expect(trunkline.pauseSchedule(request)).rejects.toMatchObject({
+  expect(await trunkline.resumeSchedule(named)).toEqual(nextRunAt);
+  expect(await trunkline.deleteSchedule(named)).toBe(true);
+  expect(await trunkline.deleteSchedule(named)).toBe(false);
+  await expect(trunkline.pauseSchedule(named)).rejects.toMatchObject({
     code: 'ResourceNotFoundException',
   });
 });

@@ -17,7 +17,7 @@ it('manages topics and subscriptions', async () => {
   expect(await trunkline.listTopicTags(topic)).toEqual({ b: '2' });
 
   const subscription = { ...topic, queueName: 'managed' };
-  await trunkline.createQueue(subscription);
+  await trunkline.createQueue({ queueName: 'managed' });
   const subscriptionArn = await trunkline.subscribe(subscription);
   await trunkline.setSubscriptionAttributes({
     ...subscription,
@@ -34,10 +34,10 @@ it('manages topics and subscriptions', async () => {
 
 it("publishes in order, in the caller's transaction and trace", async () => {
   const topicName = 'events.fifo';
-  const names = { topicName, queueName: 'billing.fifo' };
-  await trunkline.createTopic({ ...names, attributes: { FifoTopic: true } });
-  await trunkline.createQueue({ ...names, attributes: { FifoQueue: true } });
-  await trunkline.subscribe(names);
+  const queueName = 'billing.fifo';
+  await trunkline.createTopic({ topicName, attributes: { FifoTopic: true } });
+  await trunkline.createQueue({ queueName, attributes: { FifoQueue: true } });
+  await trunkline.subscribe({ topicName, queueName });
   const tracing: Tracing = {
     send: (name, messages, work) => work(messages.map((one) => ({ ...one, traceHeader: name }))),
     receive: (_name, work) => work(),
@@ -62,7 +62,7 @@ it("publishes in order, in the caller's transaction and trace", async () => {
   const entries = ['b', '\\u0000', 'a'].map(entry);
   const published = await traced.publishBatch({ topicName, entries });
 
-  const received = await trunkline.receiveMessages({ ...names, maxNumberOfMessages: 10 });
+  const received = await trunkline.receiveMessages({ queueName, maxNumberOfMessages: 10 });
   expect(received[0]?.traceHeader).toBe('events.fifo');
   expect(received.map(({ body }) => JSON.parse(body))).toMatchObject(
     published.map(({ messageId, sequenceNumber }, index) => ({
@@ -72,7 +72,7 @@ it("publishes in order, in the caller's transaction and trace", async () => {
       Message: entries[index]?.message,
     })),
   );
-  await trunkline.deleteQueue(names);
+  await trunkline.deleteQueue({ queueName });
   await expect(traced.publish({ topicName, ...entry('c') })).rejects.toMatchObject({
     code: 'DeliveryFailed',
   });

@@ -83,9 +83,9 @@ it('checks and serializes the message of a schedule', async () => {
   ).rejects.toMatchObject({ code: 'InvalidMessageContents' });
   const messageBody = { id: 1, cents: 2 };
   await trunkline.createSchedule({ ...later, queueName: orders, messageBody });
-  await trunkline.sendScheduleNow(later);
+  await trunkline.sendScheduleNow({ scheduleName: later.scheduleName });
   await trunkline.createSchedule({ ...later, topicName: placed, messageBody });
-  await trunkline.sendScheduleNow(later);
+  await trunkline.sendScheduleNow({ scheduleName: later.scheduleName });
   const values = (await stored(orders.name)).map(({ body }) => orders.parse(String(body)));
   expect(await Promise.all(values)).toEqual(Array(2).fill({ id: 1, cents: 200 }));
 });

@@ -126,7 +126,7 @@ it('sets the deadline of a job, and keeps it when the option is omitted or inval
   await deploy('timed', { finishWithin: '15m' });
   await deploy('timed', { finishWithin: '2h' });
   expect(await deploy('timed')).toEqual({ changes: [], notices: [] });
-  await expect(deploy('timed', { finishWithin: 90 })).rejects.toThrow(
+  await expect(deploy('timed', { finishWithin: '90' })).rejects.toThrow(
     /timed: .*a duration such as/,
   );
   expect(await trunkline.listQueueTags({ queueName: 'timed' })).toEqual({
@@ -230,7 +230,7 @@ describe("a job's visibilityTimeout", () => {
     ['short', 5, 30],
     ['fraction', 60.5, 61],
     ['endless', Infinity, 43_200],
-    ['invalid', 'long', 30],
+    ['invalid', Number.NaN, 30],
   ] as const)(
     'gives the new queue %s a valid value',
     async ([name, visibilityTimeout, expected]) => {

@@ -29,7 +29,7 @@ describe('migrate', () => {
 
   it.each([
     [{ limits: { delaySeconds: 5 } }, 'limits.delaySeconds must be a whole number from 900'],
-    [{ limits: { delay: 5_000 } }, 'There is no setting limits.delay.'],
+    [{ limits: { delay: 5_000 } }, 'has no option limits.delay.'],
     [{ limits: 5_000 }, 'limits must be an object'],
     [{ accountId: '1' }, 'accountId must be 12 digits'],
   ])('rejects %j', async (options, message) => {

@@ -37,7 +37,9 @@ it('keeps the keys of waiting messages', async () => {
   expect(await trunkline.sendKeyedMessage({ ...keyed, messageKey: 'kept' })).toMatchObject({
     outcome: 'kept',
   });
-  expect(await trunkline.cancelKeyedMessage({ ...keyed, messageKey: 'debounced' })).toBe(true);
+  expect(await trunkline.cancelKeyedMessage({ queueName: 'keyed', messageKey: 'debounced' })).toBe(
+    true,
+  );
 });
 
 it('counts the slot of a message in flight until it is deleted', async () => {

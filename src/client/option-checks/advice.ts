@@ -1,6 +1,3 @@
-import { optionMembers } from './members.ts';
-import { warnOnce } from './warn-once.ts';
-
 /** What other queues call their options, and options that belong to another call. */
 const advice: readonly (readonly [names: RegExp, advice: string])[] = [
   [
@@ -35,31 +32,7 @@ const advice: readonly (readonly [names: RegExp, advice: string])[] = [
   [/^tz$/, 'Did you mean timeZone?'],
 ];
 
-export function warnOfUnknown(caller: string, name: string, known: readonly string[]): void {
-  warnOnce(name, () => `${caller} ignores the option ${name}. ${adviceOn(name, known)}`);
-}
-
-export function refuseUnknown(caller: string, name: string, known: readonly string[]): never {
-  throw new TypeError(`${caller} has no option ${name}. ${adviceOn(name, known)}`);
-}
-
-function adviceOn(name: string, known: readonly string[]): string {
-  const [, text] = advice.find(([names]) => names.test(name)) ?? [];
-  if (text !== undefined) {
-    return text;
-  }
-  const similar = known.filter((each) => each.toLowerCase().includes(name.toLowerCase()));
-  // These two are part of unrelated options, such as messageGroupId and queueName.
-  return similar.length > 0 && !/^(id|name)$/i.test(name)
-    ? `Did you mean ${similar.join(' or ')}?`
-    : `It takes ${known.join(', ')}.`;
-}
-
-export function checkOptions(caller: keyof typeof optionMembers, options: object): void {
-  const known = optionMembers[caller].split(', ');
-  for (const [name, value] of Object.entries(options)) {
-    if (value !== undefined && !known.includes(name)) {
-      refuseUnknown(caller, name, known);
-    }
-  }
+/** The advice names the calls of plain queues, so the methods of a job do without it. */
+export function adviceOn(name: string): string | undefined {
+  return advice.find(([names]) => names.test(name))?.[1];
 }
