@@ -202,7 +202,11 @@ export function useTypeOrm(url: string) {
 
 /** @param isAmbient whether statements go through `orm.em`, which finds the transaction in the asynchronous context */
 export function useMikroOrm({ MikroORM }: typeof MikroOrm, url: string, isAmbient = false) {
-  const options = { clientUrl: url, discovery: { warnWhenNoEntities: false } };
+  const options = {
+    clientUrl: url,
+    discovery: { warnWhenNoEntities: false },
+    schemaGenerator: { ignoreSchema: ['trunkline'] },
+  };
   // In MikroORM 7, the constructor has replaced this method.
   const orm = MikroORM.initSync?.(options) ?? new MikroORM(options);
   const choose = (manager: MikroOrm.EntityManager) => (isAmbient ? orm.em : manager);

@@ -7,7 +7,12 @@ import { DatabaseSource, fromMikroOrm, Trunkline } from 'trunkline-library';
 import { database, stored, testAsDatabase } from './common.ts';
 
 const open = (options: Partial<Options> = {}) =>
-  MikroORM.init({ clientUrl: database.url, discovery: { warnWhenNoEntities: false }, ...options });
+  MikroORM.init({
+    clientUrl: database.url,
+    discovery: { warnWhenNoEntities: false },
+    schemaGenerator: { ignoreSchema: ['trunkline'] },
+    ...options,
+  });
 const orm = await open();
 
 testAsDatabase({

@@ -11,6 +11,7 @@ async function open(queueName: string) {
   const orm = await MikroORM.init({
     clientUrl: database.url,
     discovery: { warnWhenNoEntities: false },
+    schemaGenerator: { ignoreSchema: ['trunkline'] },
   });
   onTestFinished(() => orm.close());
   const trunkline = new Trunkline(fromMikroOrm(orm.em));

@@ -72,6 +72,7 @@ describePools({
       clientUrl,
       pool: { min: 0, max },
       discovery: { warnWhenNoEntities: false },
+      schemaGenerator: { ignoreSchema: ['trunkline'] },
     });
     return wrap(
       () => fromMikroOrm(orm.em),

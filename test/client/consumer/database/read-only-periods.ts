@@ -69,6 +69,7 @@ export const drivers = {
       clientUrl,
       pool: { max },
       discovery: { warnWhenNoEntities: false },
+      schemaGenerator: { ignoreSchema: ['trunkline'] },
     });
     return fromMikroOrm(closing(orm, () => orm.close()).em);
   },
