@@ -123,6 +123,11 @@ export function poolSizeOf(database: object): number | undefined {
   return size >= 1 ? size : undefined;
 }
 
+/** Gives `poolSizeOf` its answer for a database that does not reveal it. */
+export function declareSize(database: object, size: () => unknown): void {
+  Object.defineProperty(database, sizeKey, { value: size, configurable: true });
+}
+
 export function ownerOf(database: object): object {
   return Reflect.get(database, ownerKey) ?? database;
 }

@@ -83,13 +83,7 @@ function row(library: string, project: string, dependency: string, use: Use, rem
 }
 
 const onPg: Use = (url, load) => usePg(openPool(load(), url));
-const onPgNative: Use = (url, _load, require) => {
-  const pool = openPool(require('pg').native, url);
-  // pg-native keeps watching a lost socket, and crashes if a new connection gets the same descriptor.
-  // Ending the client in the same tick would erase the SQLSTATE of its running statement.
-  pool.on('connect', (client) => client.on('error', () => process.nextTick(() => client.end())));
-  return usePg(pool);
-};
+const onPgNative: Use = (url, _load, require) => usePg(openPool(require('pg').native, url));
 const onKysely: Use = (url, load) => useKysely(load(), openPool(pg, url));
 const onPrisma8: Use = (url, _load, require) => usePrisma8(require, url);
 const onMikroOrm: Use = (url, load) => useMikroOrm(load(), url);

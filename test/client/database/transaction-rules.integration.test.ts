@@ -113,6 +113,30 @@ describe.each(listedClients)('On $title', ({ library, title, use }) => {
       expect(await stored()).toEqual(nothing);
     });
 
+    if (library === 'pg' || /^Drizzle [\d.]+$/.test(title)) {
+      it.each([
+        ['waits behind the rollback', 0],
+        ['follows further statements', 2],
+      ])('refuses a send that %s', async (_name, statements) => {
+        let late: Promise<unknown> | undefined;
+        const failed = begin((transaction) => {
+          const branch = async () => {
+            await query(transaction, insert(1));
+            for (let count = 0; count < statements; count += 1) {
+              await query(transaction, 'select');
+            }
+            await trunkline.sendMessage(message(), transaction as never);
+          };
+          late = branch().catch(String);
+          return outOfStock();
+        });
+        await expect(failed).rejects.toThrow('Out of stock');
+        expect(await late).toContain('has been rolled back');
+        await begin(order);
+        expect(await stored()).toEqual({ items: [1], bodies: ['sent'] });
+      });
+    }
+
     it('commits nothing with the delete of a message that another receive has', async () => {
       await outside.sendMessage(message());
       const [stale] = await outside.receiveMessages({ queueName, visibilityTimeout: 0 });
@@ -336,7 +360,7 @@ describe.each(listedClients)('On $title', ({ library, title, use }) => {
   });
 
   if (library === 'pg-native') {
-    it("reports why a connection was lost, and opens others, with the manual's listener", async () => {
+    it('reports why a connection was lost, and opens others', async () => {
       const lose = async (transaction: unknown) => {
         const error = await query(
           transaction,

@@ -1,0 +1,46 @@
+import { describeError } from '../../core/errors/describe-error.ts';
+import { type Client, isPgPool, type Pool, poolOf } from '../../core/pools.ts';
+import { watchRollbacks } from './adapters/pg-rollback.ts';
+
+/** Every copy of the library sees this mark, so a pool gets its listeners once. */
+const listeningKey = Symbol.for('trunkline.listening');
+
+/**
+ * Listens to the `pg` Pool of a database, if it reveals one, and to the pool's clients. Without a listener, the 'error'
+ * event of a lost connection would end the process. The statements of that connection still fail.
+ */
+export function listenToPool(database: object): void {
+  const pool = poolOf(database);
+  if (!isPgPool(pool) || typeof pool.on !== 'function' || listeningKey in pool) {
+    return;
+  }
+  Object.defineProperty(pool, listeningKey, { value: true });
+  const known = new WeakSet<Client>();
+  const listen = (client: Client): void => {
+    watchRollbacks(client);
+    if (!known.has(client)) {
+      known.add(client);
+      // One loss can cause several events.
+      client.on('error', ignore).once('error', (error) => onLoss(pool, client, error));
+    }
+  };
+  pool.on('error', ignore).on('connect', listen);
+  // The application may have used the pool already.
+  Reflect.get(pool, '_clients')?.forEach(listen);
+}
+
+function ignore(): void {}
+
+function onLoss(pool: Pool, client: Client, error: unknown): void {
+  // pg-native goes on watching the lost socket, and crashes if a new connection gets the same descriptor.
+  if ('native' in client) {
+    // Ending the client in the same tick would erase the SQLSTATE of its running statement.
+    process.nextTick(() => client.end().catch(ignore));
+  }
+  if (pool.listeners('error').every((listener) => listener === ignore)) {
+    process.emitWarning(
+      `A connection to the database was lost: ${describeError(error)}`,
+      'TrunklineWarning',
+    );
+  }
+}
