@@ -95,6 +95,7 @@ begin
       ('messages', 'last_error_at', 'When last_error was recorded.'),
       ('messages', 'dead_lettered_at', 'When it moved to its dead-letter queue.'),
       ('messages', 'message_key', 'The key with which it was sent, if any.'),
+      ('messages', 'key_sent_at', 'When a job was last sent under its key. Null until it moves to another queue.'),
       ('messages', 'precedence',
         '1 or 2 for a priority, and 0 if a Consumer gave it back. Higher values are received first, and null last.'),
       ('messages', 'is_expedited',

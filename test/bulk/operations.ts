@@ -1,6 +1,7 @@
 import type { Pool } from 'pg';
 import { expect, vi } from 'vitest';
 import { Maintenance } from '../../src/engine/maintenance/maintenance.ts';
+import { applyQueues } from '../../src/entries/migrate/index.ts';
 import { type Call, callerOf, startAdminPort } from '../admin/console/console-port.ts';
 import { expireMessages, reapQueueTombstones } from '../support/background-work.ts';
 import { commandsFor } from '../support/command.ts';
@@ -384,6 +385,38 @@ const routes: Operation[] = [
   selectionRoute('move'),
 ];
 
+/** Gives all dead letters one key, as if it had failed again after each send. */
+const withOneKey = ([name, state, run]: Operation): Operation => [
+  `${name}, with one key`,
+  state,
+  async (fixture) => {
+    await fixture.pool.query(
+      `update trunkline.messages set message_key = 'one' where message_key is not null`,
+    );
+    return await run(fixture);
+  },
+];
+
+const superseded: Operation = [
+  'redrive_messages, superseded',
+  'dead',
+  async (fixture) => {
+    await fixture.job.sendEach(fixture.bodies.map((value) => ({ value, key: value })));
+    return await repair('redrive_messages', 'superseded', ':dead')(fixture);
+  },
+];
+
+const renaming: Operation = [
+  'trunkline redrive --to --keep-ids',
+  'visible',
+  async (fixture) => {
+    const jobs = [fixture.trunkline.declareJob('renamed')];
+    await applyQueues(fixture.database.url, { jobs }, { log() {} });
+    const words = ['redrive', fixture.queueName, '--to=renamed', '--keep-ids'];
+    return (await command(fixture, words)).done;
+  },
+];
+
 /** The interfaces share their SQL, so only that is repeated for FIFO queues. */
 export const operations: Record<Kind, Operation[]> = {
   standard: [...sql, ...library, ...commands, copy, ...routes],
@@ -391,7 +424,12 @@ export const operations: Record<Kind, Operation[]> = {
   job: [
     ...jobs,
     exporting,
+    ...sql.filter(([name]) => name.includes('move_task')),
+    selecting('redriveMessages', 'dead', 'redriven'),
+    withOneKey(selecting('redriveMessages', 'dead', 'redriven')),
+    superseded,
     repairing('redrive', 'dead', '--keep-ids'),
+    renaming,
     selecting('cancelMessages', 'in flight', 'discarded'),
     selecting('replayMessages', 'archived', 'replayed'),
   ],

@@ -122,6 +122,11 @@ function TaskRow({ task, canStop }: { task: MoveTask; canStop: boolean }) {
           Stop
         </button>
       )}
+      {task.Status === 'COMPLETED' && moved < (all ?? 0) && (
+        <span class="muted">
+          A redrive skips messages that are in flight, and jobs whose key has a newer job.
+        </span>
+      )}
       {task.FailureReason && (
         <p class="dead">
           {nextSteps[task.FailureReason]} <code>{task.FailureReason}</code>

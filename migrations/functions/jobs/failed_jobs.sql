@@ -36,6 +36,9 @@ begin
     );
   elsif v_traced.queue_name = v_job.name and v_traced.retry_at is not null then
     perform trunkline._find_queue(p_queue_name, 'receive');
+    if v_traced.message_key is not null and trunkline._is_superseded(v_job.id, v_traced.message_key, v_traced.id) then
+      return 'superseded';
+    end if;
     return (
       select trunkline._public_outcome(v_job, outcome, 'expedited')
       from trunkline._expedite_selection(v_job, array[v_traced.id])

@@ -29,6 +29,10 @@ begin
     -- The archive and the metrics would otherwise show a copy as a second message.
     perform trunkline._merge_copy(v_key);
   end if;
+  -- Older jobs that were redriven are listed only as unfinished.
+  if cardinality(v_key.unfinished_ids) > 1 then
+    v_key.earlier_ids := array_remove(array(select distinct unnest(v_key.earlier_ids || v_key.unfinished_ids)), v_key.id);
+  end if;
   -- Half a second outlasts an ordinary receive or a batch of maintenance. Waiting for the lock itself could deadlock with
   -- a handler that needs one of the caller's rows.
   for v_waits in 0..25 loop

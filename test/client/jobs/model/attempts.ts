@@ -19,8 +19,9 @@ export const attempts: Players<'work' | 'start' | 'finish' | 'wait'> = {
       }
     }
     for (const job of model.ready()) {
-      must(job.sentenceOn('dueAt'), job.fate !== undefined, `${job} is due, but has not run`);
-      model.end(job, job.fate, job.sentenceOn('phase'));
+      const fate = job.fate ?? (job.yieldsTo && 'canceled');
+      must(job.sentenceOn('dueAt'), fate !== undefined, `${job} is due, but has not run`);
+      model.end(job, fate, job.sentenceOn('phase'));
     }
   },
 
@@ -69,6 +70,9 @@ function recordStart(model: Model, id: string): ModeledJob {
   model.note(`starts ${job}`);
   must(job.sentenceOn('phase'), job.isWaiting && !job.fate, `${job} has started`);
   must(job.sentenceOn('dueAt'), job.facts.dueAt <= model.now, `${job} has started early`);
+  const isOvertaken = job.yieldsTo && job.yieldsTo.job.starts > job.yieldsTo.starts;
+  must('An older job never starts after a newer one', !isOvertaken, job);
+  job.starts += 1;
   must('pauseGroup holds back the jobs of its group', !model.isPaused(job.facts.group), job);
   must('pause keeps all workers from starting the job', !model.isJobPaused, job);
   // A new limit per group does not count the jobs that were already running.

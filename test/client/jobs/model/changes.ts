@@ -45,9 +45,27 @@ export const changes: Players<
     const sentence = 'retry gives a failed job fresh attempts under the same ID, or ends a backoff';
     const { now } = model;
     const hasFailed = job.facts.phase === 'dead_lettered';
-    const hasBackoff = job.isWaiting && job.last === 'failed' && job.facts.dueAt > now;
+    const hasBackoff =
+      job.isWaiting && job.last === 'failed' && job.facts.dueAt > now && !job.yieldsTo;
     const mayHaveBackoff = job.isWaiting && ['failed', 'postponed'].includes(job.last);
     const result = await model.application.job.retry(job.id);
+    const rivals = model.jobs.filter(
+      (other) => hasFailed && job.key !== undefined && other.key === job.key && other.isUnfinished,
+    );
+    if (rivals.some(({ sentAt }) => sentAt > job.sentAt)) {
+      must('retry skips a job whose key has a newer unfinished one', !result, job);
+      return;
+    }
+    for (const older of rivals) {
+      older.supersededBy ??= job;
+      if (older.isWaiting) {
+        older.yieldsTo ??= { job, starts: job.starts };
+        older.promise('An older job never starts after a newer one', {
+          phase: [older.facts.phase, 'canceled'],
+        });
+        older.fate &&= 'canceled';
+      }
+    }
     const isRight = result ? hasFailed || mayHaveBackoff : !hasFailed && !hasBackoff;
     must(sentence, isRight, `it returned ${result}`);
     if (result) {

@@ -207,6 +207,18 @@ export const stories: Record<string, Story> = {
       step('wait', { hours: 1 }),
     ],
   },
+  'the failures of a key that are retried': {
+    setup: { attempts: 2 },
+    rounds: 2,
+    plot: (key) => [
+      ...[1, 2].flatMap(() => [sendNow(key), step('work', { outcome: 'give up' })]),
+      step('retry', { among: 'failed' }),
+      fc.oneof(step('start'), step('work', { outcome: 'throw' }), nothing),
+      step('retry', { among: 'failed' }),
+      fc.oneof(step('wait'), step('finish'), sendOrCancel(key)),
+      step('work'),
+    ],
+  },
   'a key that is kept': {
     setup: { attempts: 3 },
     rounds: 3,

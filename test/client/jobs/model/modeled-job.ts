@@ -42,6 +42,11 @@ export class ModeledJob {
   wasDiscarded = false;
   /** What has left it to finish its attempt. */
   supersededBy: ModeledJob | 'a cancel' | undefined;
+  /** The position of the latest send that stored or kept it. */
+  sentAt = 0;
+  /** A newer job with its key has been retried, so it starts before that one or not at all. */
+  yieldsTo: { job: ModeledJob; starts: number } | undefined;
+  starts = 0;
   /** The job whose outcome its waits get, if it ends as canceled because its key was sent again. */
   heir: ModeledJob | undefined;
   /** At a due time, its schedule had both an older run and a newer one. */

@@ -37,12 +37,15 @@ export const sends: Players<'send' | 'sendKey' | 'sendKeyEightTimes' | 'keepKey'
     const id = await model.application.job.send(value, options);
     const ofKey = model.jobs.filter((job) => job.key === given.key);
     // A job whose worker has crashed may have no retry to wait for.
-    const waiting = ofKey.filter((job) => job.isWaiting && !job.fate && !job.isRepeated);
+    const waiting = ofKey.filter(
+      (job) => job.isWaiting && !job.fate && !job.isRepeated && !job.yieldsTo,
+    );
     const kept = waiting.find((job) => job.id === id);
     if (kept === undefined) {
       must(sentence, waiting.length === 0, waiting);
       recordKeyedSend(model, id, value, given, true);
     } else if (kept.last === 'sent' || kept.last === 'revived') {
+      kept.sentAt = model.log.length;
       supersedeOthers(model, kept, ofKey, true);
     }
   },
@@ -104,6 +107,7 @@ function recordKeyedSend(
   job.promise(replaces, { phase: ['queued'], value: [value] });
   job.key = given.key;
   job.last = 'sent';
+  job.sentAt = model.log.length;
   supersedeOthers(model, job, ofKey, keeps);
 }
 
@@ -166,6 +170,7 @@ function promiseDueTime({ now }: Model, job: ModeledJob, { sendIn, delay, maxDel
 
 function recordLateness({ now }: Model, job: ModeledJob, waiting: ModeledJob[]): void {
   const inherited = waiting
+    .filter((each) => !each.yieldsTo)
     .filter((each) => (each.usedAttempts > 0 || each.replacesFailure) && each.fate !== 'canceled')
     .map(({ lateFrom }) => lateFrom);
   job.lateFrom = Math.max(job.facts.dueAt, now);
