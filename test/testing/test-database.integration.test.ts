@@ -224,6 +224,15 @@ describe('jobs', () => {
   });
 });
 
+it('deletes the database at the end of an await using', async () => {
+  let url = '';
+  {
+    await using other = await startTestDatabase({ postgresUrl: inject('administrationUrl') });
+    url = other.url;
+  }
+  await expect(new Client(url).connect()).rejects.toMatchObject({ code: '3D000' });
+});
+
 it("does not terminate the application's connections while they are closing", async () => {
   const scratch = await createScratchDatabase(inject('administrationUrl'));
   const client = new Client(scratch.connectionString).on('error', () => {});
