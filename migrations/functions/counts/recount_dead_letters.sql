@@ -17,7 +17,7 @@ begin
   ) then
     return;
   elsif exists (select from trunkline.earlier_dead_letter_queues) then
-    perform trunkline._record_earlier_dead_letter_queues();
+    perform trunkline._record_earlier_dead_letter_queues() where current_setting('transaction_read_only') = 'off';
     return;
   end if;
   -- The lock keeps deltas from being folded. Readers add them to these counts, so they are subtracted here.
