@@ -5,9 +5,17 @@ import type { TestDatabase } from '../support/database.ts';
 
 export type Kind = 'standard' | 'FIFO' | 'job';
 
-/** Where the messages are when an operation starts. Long ones are visible, and fill enough pages to change a plan. */
+/** Where the messages are when an operation starts. JSON and long ones are visible, and the latter fill enough pages to change a plan. */
 export type State =
-  'unsent' | 'visible' | 'long' | 'in flight' | 'retrying' | 'exhausted' | 'dead' | 'archived';
+  | 'unsent'
+  | 'visible'
+  | 'long'
+  | 'JSON'
+  | 'in flight'
+  | 'retrying'
+  | 'exhausted'
+  | 'dead'
+  | 'archived';
 
 export interface Fixture {
   database: TestDatabase;
@@ -80,7 +88,9 @@ export async function createFixture(
   }
 
   const bodies = Array.from({ length: size }, (_, index) =>
-    `message ${index}`.padEnd(state === 'long' ? 1_000 : 0),
+    state === 'JSON'
+      ? JSON.stringify({ customer: 42, index })
+      : `message ${index}`.padEnd(state === 'long' ? 1_000 : 0),
   );
   const groups = bodies.map((_, index) => (suffix ? `group-${Math.floor(index / 4)}` : 'group'));
   const send = 'send_message_batch($1, $2::text[], message_group_ids => $3)';

@@ -68,6 +68,13 @@ const search =
     return count;
   };
 
+const erasing =
+  (filter: object): Run =>
+  async ({ pool }) => {
+    const text = 'select sum(message_count) from trunkline.erase_matching($1)';
+    return Number(await column(pool, text, filter));
+  };
+
 const sql: Operation[] = [
   [
     'send_message_batch',
@@ -121,6 +128,10 @@ const sql: Operation[] = [
   ['erase_messages', 'visible', repair('erase_messages', 'erased')],
   ['erase_messages', 'dead', repair('erase_messages', 'erased')],
   ['erase_messages', 'archived', repair('erase_messages', 'erased')],
+  ['erase_matching', 'JSON', erasing({ json: { customer: 42 } })],
+  ['erase_matching', 'dead', erasing({ text: 'message' })],
+  ['erase_matching', 'archived', erasing({ text: 'message' })],
+  ['search_messages', 'JSON', search({ json: { customer: 42 } })],
   ['search_messages', 'visible', search({ text: 'message' })],
   ['search_messages, newest first', 'archived', search({ state: 'archived' }, true)],
   [
@@ -423,6 +434,7 @@ export const operations: Record<Kind, Operation[]> = {
   FIFO: sql,
   job: [
     ...jobs,
+    ['erase_matching', 'visible', erasing({ text: 'message' })],
     exporting,
     ...sql.filter(([name]) => name.includes('move_task')),
     selecting('redriveMessages', 'dead', 'redriven'),

@@ -1,4 +1,4 @@
-import type { MessageFilter } from '../../core/messages/message-search.ts';
+import type { EraseMatchingRequest, MessageFilter } from '../../core/messages/message-search.ts';
 import {
   anything,
   arrayOf,
@@ -81,9 +81,11 @@ const scheduleFields = {
   owner: textOrNull,
 };
 
+const json = either(record, text);
+
 const filter = object<MessageFilter>({
   text,
-  json: either(record, text),
+  json,
   attribute: text,
   id: text,
   group: text,
@@ -136,6 +138,11 @@ export const requestOptions = {
   discardMessages: messages,
   cancelMessages: messages,
   eraseMessages: messages,
+  eraseMatching: {
+    filter: required(object<EraseMatchingRequest['filter']>({ json, text, group: text })),
+    queuePattern: text,
+    thisDatabaseOnly: flag,
+  },
   expediteMessages: messages,
   replayMessages: messages,
   messageStatus: { ...queue, messageId: required(text) },

@@ -6,6 +6,7 @@ import { z } from 'zod';
 import { applyQueues } from '../../../src/entries/migrate/index.ts';
 import { commandsFor } from '../../support/command.ts';
 import { useDatabase } from '../../support/database.ts';
+import { untilStatementsWait } from '../../support/locks.ts';
 import { openParty } from '../../support/sessions.ts';
 import { letTimePass } from '../../support/sql-api-calls.ts';
 import { rowsWith } from '../../support/stored-text.ts';
@@ -205,6 +206,41 @@ it('stores no progress that is reported before an erasure commits', async () => 
   await application.commit();
   expect(await rowsWith(pool, marker)).toEqual([]);
 });
+
+it.each(['group', 'id'])('erases by %s the progress from before a redrive', async (way) => {
+  const [job, marker] = [await deploy(), randomUUID()];
+  const messageIds = [await job.send('ada', { messageGroupId: 'ada' })];
+  const { receiptHandle } = await start(job);
+  await report(job, receiptHandle, marker);
+  await trunkline.deadLetterMessage({ queueName: job.name, receiptHandle, reason: 'no' });
+  await trunkline.redriveMessages({ queueName: 'failed-jobs', messageIds });
+  const [{ messageId: id = '' } = {}] = await Array.fromAsync(job.list());
+  expect(await job.erase(way === 'id' ? { id } : { group: 'ada' })).toBe(1);
+  expect(await rowsWith(pool, marker)).toEqual([]);
+});
+
+it.each(['group', 'command'])(
+  'erases by %s a job that is redriven during the search, and whose notice has failed',
+  async (way) => {
+    const [job, marker] = [await deploy(withHook), randomUUID()];
+    const id = await job.send(marker, { messageGroupId: 'ada' });
+    await failNext(job);
+    const { receiptHandle } = await start(hookOf(job));
+    await trunkline.deadLetterMessage({ queueName: hookOf(job).name, receiptHandle, reason: 'no' });
+    // The lock stands for the time that the search of a large queue takes.
+    const operator = await openParty(database);
+    await operator.begin();
+    await operator.client.query('lock table trunkline.archive_entries');
+    const erasing = ways[way]?.(job, marker, []);
+    await untilStatementsWait(pool);
+    await operator.client.query(`select trunkline.redrive_messages('failed-jobs', $1::uuid[])`, [
+      [id],
+    ]);
+    await operator.commit();
+    await erasing;
+    expect(await rowsWith(pool, marker)).toEqual([]);
+  },
+);
 
 it.each(['', '.fifo'])(
   'loses no race with workers, dead-lettering and redrives in a job%s',

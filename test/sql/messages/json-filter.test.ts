@@ -111,9 +111,9 @@ it.each<unknown>([
   `{"a":${nested(40)}}`,
   '{"a":1e999999}',
 ])('refuses the value %#', async (json) => {
-  await expect(search(await createQueue(pool), json as object)).rejects.toMatchObject({
-    code: 'InvalidParameterValue',
-  });
+  await expect(search(await createQueue(pool), json as object)).rejects.toThrow(
+    /for parameter json is invalid|json.* must be an object/,
+  );
 });
 
 it('is the option --body-json of the commands', async () => {
