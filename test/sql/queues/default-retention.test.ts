@@ -162,9 +162,24 @@ describe('CreateQueue', () => {
     ).rejects.toMatchObject({ code: 'QueueNameExists' });
   });
 
-  it('refuses a long retention for a new queue', async () => {
-    await expect(createOverSqs('new', tenYears)).rejects.toMatchObject({
-      name: 'InvalidAttributeValue',
-    });
+  it('accepts ten years, so that a client can clone a queue, but no other long retention', async () => {
+    await createOverSqs('clone', await retentionOf(await createQueue()));
+    expect(await retentionOf('clone')).toBe(tenYears);
+    for (const seconds of [14 * day + 1, tenYears - 1, tenYears + 1]) {
+      await expect(createOverSqs('new', seconds)).rejects.toMatchObject({
+        name: 'InvalidAttributeValue',
+      });
+    }
+  });
+
+  it('refuses ten years under a limit that an operator has lowered', async () => {
+    const session = await openSession(database);
+    await session.query('begin; update trunkline.settings set retention_limit_seconds = 604800');
+    await expect(
+      session.query(`select trunkline._create_queue('000000000000', 'new', $1)`, [
+        { MessageRetentionPeriod: `${tenYears}` },
+      ]),
+    ).rejects.toMatchObject({ code: 'TQ011' });
+    await session.query('rollback');
   });
 });
