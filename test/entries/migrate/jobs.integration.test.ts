@@ -37,7 +37,7 @@ it('creates a job with its defaults from several processes, and then changes not
   const options = { jobs: [define('new', { cron })], log: (line: string) => log.push(line) };
   await Promise.all([migrate(url, options), deploy('new', { cron }), deploy('new', { cron })]);
   expect(await settingsOf('new')).toMatchObject({ days: 3_650, archive: 7, attempts: 20 });
-  expect(await settingsOf('failed-jobs')).toMatchObject({ days: 90, attempts: null });
+  expect(await settingsOf('failed-jobs')).toMatchObject({ days: 3_650, attempts: null });
   expect(await deploy('new', { cron })).toEqual({ changes: [], notices: [] });
   await migrate(url, { ...options, jobs: [define('new', { attempts: 3 })] });
   expect(log.slice(-2)).toEqual([expect.stringContaining('RedrivePolicy'), '- schedule job:new']);
@@ -93,6 +93,57 @@ it('adopts existing queues without shortening anything', async () => {
   await deploy('old', { deadLetterQueueName: 'failed' });
   expect(await settingsOf('old')).toMatchObject({ days: 3_650, archive: 30 });
   expect(await settingsOf('failed')).toMatchObject({ days: 365 });
+  await trunkline.createQueue({
+    queueName: 'sqs',
+    attributes: { MessageRetentionPeriod: 4 * day },
+  });
+  await deploy('old', { deadLetterQueueName: 'sqs' });
+  expect(await settingsOf('sqs')).toMatchObject({ days: 3_650 });
+});
+
+describe('The dead-letter queue of a job from 2.0.0', () => {
+  const setDays = (queueName: string, days: number) =>
+    trunkline.setQueueAttributes({ queueName, attributes: { MessageRetentionPeriod: days * day } });
+
+  /** Returns a function that deploys the job again, and gives its notices and the days that result. */
+  async function deployedBefore(name: string, days: number, record = {}) {
+    const options = { deadLetterQueueName: name };
+    await deploy(`${name}-job`, options);
+    await setDays(name, days);
+    await pool.query('update trunkline.queues set declared_limits = $2 where name = $1', [
+      name,
+      { retentionSeconds: 90 * day, ...record },
+    ]);
+    return async () => ({
+      ...(await deploy(`${name}-job`, options)),
+      days: (await settingsOf(name)).days,
+    });
+  }
+
+  it('is raised from 90 days once, also across a rollback', async () => {
+    const deployAgain = await deployedBefore('raised', 90);
+    expect(await deployAgain()).toEqual({
+      changes: ['~ raised\n    MessageRetentionPeriod: 7776000 → 315360000'],
+      notices: [expect.stringMatching(/^raised: .* from 90 days to ten years/)],
+      days: 3_650,
+    });
+    await setDays('raised', 90);
+    expect(await deployAgain()).toEqual({ changes: [], notices: [], days: 90 });
+    // While its own record is there, a deploy of 2.0.0 changes nothing.
+    const { rows } = await pool.query(
+      `select declared_limits from trunkline.queues where name = 'raised'`,
+    );
+    expect(rows[0].declared_limits).toMatchObject({ retentionSeconds: 90 * day });
+  });
+
+  it.for([
+    { days: 30, record: {} },
+    { days: 365, record: {} },
+    { days: 90, record: { fileRetentionSeconds: 90 * day } },
+  ])('keeps $days days that somebody has chosen', async ({ days, record }) => {
+    const deployAgain = await deployedBefore(`chosen-${days}`, days, record);
+    expect(await deployAgain()).toEqual({ changes: [], notices: [], days });
+  });
 });
 
 it("deletes a job's schedule only in a successful deploy of that job", async () => {
