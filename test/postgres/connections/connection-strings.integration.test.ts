@@ -1,5 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
+import { writeFile } from 'node:fs/promises';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { withDatabase } from '../../../src/postgres/connections/connect.ts';
@@ -70,6 +71,19 @@ const ca = 'sslrootcert=DIR/ca.pem';
 const byAddress = '127.0.0.1:PORT';
 
 describe('As psql does', () => {
+  it('takes the password from PGPASSFILE, without a warning', async () => {
+    const path = `${server.directory}/passwords`;
+    const lines = 'localhost:*:*:plain:wrong\nlocalhost:PORT:postgres:tls:hunter2\n';
+    await writeFile(path, expand(lines), { mode: 0o600 });
+    vi.stubEnv('PGPASSFILE', path);
+    const warn = vi.spyOn(process, 'emitWarning');
+    onTestFinished(() => warn.mockRestore());
+    const text = url('tls').replace(':hunter2', '');
+    expect(await outcomeOf(text)).toBe('TLS');
+    expect(warn).not.toHaveBeenCalled();
+    expectPsql(text, 'TLS');
+  });
+
   it.each([
     [url('tls'), 'TLS'],
     [url('plain'), 'plain'],
