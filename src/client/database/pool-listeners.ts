@@ -1,5 +1,5 @@
 import { describeError } from '../../core/errors/describe-error.ts';
-import { type Client, isPgPool, type Pool, poolOf } from '../../core/pools.ts';
+import { type Client, isPgPool, poolOf } from '../../core/pools.ts';
 import { watchRollbacks } from './adapters/pg-rollback.ts';
 
 /** Every copy of the library sees this mark, so a pool gets its listeners once. */
@@ -15,13 +15,26 @@ export function listenToPool(database: object): void {
     return;
   }
   Object.defineProperty(pool, listeningKey, { value: true });
+  // A restart breaks all connections at once, which is worth one warning.
+  let hasWarned = false;
+  const warn = (error: unknown): void => {
+    if (!hasWarned && pool.listeners('error').every((listener) => listener === ignore)) {
+      hasWarned = true;
+      const text = `A connection to the database was lost: ${describeError(error)}`;
+      process.emitWarning(text, 'TrunklineWarning');
+    }
+  };
   const known = new WeakSet<Client>();
   const listen = (client: Client): void => {
+    hasWarned = false;
     watchRollbacks(client);
     if (!known.has(client)) {
       known.add(client);
       // One loss can cause several events.
-      client.on('error', ignore).once('error', (error) => onLoss(pool, client, error));
+      client.on('error', ignore).once('error', (error) => {
+        endIfNative(client);
+        warn(error);
+      });
     }
   };
   pool.on('error', ignore).on('connect', listen);
@@ -31,16 +44,10 @@ export function listenToPool(database: object): void {
 
 function ignore(): void {}
 
-function onLoss(pool: Pool, client: Client, error: unknown): void {
-  // pg-native goes on watching the lost socket, and crashes if a new connection gets the same descriptor.
+/** pg-native goes on watching a lost socket, and crashes if a new connection gets the same descriptor. */
+function endIfNative(client: Client): void {
   if ('native' in client) {
     // Ending the client in the same tick would erase the SQLSTATE of its running statement.
-    process.nextTick(() => client.end().catch(ignore));
-  }
-  if (pool.listeners('error').every((listener) => listener === ignore)) {
-    process.emitWarning(
-      `A connection to the database was lost: ${describeError(error)}`,
-      'TrunklineWarning',
-    );
+    process.nextTick(() => Promise.resolve(client.end()).catch(ignore));
   }
 }

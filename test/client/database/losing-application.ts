@@ -7,12 +7,10 @@ import { type DatabaseLike, fromDrizzle, Trunkline } from '../../../src/client/i
 
 const [connectionString, library, listens] = process.argv.slice(2);
 const other = await new pg.Client({ connectionString }).connect();
-const pool = new pg.Pool({ connectionString, max: 1 });
-let client = await pool.connect();
-client.release();
-pool.on('connect', (connected) => {
-  client = connected;
-});
+const pool = new pg.Pool({ connectionString, max: 2 });
+const clients = new Set<pg.PoolClient>();
+pool.on('connect', (client) => clients.add(client));
+await Promise.all([pool.query('select'), pool.query('select')]);
 
 function construct(): Trunkline<DatabaseLike> {
   return library === 'Kysely'
@@ -20,11 +18,14 @@ function construct(): Trunkline<DatabaseLike> {
     : new Trunkline<DatabaseLike>(library === 'Drizzle' ? fromDrizzle(drizzle(pool), sql) : pool);
 }
 
-async function loseConnection(): Promise<void> {
-  // `events.once` would listen for 'error' too.
-  const ended = new Promise((resolve) => client.once('end', () => resolve(undefined)));
-  await other.query('select pg_terminate_backend($1)', [Object(client).processID]);
-  await ended;
+async function loseConnections(): Promise<void> {
+  for (const client of clients) {
+    // `events.once` would listen for 'error' too.
+    const ended = new Promise((resolve) => client.once('end', () => resolve(undefined)));
+    await other.query('select pg_terminate_backend($1)', [Object(client).processID]);
+    await ended;
+  }
+  clients.clear();
 }
 
 construct();
@@ -32,7 +33,7 @@ const trunkline = construct();
 if (listens) {
   pool.on('error', () => {});
 }
-await loseConnection();
-await trunkline.transaction(loseConnection).catch(() => process.stdout.write('failed\n'));
+await loseConnections();
+await trunkline.transaction(loseConnections).catch(() => process.stdout.write('failed\n'));
 await trunkline.transaction(async () => process.stdout.write('recovered\n'));
 await Promise.all([pool.end(), other.end()]);

@@ -10,14 +10,14 @@ import { createQueue } from '../../support/sql-api-calls.ts';
 
 const database = useDatabase();
 
-/** Runs an application that loses an idle connection and one in a transaction. Rejects if it crashes. */
+/** Runs an application that loses two idle connections, and then one in a transaction. Rejects if it crashes. */
 function runApplication(...words: string[]): Promise<{ stdout: string; stderr: string }> {
   const program = join(import.meta.dirname, 'losing-application.ts');
   return promisify(execFile)(process.execPath, [program, database.url, ...words]);
 }
 
 describe.each(['pg', 'Drizzle', 'Kysely'])('An application on %s', (library) => {
-  it('survives lost connections, and each is logged once', async () => {
+  it('survives lost connections, and each outage is logged once', async () => {
     const { stdout, stderr } = await runApplication(library);
     expect(stdout).toBe('failed\nrecovered\n');
     expect(stderr.match(/A connection to the database was lost/g)).toHaveLength(2);
