@@ -23,6 +23,5 @@ export function openPool() {
       super({ ...options, connectionString: databaseUrl() });
     }
   }
-  // Without a listener, the process exits when the database closes an idle connection. The pool replaces it.
-  return new pg.Pool({ Client, connectionTimeoutMillis: 10_000 }).on('error', () => {});
+  return new pg.Pool({ Client, connectionTimeoutMillis: 10_000 });
 }

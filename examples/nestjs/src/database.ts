@@ -1,4 +1,4 @@
-import { Injectable, Logger, type OnApplicationShutdown } from '@nestjs/common';
+import { Injectable, type OnApplicationShutdown } from '@nestjs/common';
 import { drizzle, type NodePgDatabase } from 'drizzle-orm/node-postgres';
 import { pgTable, text, uuid } from 'drizzle-orm/pg-core';
 import { Pool } from 'pg';
@@ -19,12 +19,6 @@ export type Transaction = Parameters<Parameters<NodePgDatabase['transaction']>[0
 export class Database implements OnApplicationShutdown {
   private readonly pool = new Pool({ connectionString: process.env.DATABASE_URL });
   readonly db = drizzle(this.pool);
-
-  constructor() {
-    // Without these listeners, a restart of PostgreSQL would end the process.
-    const warn = (error: Error) => Logger.warn(error.message, Database.name);
-    this.pool.on('error', warn).on('connect', (client) => client.on('error', warn));
-  }
 
   // NestJS calls this hook last, after the worker and the HTTP server have stopped.
   async onApplicationShutdown(): Promise<void> {
