@@ -23,7 +23,7 @@ export function toSendParameters(messages: readonly MessageToSend[]): SendParame
     return values.some((value) => value !== undefined) ? JSON.stringify(values) : null;
   };
   return [
-    messages.map(toBody).join(separator),
+    messages.map(({ messageBody }) => messageBody).join(separator),
     jsonList(toDelay),
     attributes.join(separator) || null,
     jsonList((message) => message.messageGroupId),
@@ -40,12 +40,6 @@ export function mergeSendParameters(singles: readonly SendParameters[]): SendPar
       ? `[${singles.map((single) => single[index]?.slice(1, -1) ?? 'null').join()}]`
       : null;
   return [joined(0), jsonList(1), joined(2) || null, jsonList(3), jsonList(4), jsonList(5)];
-}
-
-function toBody({ messageBody }: MessageToSend): string {
-  const given: unknown = messageBody ?? '';
-  // Untyped callers pass objects and numbers, which are sent as JSON.
-  return typeof given === 'string' ? given : JSON.stringify(given);
 }
 
 /** Rejects a text with U+0000 or half a surrogate pair, which cannot be given to PostgreSQL. It checks all else. */

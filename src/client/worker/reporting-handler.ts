@@ -3,7 +3,6 @@ import { attachJobResult } from '../handlers/job-result.ts';
 import type { HandlerContext } from '../handlers/types.ts';
 import { requireReadable, toJson } from '../jobs/reports.ts';
 import type { JobMessage } from '../jobs/types.ts';
-import { findLostValues } from '../typed/lost-values.ts';
 import type { StandardSchema } from '../typed/standard-schema.ts';
 import type { ProgressWriter } from './progress-writer.ts';
 
@@ -31,9 +30,9 @@ export function withResult(
     const context = contextIn(rest);
     const value = await handle(message, ...rest);
     try {
-      const json = toJson('result', value);
-      await requireReadable(schema, json, findLostValues(value));
-      returned.set(context, { json });
+      const written = toJson('result', value);
+      await requireReadable(schema, written);
+      returned.set(context, { json: written.json });
       return value;
     } catch (error) {
       // A handler that a stop has interrupted may return early, which must not fail its job.

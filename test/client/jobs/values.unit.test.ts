@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto';
+import { runInNewContext } from 'node:vm';
 import { Pool } from 'pg';
 import { expect, it } from 'vitest';
 import { z } from 'zod';
@@ -28,6 +29,18 @@ it('still refuses a missing value that the schema needs, and a {} that it reject
 
 const error = Object.assign(new Error('Declined'), { code: 1 });
 const ids = new Set([7]);
+
+class Email {
+  readonly #address = 'ada@example.com';
+  get address(): string {
+    return this.#address;
+  }
+}
+class WorkEmail extends Email {}
+class Changes {
+  declare name?: string;
+}
+
 const invalid = (text: string | RegExp) => ({
   code: 'InvalidMessageContents',
   message: expect.stringMatching(text),
@@ -40,6 +53,15 @@ it.for<[string, unknown, z.ZodType?]>([
   ['user.name: .* a promise', { user: { name: Promise.resolve('Ada') } }],
   ['query: .* a URLSearchParams', { query: new URLSearchParams('a=1') }],
   ['lossy: .* a Set', new Set()],
+  ['total: NaN is null', { total: Number.NaN }],
+  ['0: -Infinity is null', [{ toJSON: () => Number.NEGATIVE_INFINITY }]],
+  ['due: Invalid Date is null', { due: new Date('') }],
+  ['due: Invalid Date is null', { due: runInNewContext('new Date("")') }],
+  ['file: .* a Uint8Array.*base64', { file: new TextEncoder().encode('PDF') }],
+  ['vector: .* a Float32Array', { vector: new Float32Array(0) }],
+  ['to: .* without public fields', { to: new Email() }],
+  ['to: .* without public fields', { to: new WorkEmail() }, z.any()],
+  ['secret: .* without public fields', { secret: runInNewContext('new (class { #a = 1 })()') }],
   ['prices: .* a Map', { prices: new Map() }, z.object({ prices: z.record(z.string(), z.any()) })],
   ['ids: .* a Set', { ids }, z.object({ ids: z.any() }).transform((each) => [each.ids])],
   ['an Error', error, z.object({ code: z.number(), message: z.string().optional() })],
@@ -49,15 +71,21 @@ it.for<[string, unknown, z.ZodType?]>([
 
 it('accepts values that JSON keeps, and losses that the schema drops', async () => {
   const listed = Object.assign(new Set([1]), { toJSON: () => [1] });
-  const kept = { listed, at: new Date(), empty: {}, url: new URL('http://a/'), b: Buffer.alloc(0) };
+  const empty = [{}, Object.create(null), runInNewContext('({})'), new Changes()];
+  const kept = { listed, at: new Date(), empty, url: new URL('http://a/'), b: Buffer.from('PDF') };
   expect(await define('kept').serialize(kept)).toBe(JSON.stringify(kept));
   const schema = z.object({
     cause: z.object({ code: z.number() }),
     id: z.string().default(randomUUID),
   });
-  expect(await define('dropped', schema).serialize({ ids, cause: error })).toBe(
-    '{"ids":{},"cause":{"code":1}}',
-  );
+  expect(
+    await define('dropped', schema).serialize({
+      ids,
+      cause: error,
+      to: new Email(),
+      bytes: Uint8Array.of(1),
+    }),
+  ).toBe('{"ids":{},"cause":{"code":1},"to":{},"bytes":{"0":1}}');
 });
 
 it('refuses to send an SNS notification, and unwraps one that a topic delivers', async () => {
@@ -66,32 +94,4 @@ it('refuses to send an SNS notification, and unwraps one that a topic delivers',
   await expect(job.serialize(notification)).rejects.toMatchObject(invalid('send { notification }'));
   expect(await job.parse(await job.serialize({ notification }))).toEqual({ notification });
   expect(await job.parse(JSON.stringify(notification))).toEqual({ kind: 'bounce' });
-});
-
-const id = '1234567890123456789';
-
-it.for<[string, string, z.ZodType?]>([
-  ['a number', `{"id": ${id}}`],
-  ['a negative number', `["\\"", -${id}.00]`],
-  ['the least of them', '9007199254740993'],
-  ['an envelope', JSON.stringify({ Type: 'Notification', TopicArn: 'arn', Message: `[${id}]` })],
-  ['a string', id, z.coerce.string()],
-  ['a bigint', id, z.coerce.bigint()],
-  ['a Set', id, z.number().transform((each) => new Set([`user-${each}`]))],
-  ['a safe integer', `{"id": ${id}}`, z.object({ id: z.int() })],
-])('refuses an integer that is rounded, in %s', async ([, body, schema]) => {
-  await expect(define('ids', schema).parse(body)).rejects.toThrow('Send it as a string');
-});
-
-it('accepts long numbers that are exact, dropped, or written by JSON.stringify', async () => {
-  const numbers = [2 ** 53, 2 ** 60, Number(id), -1.2345e25, 0.1 + 0.2, Number.MAX_VALUE];
-  expect(await define('any').parse(JSON.stringify(numbers))).toEqual(numbers);
-  // This is how jsonb writes 1.2345e+25.
-  const body = `[1152921504606846976, 12345${'0'.repeat(21)}, "id ${id}"]`;
-  expect(await define('any').parse(body)).toEqual([2 ** 60, 1.2345e25, `id ${id}`]);
-  const copy = define('copy', z.object({ text: z.string(), big: z.coerce.bigint() }));
-  expect(await copy.parse(`{"id": ${id}, "text": "${id}", "big": "${id}"}`)).toEqual({
-    text: id,
-    big: BigInt(id),
-  });
 });

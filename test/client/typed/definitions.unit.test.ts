@@ -87,32 +87,22 @@ it.each<[string, z.ZodType, unknown]>([
     { due: new Date('31/12/2026') },
   ],
   ['a: -Infinity', unlimited, Number.NEGATIVE_INFINITY],
+  ['a: Infinity', unlimited, Number.POSITIVE_INFINITY],
   ['a: NaN', z.coerce.number().max(10), Number.NaN],
-])('refuses a value that would be coerced from null (%s)', async (reason, schema, value) => {
+  ['a: NaN', z.number().nullable(), Number.NaN],
+])('refuses a value that JSON writes as null (%s)', async (reason, schema, value) => {
   await expect(defineQueue('a', { schema }).serialize(value)).rejects.toMatchObject({
     code: 'InvalidMessageContents',
     message: expect.stringContaining(reason),
   });
 });
 
-it('sends a null that was given, that stays null, or that the schema drops', async () => {
-  const schema = z.object({ given: z.coerce.number(), kept: z.coerce.date().nullable() });
-  const value = { given: null, kept: new Date(Number.NaN), dropped: [Number.NaN] };
+it('sends a null that was given, and a NaN that the schema drops', async () => {
+  const schema = z.object({ given: z.coerce.number() });
+  const value = { given: null, dropped: [Number.NaN] };
   expect(await defineQueue('a', { schema }).serialize(value)).toBe(
-    '{"given":null,"kept":null,"dropped":[null]}',
+    '{"given":null,"dropped":[null]}',
   );
-});
-
-it('sends an Infinity that the schema restores, also under another name', async () => {
-  const limits = z.object({ limit: unlimited });
-  const renamed = limits.transform(({ limit }) => ({ max: limit }));
-  const worded = z
-    .object({ limit: z.number().nullable() })
-    .transform(({ limit }) => ({ max: limit || 'none' }));
-  for (const schema of [limits, renamed, worded]) {
-    const { serialize } = defineQueue<{ limit: number | null }, unknown>('a', { schema });
-    expect(await serialize({ limit: Number.POSITIVE_INFINITY })).toBe('{"limit":null}');
-  }
 });
 
 it('rejects what is not a Standard Schema', () => {
