@@ -1,6 +1,6 @@
 import { TrunklineError } from '../../core/errors/error.ts';
 import type { Executor } from '../../core/executor.ts';
-import type { Message } from '../requests/message.ts';
+import type { Message, ReceiveResult } from '../requests/message.ts';
 import type { ReceiveMessagesRequest } from '../requests/requests.ts';
 import type { Waiters } from './waiters.ts';
 
@@ -9,28 +9,32 @@ export interface LongPollOptions {
   /** Ends pauses early when a commit changes the queue. */
   waiters: Waiters | undefined;
   waitTimeSeconds: number;
-  /** Longest pause between two looks, in milliseconds. */
+  /** Longest pause between two receives, in milliseconds. */
   maximumPauseMs: number;
   signal: AbortSignal | undefined;
-  renew?: ReceiveOnce<Message>['renew'];
-}
-
-/**
- * Runs a receive. If the queue's rate allows no message, it calls `onLimited` with the time until it does. A caller
- * that has drained the queue after `unchangedSinceMs` may skip the receive.
- */
-export interface ReceiveOnce<Item> {
-  (onLimited?: (waitMs: number) => void, unchangedSinceMs?: number): Promise<Item[]>;
-  /** Asked when the time of a long poll is up. If it returns true, the poll waits as long again. */
+  /** Asked when the time is up. If it returns true, the poll waits as long again. */
   renew?: (() => boolean) | undefined;
 }
 
-/** A hidden member of a request to `receiveMessages`, with which a consumer replaces the statement. */
-export const lookKey: unique symbol = Symbol.for('trunkline.look');
+/** Runs one receive. A caller that has drained the queue after `unchangedSinceMs` may skip the statement. */
+export type ReceiveOnce = (unchangedSinceMs?: number) => Promise<ReceiveResult>;
 
-export type LookFor = (request: ReceiveMessagesRequest, executor: Executor) => ReceiveOnce<Message>;
+/**
+ * A hidden member of a request to `receiveMessages`. It lets a consumer run its own statement, while that method's
+ * checks, tracing and overrides still apply.
+ */
+export const consumerReceiveKey: unique symbol = Symbol.for('trunkline.consumerReceive');
 
-/** Pauses begin short, so that a message that comes right after the first look is found soon. */
+export interface ConsumerReceive extends Pick<LongPollOptions, 'renew'> {
+  /** Gets the request and the executor as an override has passed them on. */
+  receiveOnce(
+    request: ReceiveMessagesRequest,
+    executor: Executor,
+    unchangedSinceMs: number | undefined,
+  ): Promise<ReceiveResult>;
+}
+
+/** Pauses begin short, so that a message that comes right after the first receive is found soon. */
 const firstPauseMs = 20;
 const pauseGrowth = 1.6;
 const longestWaitMs = 20_000;
@@ -43,7 +47,7 @@ export const defaultMaximumPauseMs = 500;
  * checks take over when the backoff ends, or immediately if `skipsBackoff`.
  */
 export async function pollUntilFound(
-  look: ReceiveOnce<Message>,
+  receiveOnce: ReceiveOnce,
   { queueName, waiters, waitTimeSeconds, maximumPauseMs, signal, renew }: LongPollOptions,
 ): Promise<Message[]> {
   let deadlineMs = performance.now() + waitTimeSeconds * 1000;
@@ -66,11 +70,11 @@ export async function pollUntilFound(
       const sinceMs =
         coveredSinceMs ??
         (pauseMs === firstPauseMs ? waiters?.unchangedSinceMs(queueName) : undefined);
-      const found = await look((waitMs) => {
-        limitedForMs = waitMs;
-      }, sinceMs).catch(ignoreOverLimit);
-      isOverLimit = found === undefined;
-      if (found?.length) {
+      const result = await receiveOnce(sinceMs).catch(ignoreOverLimit);
+      const found = result?.messages ?? [];
+      isOverLimit = result === undefined;
+      limitedForMs = result?.report?.limitedForMs ?? 0;
+      if (found.length > 0) {
         waiters?.onReceived(queueName, found.some(hasWaited));
       }
       let leftMs = deadlineMs - performance.now();
@@ -78,8 +82,8 @@ export async function pollUntilFound(
         leftMs = waitTimeSeconds * 1000;
         deadlineMs = performance.now() + leftMs;
       }
-      if (found?.length || leftMs <= 0 || signal?.aborted) {
-        return found ?? [];
+      if (found.length > 0 || leftMs <= 0 || signal?.aborted) {
+        return found;
       }
       waiters?.watch();
       const leaveChecks =

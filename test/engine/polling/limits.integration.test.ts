@@ -82,12 +82,12 @@ it('tells a long poll of the library how long the rate allows nothing', async ()
 });
 
 it('makes a long poll of the library pause for that long', async () => {
-  const looksAtMs: number[] = [];
+  const receivesAtMs: number[] = [];
   await pollUntilFound(
-    async (onLimited) => {
-      onLimited?.(200);
-      return looksAtMs.push(performance.now()) > 1 ? [{ receiveCount: 2 } as Message] : [];
-    },
+    async () =>
+      receivesAtMs.push(performance.now()) > 1
+        ? { messages: [{ receiveCount: 2 } as Message] }
+        : { messages: [], report: { limitedForMs: 200 } },
     {
       queueName: '',
       waiters: undefined,
@@ -96,7 +96,7 @@ it('makes a long poll of the library pause for that long', async () => {
       signal: undefined,
     },
   );
-  expect((looksAtMs[1] ?? 0) - (looksAtMs[0] ?? 0)).toBeGreaterThan(100);
+  expect((receivesAtMs[1] ?? 0) - (receivesAtMs[0] ?? 0)).toBeGreaterThan(100);
 });
 
 it('reports limits, adds no attribute, and keeps them through a move', async () => {

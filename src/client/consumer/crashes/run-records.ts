@@ -2,7 +2,6 @@ import { perPool } from '../../../core/pools.ts';
 import type { Message } from '../../requests/message.ts';
 import type { Delivery } from '../delivery.ts';
 import type { Scope } from '../scope.ts';
-import type { ExchangeReport } from '../source.ts';
 import type { RecordingReport, RecordRuns, Risk, RunState } from './recording.ts';
 
 /** A message with this many interruptions is a suspect. A single crash says little about the messages that it hits. */
@@ -26,40 +25,47 @@ export class RunRecords {
     this.#unclaimed = perPool(scope.source.transactions ?? this, RunRecords, () => new Map());
   }
 
-  readonly onTentative = (messages: readonly Message[], shared: Risk): void => {
-    const isOnlyAttempt = shared.isLast && messages.every(isFirstReceive);
+  /** Marks the messages of a tentative receive. */
+  onReport(report: RecordingReport): void {
+    const { messages = [], hasLastAttempt: isLast = false, interruptions, record } = report;
+    this.#record = record ?? this.#record;
+    if (
+      record === undefined ||
+      typeof interruptions !== 'number' ||
+      !(isLast || interruptions > 0)
+    ) {
+      return;
+    }
+    const isOnlyAttempt = isLast && messages.every(isFirstReceive);
     for (const message of messages) {
-      const risk = { ...shared, isOnlyAttempt, original: { ...message } };
+      const risk = { isLast, isOnlyAttempt, interruptions, record, original: { ...message } };
       Reflect.set(message, riskKey, risk);
       this.#unclaimed.set(message.receiptHandle, risk);
       if (this.#unclaimed.size > maxUnclaimed) {
         this.#unclaimed.delete(this.#unclaimed.keys().next().value as string);
       }
     }
-  };
+  }
 
   /** Sets the risk of deliveries that have just arrived. */
-  assess(deliveries: readonly Delivery[], report: RecordingReport | undefined): void {
-    this.#record = report?.record ?? this.#record;
-    const guess =
-      typeof report?.interruptions === 'number' ? undefined : guessRisk(deliveries, report);
+  assess(deliveries: readonly Delivery[]): void {
     for (const delivery of deliveries) {
       const { message } = delivery;
       const risk: Risk | undefined =
         Reflect.get(message, riskKey) ?? this.#unclaimed.get(message.receiptHandle);
-      if (risk?.original !== undefined) {
+      if (risk !== undefined) {
         Reflect.deleteProperty(message, riskKey);
         this.#unclaimed.delete(risk.original.receiptHandle);
       }
-      delivery.risk = risk ?? guess;
+      delivery.risk = risk;
     }
   }
 
   /** Records the state of the tentative ones among these deliveries, and returns whether it could. Never rejects. */
   async record(deliveries: readonly Delivery[], state: RunState): Promise<boolean> {
     const risks = deliveries.flatMap(({ risk }) => risk ?? []);
-    for (const record of new Set(risks.flatMap((risk) => risk.record ?? []))) {
-      const messages = risks.flatMap((risk) => (risk.record === record && risk.original) || []);
+    for (const record of new Set(risks.map((risk) => risk.record))) {
+      const messages = risks.filter((risk) => risk.record === record).map((risk) => risk.original);
       if (!(await this.#call(record, messages, state))) {
         return false;
       }
@@ -91,18 +97,4 @@ export class RunRecords {
 /** If that holds for all the messages of a receive that has a last attempt, their queue allows only one. */
 function isFirstReceive({ receiveCount }: Message): boolean {
   return receiveCount === 1;
-}
-
-/** Without recorded runs, no last attempt is repeated, so the first interruption already makes a suspect. */
-function guessRisk(
-  deliveries: readonly Delivery[],
-  report: ExchangeReport | undefined,
-): Risk | undefined {
-  const isLast = report?.hasLastAttempt === true;
-  const isSuspect =
-    report?.waitUntil && deliveries.length === 1 && (deliveries[0]?.message.receiveCount ?? 0) > 1;
-  const isOnlyAttempt = isLast && deliveries.every(({ message }) => isFirstReceive(message));
-  return isSuspect || isLast
-    ? { isLast, isOnlyAttempt, interruptions: isSuspect ? suspectFrom : 0 }
-    : undefined;
 }

@@ -211,8 +211,7 @@ export class Suspects {
       group.pausesSinceMs = nowMs;
     }
     this.#isYielding = true;
-    // Unless the receive is tentative, a crash during the turn would cost the suspect its last attempt.
-    if (suspect.risk?.record !== undefined && mustWait()) {
+    if (mustWait()) {
       // The others may need them, and all tickets are free again before a suspect runs alone.
       freeTickets();
       const cause = `Because ${this.#name(suspect)} ${wasInterrupted}, it must run alone, and is letting other queues go first.`;

@@ -1,30 +1,41 @@
 import { pause, TimeoutError } from '../../../core/timers.ts';
-import type { Message } from '../../requests/message.ts';
+import type { ReceiveResult } from '../../requests/message.ts';
 import { isOverridden } from '../../shared/overridden-methods.ts';
+import type { RecordingExchange, RecordingReport } from '../crashes/recording.ts';
 import type { Scope } from '../scope.ts';
-import type { Exchange } from '../source.ts';
 
 /** How long the response to a commit that has just completed may take to arrive. */
 const responseGraceMs = 100;
+
+/** The report is that of the last statement. */
+export type ReceiveResponse = ReceiveResult<RecordingReport>;
 
 interface Receive {
   count: number;
   visibilityTimeout: number;
   /** Present for a long poll. Aborting it ends the wait. */
   wait: AbortController | undefined;
-  exchange: Exchange | undefined;
+  exchange: RecordingExchange | undefined;
   /** Takes note of a long poll that has found nothing, and returns true, if the same poll may go on. */
   renew(): boolean;
   /** Gets a response that missed its deadline, because the receive has counted against its messages. */
-  onLateResponse(messages: Message[]): Promise<void>;
+  onLateResponse(response: ReceiveResponse): Promise<void>;
 }
 
 /** Makes a receive call, and decides how long to wait if it is overdue. */
-export async function receive(scope: Scope, given: Receive): Promise<Message[]> {
-  const { count, visibilityTimeout, wait, exchange, renew, onLateResponse } = given;
+export async function receive(scope: Scope, given: Receive): Promise<ReceiveResponse> {
+  const { count, visibilityTimeout, wait, renew, onLateResponse } = given;
   const { source, settings, calls, stopping } = scope;
   const waitTimeSeconds = wait === undefined ? 0 : settings.waitTimeSeconds;
   const waiting = wait ?? new AbortController();
+  let report: RecordingReport | undefined;
+  const exchange: RecordingExchange | undefined = given.exchange && {
+    ...given.exchange,
+    onReport(latest) {
+      report = latest.isSkipped ? report : latest;
+      given.exchange?.onReport(latest);
+    },
+  };
   const request = {
     maxNumberOfMessages: count,
     visibilityTimeout,
@@ -43,11 +54,11 @@ export async function receive(scope: Scope, given: Receive): Promise<Message[]> 
             return renew();
           };
         }
-        const received = await source.receive(request, call);
+        const response = { messages: await source.receive(request, call), report };
         if (call.signal.aborted && !calls.isClosed) {
-          await onLateResponse(received);
+          await onLateResponse(response);
         }
-        return received;
+        return response;
       },
       waitTimeSeconds * 1000 + settings.requestTimeoutMs,
       source.explainDelay && (() => mayStillRespond(scope)),
@@ -57,7 +68,7 @@ export async function receive(scope: Scope, given: Receive): Promise<Message[]> 
     // A short poll fails at the queue's in-flight limit, where the long poll that follows simply waits.
     const { name, code }: { name?: unknown; code?: unknown } = Object(error);
     if (wait === undefined && (name === 'OverLimit' || code === 'OverLimit')) {
-      return [];
+      return { messages: [], report };
     }
     throw error;
   }

@@ -1,6 +1,9 @@
 import { randomUUID } from 'node:crypto';
 import { z } from 'zod';
-import type { RecordingExchange, Risk } from '../../../../src/client/consumer/crashes/recording.ts';
+import type {
+  RecordingExchange,
+  RecordingReport,
+} from '../../../../src/client/consumer/crashes/recording.ts';
 import { suspectFrom } from '../../../../src/client/consumer/crashes/run-records.ts';
 import {
   DatabaseSource,
@@ -94,27 +97,30 @@ export class Application {
     visibilityTimeout: number,
   ): Promise<{ message: Message; by: Receiver }[]> {
     const { trunkline } = this.database;
-    let risk: Risk | undefined;
+    let report: RecordingReport | undefined;
     const exchange: RecordingExchange = {
       finished: [],
       freeSlots: 1,
-      onReport() {},
-      onTentative: (_, given) => (risk = given),
+      onReport: (given) => (report = given),
     };
     const { signal } = new AbortController();
     const messages = await new DatabaseSource(trunkline, this.job.name).receive({
       ...{ maxNumberOfMessages: 1, visibilityTimeout, waitTimeSeconds: 0, signal },
       ...(by !== 'an SQL client' && { exchange }),
     });
-    if (by === 'an SQL client' || (by !== 'a worker' && risk?.isLast)) {
+    const isLast = report?.hasLastAttempt;
+    if (by === 'an SQL client' || (by !== 'a worker' && isLast)) {
       return messages.map((message) => ({ message, by }));
     }
-    const isAlone = risk?.isLast && risk.interruptions >= suspectFrom;
-    await risk?.record?.(messages, isAlone ? 'alone' : 'started', { signal });
+    const interruptions = report?.interruptions ?? 0;
+    if (isLast || interruptions > 0) {
+      const isAlone = isLast && interruptions >= suspectFrom;
+      await report?.record?.(messages, isAlone ? 'alone' : 'started', { signal });
+    }
     return messages.map((message) => ({ message, by: 'a worker' }));
   }
 
-  /** Ends a received job as a worker of an older release does. A real worker would not let hours pass in the middle of an attempt. */
+  /** Ends a received job with a plain statement. A real worker would not let hours pass in the middle of an attempt. */
   async settle(receiptHandle: string, outcome: Outcome): Promise<void> {
     const { trunkline } = this.database;
     const request = { queueName: this.job.name, receiptHandle };
