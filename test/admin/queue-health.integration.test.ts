@@ -145,7 +145,9 @@ it('reports them as metrics, and reads problems and timings once for several scr
   expect(valuesOf('processing_seconds', 'healthy')?.map(({ labels }) => labels.percentile)).toEqual(
     ['50', '95', '99'],
   );
+  expect(valuesOf('latency_seconds', 'healthy')).toHaveLength(3);
   expect(valuesOf('waiting_seconds', 'crashing.fifo')).toEqual([]);
+  expect(valuesOf('latency_seconds', 'crashing.fifo')).toEqual([]);
 
   const statementsRun = vi.spyOn(statements, 'run');
   await collectHealth();
@@ -175,6 +177,7 @@ it.skipIf(!hasBrowser)(
     await page.goto(`${url}queues/abandoned`);
     await page.getByText('No consumer has received a message for').waitFor();
     await page.getByText('Processing p95').waitFor();
+    await page.getByText('Latency p95').waitFor();
   },
 );
 

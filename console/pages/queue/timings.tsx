@@ -1,10 +1,22 @@
 import type { History } from '../../../src/admin/console/shapes.ts';
 import { formatLatency, none } from '../../format.ts';
 
-type TimingsProps = Pick<History['timings'], 'waitingSeconds' | 'processingSeconds'>;
+type Times = History['timings']['waitingSeconds'];
 
-export function Timings({ waitingSeconds, processingSeconds }: TimingsProps) {
-  const timings = { Waiting: waitingSeconds, Processing: processingSeconds };
+interface TimingsProps {
+  waitingSeconds: Times;
+  processingSeconds: Times;
+  /** An archive has none. */
+  latencySeconds?: Times;
+}
+
+export function Timings({ waitingSeconds, processingSeconds, latencySeconds }: TimingsProps) {
+  const hasLatency = latencySeconds !== undefined;
+  const timings = {
+    Waiting: waitingSeconds,
+    Processing: processingSeconds,
+    ...(hasLatency && { Latency: latencySeconds }),
+  };
   return (
     <div class="timings">
       <dl class="figures">
@@ -20,7 +32,10 @@ export function Timings({ waitingSeconds, processingSeconds }: TimingsProps) {
         )}
       </dl>
       <small class="muted">
-        Waiting lasts until the first attempt. It starts again when you retry a failed message.
+        {hasLatency
+          ? 'Waiting lasts until the first attempt, and latency until the message is done. Both start'
+          : 'Waiting lasts until the first attempt. It starts'}{' '}
+        again when you retry a failed message.
       </small>
     </div>
   );

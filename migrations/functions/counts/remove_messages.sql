@@ -14,7 +14,7 @@ begin
     returning
       message.received_at,
       message.dead_letter_source_arn as source_arn,
-      trunkline._timings(message.sent_at, message.first_received_at, message.received_at, message.waited) as timings
+      trunkline._timings(sent_at, first_received_at, received_at, waited, dead_lettered_at, inherited_due_at) as timings
   )
   insert into trunkline.count_deltas (queue_id, added, removed, cause, received_at, dead_letters, timings)
   select

@@ -1,15 +1,24 @@
 -- A delete puts its messages' timings into its count delta, and folding adds them to the histograms of that minute.
 
--- Returns the seconds that a message waited and was processed, if it is deleted now. Inlined.
+-- Returns the seconds that a message waited, was processed, and took in all, if it is deleted now. Inlined.
+-- The last counts from _due_at, which is spelled out for a message in flight: calling it costs a delete 2% more.
 create or replace function trunkline._timings(
-  p_sent_at timestamptz, p_first_received_at timestamptz, p_received_at timestamptz, p_waited real
+  p_sent_at timestamptz,
+  p_first_received_at timestamptz,
+  p_received_at timestamptz,
+  p_waited real,
+  p_dead_lettered_at timestamptz default null,
+  p_inherited_due_at timestamptz default null
 )
 returns real[]
 language sql
 volatile
 return array[
   coalesce(p_waited, date_part('epoch', p_first_received_at - p_sent_at)::real),
-  date_part('epoch', clock_timestamp() - p_received_at)::real
+  date_part('epoch', clock_timestamp() - p_received_at)::real,
+  date_part('epoch', clock_timestamp() - coalesce(
+    p_inherited_due_at, p_dead_lettered_at, p_first_received_at - p_waited * interval '1 second', p_sent_at
+  ))::real
 ];
 
 -- Eight buckets per doubling put each time within 4.5 % of its bucket's middle. Inlined.
@@ -49,20 +58,31 @@ begin
   ),
   updated as (
     update trunkline.timing_statistics as stored
-    set recorded_at = greatest(stored.recorded_at, given.recorded_at), (buckets, waiting, processing) = (
-      select array_agg(merged.bucket), array_agg(merged.waiting), array_agg(merged.processing)
+    set recorded_at = greatest(stored.recorded_at, given.recorded_at), (buckets, waiting, processing, latency) = (
+      select array_agg(merged.bucket), array_agg(merged.waiting), array_agg(merged.processing), array_agg(merged.latency)
       from (
-        select part.bucket, sum(part.waiting)::integer as waiting, sum(part.processing)::integer as processing
-        from unnest(stored.buckets || given.buckets, stored.waiting || given.waiting, stored.processing || given.processing)
-          as part (bucket, waiting, processing)
+        select
+          part.bucket,
+          sum(part.waiting)::integer as waiting,
+          sum(part.processing)::integer as processing,
+          coalesce(sum(part.latency), 0)::integer as latency
+        from (
+          select * from unnest(stored.buckets, stored.waiting, stored.processing, stored.latency)
+          union all
+          select * from unnest(given.buckets, given.waiting, given.processing, given.latency)
+        ) as part (bucket, waiting, processing, latency)
         group by part.bucket
       ) as merged
     )
     from given
     where stored.ctid = given.tid
   )
-  insert into trunkline.timing_statistics (account_id, queue_name, recorded_at, is_hourly, buckets, waiting, processing)
-  select account_id, queue_name, recorded_at, is_hourly, buckets, waiting, processing from given where tid is null;
+  insert into trunkline.timing_statistics (
+    account_id, queue_name, recorded_at, is_hourly, buckets, waiting, processing, latency
+  )
+  select account_id, queue_name, recorded_at, is_hourly, buckets, waiting, processing, latency
+  from given
+  where tid is null;
 end
 $$;
 
@@ -74,18 +94,30 @@ set search_path = pg_catalog, pg_temp
 as $$
 begin
   perform trunkline._add_timings(
-    array_agg(row(queue.account_id, queue.name, p_now, false, buckets, waiting, processing)::trunkline.timing_statistics)
+    array_agg(
+      row(queue.account_id, queue.name, p_now, false, buckets, waiting, processing, latency)::trunkline.timing_statistics
+    )
   )
   from (
-    select queue_id, array_agg(bucket) as buckets, array_agg(waiting) as waiting, array_agg(processing) as processing
+    select
+      queue_id,
+      array_agg(bucket) as buckets,
+      array_agg(waiting) as waiting,
+      array_agg(processing) as processing,
+      array_agg(latency) as latency
     from (
       select
         queue_id,
         trunkline._timing_bucket(seconds) as bucket,
-        sum(number % 2)::integer as waiting,
-        sum(1 - number % 2)::integer as processing
+        count(*) filter (where place = 0)::integer as waiting,
+        count(*) filter (where place = 1)::integer as processing,
+        count(*) filter (where place = 2)::integer as latency
       from (
-        select queue_id, unnest(timings) as seconds, generate_series(1, cardinality(timings)) as number
+        -- A delta from before 3.0.0 has two numbers for each message, and no latency.
+        select
+          queue_id,
+          unnest(timings) as seconds,
+          generate_series(0, cardinality(timings) - 1) % (cardinality(timings) / removed) as place
         from trunkline.count_deltas
         where id > p_after and id <= p_through and timings is not null
       ) as timing

@@ -61,14 +61,33 @@ begin atomic
   select encode(p_nonce || int8send(p_id), 'base64');
 end;
 
--- Returns the id of the message in a decoded receipt handle.
+-- Decodes a receipt handle, or returns null for a text that has another form. decode() raises an error for malformed
+-- base64, so the characters are checked unless p_is_base64 vouches for them.
+create or replace function trunkline._receipt_payload(p_handle text, p_is_base64 boolean)
+returns bytea
+language sql
+immutable
+parallel safe
+return case
+  when octet_length(p_handle) = 32 and (p_is_base64 or p_handle !~ '[^A-Za-z0-9+/]') then decode(p_handle, 'base64')
+end;
+
+-- Nearly always all handles are well formed, and all together are checked faster than one by one.
+create or replace function trunkline._are_base64(p_handles text[])
+returns boolean
+language sql
+stable
+parallel safe
+return array_to_string(p_handles, '') !~ '[^A-Za-z0-9+/]';
+
+-- Returns the id of the message in a decoded receipt handle. In quotes, bit takes any length, which saves a cast.
 create or replace function trunkline._payload_message_id(p_payload bytea)
 returns bigint
 language sql
 immutable
 strict
 parallel safe
-return ('x' || encode(substring(p_payload from 17), 'hex'))::bit(64)::bigint;
+return ('x' || encode(substring(p_payload from 17), 'hex'))::"bit"::bigint;
 
 -- Returns the id of the message of a receipt handle; null for a text that has another form.
 create or replace function trunkline._receipt_message_id(p_handle text)
@@ -76,9 +95,18 @@ returns bigint
 language sql
 immutable
 parallel safe
-return trunkline._payload_message_id(
-  case when octet_length(p_handle) = 32 and p_handle !~ '[^A-Za-z0-9+/]' then decode(p_handle, 'base64') end
-);
+return trunkline._payload_message_id(trunkline._receipt_payload(p_handle, false));
+
+-- Returns that id for each receipt handle, with fewer steps than _read_receipt_handles. Inlined.
+create or replace function trunkline._receipt_message_ids(p_handles text[])
+returns table (id bigint)
+language sql
+immutable
+parallel safe
+begin atomic
+  select trunkline._payload_message_id(trunkline._receipt_payload(handle, (select trunkline._are_base64(p_handles))))
+  from unnest(p_handles) as handle;
+end;
 
 -- Returns the id of the message and the nonce of each receipt handle, in order; nulls for a text that has another form.
 -- A text of this form may still be made up or a handle of another queue, which _is_receipt_nonce tells. Becomes part of
@@ -96,16 +124,7 @@ begin atomic
   from unnest(p_handles) with ordinality as handle (text, ordinality)
   -- `offset 0` keeps the planner from evaluating this at every use.
   cross join lateral (
-    select case
-      -- decode() raises an error for malformed base64. Nearly always all handles are well formed, and all together are
-      -- checked faster than one by one.
-      when octet_length(handle.text) = 32
-        and (
-          (select array_to_string(p_handles, '') !~ '[^A-Za-z0-9+/]')
-          or handle.text !~ '[^A-Za-z0-9+/]'
-        )
-        then decode(handle.text, 'base64')
-    end as payload
+    select trunkline._receipt_payload(handle.text, (select trunkline._are_base64(p_handles))) as payload
     offset 0
   ) as decoded
   order by handle.ordinality;

@@ -96,7 +96,9 @@ export async function readHistory(
     processingSeconds: durations.get(first + count) ?? durations.get(first + count - 1) ?? null,
   });
   const [timings] = await statements.run<Timings>(
-    `select ${timingColumns} from trunkline._queue_timings($1, $2, now() - make_interval(hours => $3), null)`,
+    `select ${timingColumns}
+    from trunkline._queue_timings($1, $2, now() - make_interval(hours => $3), null) as timings,
+      trunkline._queue_latency($1, $2, now() - make_interval(hours => $3), null)`,
     [accountId, name, hours],
   );
   if (timings === undefined) {

@@ -22,7 +22,8 @@ async function readHealth(statements: MetricStatements, maxQueues: number): Prom
     problems: (await readProblems(statements.typed)).slice(0, maxQueues),
     timings: await statements.run(
       `select account_id as account, queue_name as queue, ${timingColumns}
-      from trunkline._report_timing_metrics($1)`,
+      from trunkline._report_timing_metrics($1) as timings, trunkline._report_latency_metrics(account_id, queue_name)
+      where timings.message_count > 0`,
       [maxQueues],
     ),
   };
@@ -53,6 +54,11 @@ export function healthMetrics(
       'The time from the last receive to the delete, for the messages deleted in the last five minutes.',
       'percentile',
     ),
+    latencySeconds: gauge(
+      'trunkline_queue_latency_seconds',
+      'The time from first being due to the delete, for the messages deleted in the last five minutes.',
+      'percentile',
+    ),
   };
   let latest: Health | undefined;
   const read = sharedQuery(async () => {
@@ -73,7 +79,7 @@ export function healthMetrics(
       problemGauge.set({ account, queue, problem, severity }, 1);
     }
     for (const { account, queue, ...phases } of timings) {
-      for (const phase of ['waitingSeconds', 'processingSeconds'] as const) {
+      for (const phase of ['waitingSeconds', 'processingSeconds', 'latencySeconds'] as const) {
         for (const [name, seconds] of Object.entries(phases[phase] ?? {})) {
           timingGauges[phase].set({ account, queue, percentile: name.slice(1) }, seconds);
         }
