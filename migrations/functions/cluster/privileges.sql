@@ -107,7 +107,8 @@ begin
   select * from jsonb_populate_recordset(null::trunkline.topic_grants, p_setup -> 'topic_grants');
   -- Otherwise the next upgrade would take these roles for new ones, and give them what was revoked.
   delete from trunkline.initialized_roles where true;
-  insert into trunkline.initialized_roles (role_name, role_id) select role_name, role_id from trunkline._managed_roles();
+  insert into trunkline.initialized_roles (role_name, role_id, recorded_in)
+  select role_name, role_id, trunkline._installation_id() from trunkline._managed_roles();
 
   for v_statement in
     select format(case when present is null then 'grant %s to %I' else 'revoke %s from %I' end, clause, role_name)

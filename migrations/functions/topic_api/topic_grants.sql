@@ -22,6 +22,7 @@ begin
   elsif coalesce(cardinality(privileges), 0) = 0 or not privileges <@ '{publish,subscribe,manage,publish_indirect}' then
     perform trunkline._reject_parameter('Privileges: Must be one or more of publish, subscribe, manage and publish_indirect.');
   end if;
+  perform trunkline._forget_dropped_roles();
   insert into trunkline.topic_grants (role_name, account_id, topic_name_pattern, privilege)
   select grant_topics.role_name, v_account_id, grant_topics.topic_name_pattern, unnest(privileges)
   on conflict do nothing;
@@ -56,6 +57,7 @@ begin
   )
   select count(distinct revoked.topic_name_pattern) into v_revoked from revoked;
   if v_revoked > 0 and to_regrole(quote_ident(role_name)) is not null then
+    perform trunkline._forget_dropped_roles();
     perform trunkline._grant_functions(role_name, '{}');
   end if;
   return v_revoked;
