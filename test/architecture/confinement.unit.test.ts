@@ -21,6 +21,11 @@ const confined: { text: RegExp; allowedIn: readonly string[]; reason: string }[]
     allowedIn: ['postgres/statements/is-database-error.ts'],
     reason: 'isDatabaseError also recognizes the errors of another copy of pg',
   },
+  {
+    text: /\bprocess\.emitWarning\(/,
+    allowedIn: ['core/standard-error.ts'],
+    reason: 'its emitWarning does not end the process when standard error is closed',
+  },
 ];
 
 const files = readdirSync(root, { recursive: true, encoding: 'utf8' })
@@ -32,7 +37,7 @@ describe('architecture', () => {
     expect(files.length).toBeGreaterThan(30);
   });
 
-  it("uses the local clock and pg's own classes only where that is safe", () => {
+  it("uses the local clock, warnings and pg's own classes only where that is safe", () => {
     const breaches = files.flatMap(({ file, text }) =>
       confined
         .filter(

@@ -1,5 +1,6 @@
 import { describeError } from '../../core/errors/describe-error.ts';
 import { type Client, isPgPool, poolOf } from '../../core/pools.ts';
+import { emitWarning } from '../../core/standard-error.ts';
 import { watchRollbacks } from './adapters/pg-rollback.ts';
 
 /** Every copy of the library sees this mark, so a pool gets its listeners once. */
@@ -21,7 +22,7 @@ export function listenToPool(database: object): void {
     if (!hasWarned && pool.listeners('error').every((listener) => listener === ignore)) {
       hasWarned = true;
       const text = `A connection to the database was lost: ${describeError(error)}`;
-      process.emitWarning(text, 'TrunklineWarning');
+      emitWarning(text, 'TrunklineWarning');
     }
   };
   const known = new WeakSet<Client>();

@@ -1,4 +1,5 @@
 import { DeadLetterError } from '../handlers/errors.ts';
+import { finishHandler } from '../handlers/finish-handler.ts';
 import { attachJobResult } from '../handlers/job-result.ts';
 import type { HandlerContext } from '../handlers/types.ts';
 import { requireReadable, toJson } from '../jobs/reports.ts';
@@ -28,7 +29,7 @@ export function withResult(
   const returned = new WeakMap<HandlerContext, Returned>();
   const run = surround(async (message, ...rest) => {
     const context = contextIn(rest);
-    const value = await handle(message, ...rest);
+    const value = await finishHandler(await handle(message, ...rest));
     try {
       const written = toJson('result', value);
       await requireReadable(schema, written);
@@ -61,7 +62,7 @@ export function withProgress(handle: Handle, writer: ProgressWriter): Handle {
     const { report, end } = writer.begin(message.receiptHandle, context.signal);
     Object.assign(context, { progress: report });
     try {
-      return await handle(message, ...rest);
+      return await finishHandler(await handle(message, ...rest));
     } finally {
       end();
     }

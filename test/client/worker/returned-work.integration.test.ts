@@ -1,11 +1,10 @@
 import { createRequire } from 'node:module';
 import { Kysely, PostgresDialect, sql } from 'kysely';
-import type { Pool, PoolClient } from 'pg';
+import type { Pool } from 'pg';
 import postgres from 'postgres';
 import { afterAll, beforeAll, beforeEach, describe, expect, inject, it, vi } from 'vitest';
 import { z } from 'zod';
 import {
-  type ConsumerOptions,
   DatabaseSource,
   defineQueue,
   fromLambda,
@@ -15,8 +14,8 @@ import {
 } from '../../../src/client/index.ts';
 import { applyQueues } from '../../../src/entries/migrate/index.ts';
 import { startTestDatabase, type TestDatabase } from '../../../src/testing/index.ts';
-import { findSeparatePackage } from '../../support/separate-packages.ts';
 import { useDatabase } from '../../support/database.ts';
+import { findSeparatePackage } from '../../support/separate-packages.ts';
 import { jobHarness } from '../jobs/job-harness.ts';
 
 const { defer, lastValueFrom } = createRequire(import.meta.url)(findSeparatePackage('rxjs'));
@@ -90,7 +89,11 @@ describe('A job', () => {
   });
 
   it('fails its onFailed for good', async () => {
-    const job = await deploy({ attempts: 1, handler: () => Promise.reject(), onFailed: observable });
+    const job = await deploy({
+      attempts: 1,
+      handler: () => Promise.reject(),
+      onFailed: observable,
+    });
     await job.send('a');
     const onFailure = vi.fn();
     work([job]).on('failed', onFailure);
@@ -145,7 +148,7 @@ describe('drain', () => {
     await test.trunkline.sendMessageBatch({ queueName: 'orders', entries });
     const handle = vi.fn(observable);
     const source = new DatabaseSource<Pool>(test.trunkline, 'orders');
-    const outcomes = await test.drain({ source, ...toOptions(handle) } as ConsumerOptions<PoolClient>);
+    const outcomes = await test.drain({ source, ...toOptions(handle) } as never);
     expect(outcomes.map(({ outcome }) => outcome)).toEqual(['deadLettered', 'deadLettered']);
     expect(handle).toHaveBeenCalledTimes(calls);
   });

@@ -5,6 +5,7 @@ import {
   RetryLaterError,
   unwrapFailure,
 } from '../../handlers/errors.ts';
+import { UnstartedWorkError } from '../../handlers/finish-handler.ts';
 import type { Delivery } from '../delivery.ts';
 import type { HandlerCall } from './handler-call.ts';
 
@@ -130,9 +131,11 @@ export class Batch {
     }
     const isCutShort = abortReason === 'handler timed out' || abortReason === 'consumer stopped';
     const error = unwrapFailure(thrown);
-    const mayBeOneMessage = this.#isTransactional
-      ? !(error instanceof RetryLaterError || thrown instanceof TimeoutError)
-      : error instanceof DeadLetterError;
+    const mayBeOneMessage =
+      !(error instanceof UnstartedWorkError) &&
+      (this.#isTransactional
+        ? !(error instanceof RetryLaterError || thrown instanceof TimeoutError)
+        : error instanceof DeadLetterError);
     const nowMs = performance.now();
     if (thrown instanceof NotStartedError && rest.some((delivery) => delivery.isLost(nowMs))) {
       this.#parts.unshift(rest);

@@ -2,6 +2,7 @@ import { AsyncResource } from 'node:async_hooks';
 import { sqlStateOf } from '../../../core/errors/database-error.ts';
 import { emitWarning } from '../../../core/standard-error.ts';
 import { HandlerFailure } from '../../handlers/errors.ts';
+import { finishHandler } from '../../handlers/finish-handler.ts';
 import { type Gate, gateKey, openBatches } from '../../handlers/gate.ts';
 import type { BatchContext, HandlerContext } from '../../handlers/types.ts';
 import type { Message } from '../../requests/message.ts';
@@ -107,7 +108,9 @@ function forBatches<Transaction>(
         : call.runInTransaction<Transaction>(
             (work, deadline) => source.deleteAllWith(messages, work, deadline),
             async (transaction) => {
-              await transactionalBatchHandler([...messages], transaction, context);
+              await finishHandler(
+                await transactionalBatchHandler([...messages], transaction, context),
+              );
               // Nothing says which of the writes were for the messages that stay in the queue.
               if (call.mustRollBack) {
                 throw new Error('A message failed, so the batch was rolled back.');
