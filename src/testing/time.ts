@@ -15,6 +15,8 @@ export async function advanceTime(
   await client.query(`select pg_advisory_xact_lock(hashtext('trunkline'), hashtext('schedules'))`);
   await shiftTimes(client, -seconds);
   await shiftErrorTimes(client, -seconds);
+  // These say where and when each task stopped. Without them, it starts over, as it does in a new server.
+  await client.query('update trunkline.maintenance_state set task_states = null');
   if (seconds > 0) {
     // A skip also passes the rate's margin, so that one second refills a whole rate.
     await client.query(
@@ -120,6 +122,12 @@ export async function isOneOffDue(pool: Pool): Promise<boolean> {
   return rows.length > 0;
 }
 
+/**
+ * PostgreSQL checks a key after each row, so a time could collide with one that has yet to move. A time that is part of
+ * a key therefore first goes this much further, where no other is, and then comes back.
+ */
+const detourHours = 1_000 * 365 * 24;
+
 async function shiftTimes(client: PoolClient, seconds: number, table?: string): Promise<void> {
   const { rows } = await client.query<{ statement: string }>(
     `select format(
@@ -127,17 +135,23 @@ async function shiftTimes(client: PoolClient, seconds: number, table?: string): 
       name,
       string_agg(format(
         case
-          when atttypid = 'timestamptz'::regtype then '%1$I = %1$I + make_interval(secs => %2$s)'
-          else '%1$I = array(select unnest(%1$I) + make_interval(secs => %2$s))'
+          when atttypid = 'timestamptz'::regtype then '%1$I = %1$I + %2$s'
+          else '%1$I = array(select unnest(%1$I) + %2$s)'
         end,
-        attname, $1::float8
+        attname, format('make_interval(hours => %s, secs => %s)', step.hours, step.seconds)
       ), ', ')
     ) as statement
     from (${allTables}) as known
     join pg_attribute on attrelid = known.oid
+    cross join lateral (
+      select exists (select from pg_index where indrelid = known.oid and indisunique and attnum = any (indkey))
+    ) as key (has_column)
+    join (values (1, false, 0, $1::float8), (1, true, ${detourHours}, $1), (2, true, -${detourHours}, 0))
+      as step (number, is_for_key, hours, seconds) on is_for_key = key.has_column
     where nspname = 'trunkline' and name = coalesce($2, name)
       and atttypid in ('timestamptz'::regtype, 'timestamptz[]'::regtype) and attgenerated = ''
-    group by name`,
+    group by name, step.number
+    order by step.number`,
     [seconds, table],
   );
   await client.query(rows.map(({ statement }) => statement).join(';\n'));

@@ -89,7 +89,7 @@ describe('jobs', () => {
     ]);
     await database.advanceTime(365 * 86_400);
     expect(brief(await database.drain(jobs))).toEqual(['"later" deadLettered']);
-    await database.advanceTime(89 * 86_400);
+    await database.advanceTime(3_649 * 86_400);
     expect(await drained('failed-jobs')).toEqual(['"later" deleted']);
   });
 
