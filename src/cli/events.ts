@@ -41,7 +41,7 @@ export function eventsCommand(parser: Argv<{ json: boolean }>) {
       const found = mergeEvents(lists);
       const events = found.slice(0, limit);
       report(json, events, events.length === 0 ? 'No events were found.' : describe(events));
-      if (found.length > limit && !json) {
+      if (found.length > limit) {
         remark('There are older events. Raise --limit to see them.');
       }
     },

@@ -69,6 +69,9 @@ export function peekCommand(parser: Argv<{ json: boolean }>) {
         const found = await (isSearch(peek.filter)
           ? untilStopped((signal) => print(search(pool, peek, signal)))
           : print(list(pool, peek)));
+        if (found === count && options.count === undefined && !isSearch(peek.filter)) {
+          remark(`These are the first ${count} messages. Pass --count to see more.`);
+        }
         if (searchesArchive(peek.filter)) {
           await warnOfOtherArchives(await findQueue(queue), databases);
         } else if (found === 0 && isSearch(peek.filter) && !json) {

@@ -117,6 +117,7 @@ it('names the user of the command line, and lists the events', async () => {
   expect(await runText(['events', '--limit', '2'])).toMatch(
     /delete_queue .*\n.* purge_queue +olga@\S+ +cli +1,200 messages\nThere are older events/,
   );
+  expect(await runText(['events', '--limit', '2', '--json'])).toContain('There are older events');
   expect(await runText(['events', 'absent', '--since', '9999999999d'])).toContain('No events');
   expect(await runText(['events', '--limit', '0'], { exitCode: 1 })).toContain('between 1 and');
 });

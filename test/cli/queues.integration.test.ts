@@ -42,6 +42,15 @@ it('sends a message with attributes, group and delay, and shows it without recei
   expect((await run(delayed)).output).toMatch(/ {2}two lines 31m$/m);
 });
 
+it('says that a peek has stopped at its default count', async () => {
+  const queueName = 'long';
+  await trunkline.createQueue({ queueName });
+  await trunkline.sendMessageBatch({ queueName, entries: Array(11).fill({ messageBody: 'x' }) });
+  expect((await run(['peek', queueName])).errors).toContain('Pass --count to see more.');
+  expect(await runJson(['peek', queueName, '--count', '11'])).toHaveLength(11);
+  await trunkline.deleteQueue({ queueName });
+});
+
 it('shows what waits in the queues', async () => {
   const sending = { queueName: 'orders.fifo', messageBody: 'x', messageGroupId: 'a' };
   await trunkline.sendMessage({ ...sending, messageDeduplicationId: '1' });

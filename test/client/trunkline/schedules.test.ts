@@ -135,3 +135,15 @@ it('updates some fields, and sets the owner', async () => {
   const after = await trunkline.getSchedule({ scheduleName });
   expect([after?.messageBody, after?.messageAttributes]).toEqual(['{"id":1}', undefined]);
 });
+
+it('lists all schedules, unless it is asked for a page', async () => {
+  await pool.query(
+    `select trunkline.create_schedule('many-' || number, queue_name => $1, message_body => 'x', send_at => '2100-01-01Z')
+    from generate_series(1, 1001) as number`,
+    [await createQueue(pool)],
+  );
+  const request = { scheduleNamePrefix: 'many-' };
+  expect(await trunkline.listSchedules(request)).toHaveLength(1_001);
+  expect(await trunkline.listSchedules({ ...request, maxResults: 1_000 })).toHaveLength(1_000);
+  expect((await pool.query(`select from trunkline.list_schedules('many-')`)).rowCount).toBe(1_001);
+});
