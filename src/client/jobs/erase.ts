@@ -1,5 +1,7 @@
 import { TrunklineError } from '../../core/errors/error.ts';
 import { show } from '../../core/number-range.ts';
+import { checkOptions } from '../../core/options/check-options.ts';
+import { text } from '../../core/options/option-types.ts';
 import { isMessageIdentifier } from '../../sqs/text.ts';
 import { statements } from '../requests/statements.ts';
 import { requireKey } from './arguments.ts';
@@ -21,6 +23,7 @@ export async function erase(
   transaction: unknown,
 ): Promise<number> {
   const { callForValue, queue, adapt } = job;
+  checkOptions("a job's erase", selector, { id: text, key: text, group: text });
   // A member that is undefined by mistake must not widen the erasure.
   const [[name, value] = [], ...others] = Object.entries(selector ?? {});
   if (others.length > 0 || (name !== 'id' && name !== 'key' && name !== 'group')) {

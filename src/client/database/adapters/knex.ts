@@ -1,4 +1,5 @@
 import type { Connection, Executor } from '../../../core/executor.ts';
+import { refuseOptions } from '../../../core/options/check-options.ts';
 import { type Client, pooledBy } from '../../../core/pools.ts';
 import { closeReason, type Driver, has, type Use, useInTransaction } from './driver.ts';
 import { splitAtPlaceholders } from './placeholders.ts';
@@ -50,7 +51,9 @@ function executor(knex: KnexExecutor): Executor {
 
 export function fromKnex<Transaction extends KnexExecutor>(
   knex: KnexDatabase<Transaction>,
+  ...surplus: []
 ): Connection<Transaction> {
+  refuseOptions('fromKnex', surplus);
   return {
     ...pooledBy(knex, { size: () => Object(knex).client?.pool?.max }),
     ...executor(knex),

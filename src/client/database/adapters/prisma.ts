@@ -1,4 +1,6 @@
 import type { Connection, Executor } from '../../../core/executor.ts';
+import { checkOptions } from '../../../core/options/check-options.ts';
+import { milliseconds, type OptionTable } from '../../../core/options/option-types.ts';
 import { pooledBy } from '../../../core/pools.ts';
 import { type Driver, has, type Use } from './driver.ts';
 import { splitAtPlaceholders } from './placeholders.ts';
@@ -14,6 +16,11 @@ interface PrismaTransactionOptions {
   timeout?: number;
   maxWait?: number;
 }
+
+const prismaOptions: OptionTable<PrismaTransactionOptions> = {
+  timeout: milliseconds,
+  maxWait: milliseconds,
+};
 
 /** The longest visibility timeout of SQS. Prisma's defaults (5 s to run, 2 s to start) fail ordinary handlers. */
 const defaultLimitMs = 12 * 3_600_000;
@@ -86,8 +93,10 @@ export function fromPrisma<Transaction extends PrismaExecutor>(
 export function fromPrisma(prisma: PrismaExecutor): Executor;
 export function fromPrisma(
   prisma: PrismaExecutor | PrismaDatabase<PrismaExecutor> | Prisma8Database<Prisma8Executor>,
-  { timeout = defaultLimitMs, maxWait = defaultLimitMs }: PrismaTransactionOptions = {},
+  options: PrismaTransactionOptions = {},
 ): Executor | Connection<PrismaExecutor> | Connection<Prisma8Executor> {
+  checkOptions('fromPrisma', options, prismaOptions);
+  const { timeout = defaultLimitMs, maxWait = defaultLimitMs } = options;
   if (!('$queryRawUnsafe' in prisma)) {
     return {
       ...pooledBy(prisma),

@@ -1,4 +1,5 @@
 import type { Connection, Executor } from '../../../core/executor.ts';
+import { refuseOptions } from '../../../core/options/check-options.ts';
 import { pooledBy } from '../../../core/pools.ts';
 import { type Driver, endReason, has } from './driver.ts';
 import { rowsOf } from './rows.ts';
@@ -30,7 +31,9 @@ export function fromTypeOrm<Manager extends TypeOrmExecutor>(
 export function fromTypeOrm(manager: TypeOrmExecutor): Executor;
 export function fromTypeOrm<Manager extends TypeOrmExecutor>(
   given: TypeOrmExecutor | TypeOrmDataSource<Manager>,
+  ...surplus: []
 ): Omit<Connection<Manager>, 'transaction'> | Connection<Manager> {
+  refuseOptions('fromTypeOrm', surplus);
   if (!('manager' in given)) {
     return { ...pooledBy(given), ...executor(given), executorOf: executor };
   }
