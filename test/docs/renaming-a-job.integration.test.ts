@@ -9,8 +9,8 @@ import { useDatabase } from '../support/database.ts';
 import { useGuideFiles } from './guide-files.ts';
 
 interface Recipe {
-  reminder: Job;
-  pickup: Job;
+  reminder: Job<unknown>;
+  pickup: Job<unknown>;
   cancelPickup(key: string): Promise<void>;
   moveSchedules(): Promise<void>;
 }

@@ -25,7 +25,7 @@ async function startWorker(jobs: Job[]): Promise<void> {
     .toMatchObject({ rowCount: 1 });
 }
 
-async function leaveEverything(job: Job): Promise<void> {
+async function leaveEverything(job: Job<unknown>): Promise<void> {
   await job.wait(await job.send({}));
   await job.send({}, { delaySeconds: 86_400 });
   await job.schedule('ada', { cron, value: {} });
