@@ -4,7 +4,8 @@ import { useEffect, useState } from 'preact/hooks';
 
 const said = 'trunkline:said';
 const shownForMs = 6000;
-const shownWithLinksForMs = 20_000;
+/** A notice with links or several sentences needs more time. */
+const shownLongerForMs = 20_000;
 
 export interface NoticeLink {
   label: string;
@@ -30,7 +31,7 @@ export function Notices() {
       setNotice(detail);
       timer = setTimeout(
         () => setNotice(undefined),
-        detail.links.length > 0 ? shownWithLinksForMs : shownForMs,
+        detail.links.length > 0 || detail.text.length > 100 ? shownLongerForMs : shownForMs,
       );
     };
     addEventListener(said, show);

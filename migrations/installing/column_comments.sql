@@ -64,6 +64,7 @@ begin
         'What a queues file or a job last declared. The key archiveRetentionSeconds marks a job.'),
       ('queues', 'max_in_flight_per_group',
         'How many messages of one group consumers may hold at once. Null means no limit.'),
+      ('queues', 'is_retention_raised', 'True if a pause has raised the retention from four days, and otherwise null.'),
       ('queues', 'has_group_pauses', 'True if receives need to read group_pauses, and otherwise null.'),
 
       ('messages', 'queue_id', 'The ID in queues. After a purge, rows keep the old ID until maintenance deletes them.'),

@@ -1,6 +1,7 @@
 import type { Argv } from 'yargs';
 import { listPausedGroups } from '../admin/console/message-groups.ts';
 import { parseDuration } from '../admin/duration.ts';
+import { withRetentionNote } from '../admin/pause-retention.ts';
 import { withDatabases } from './command-database.ts';
 import { CommandError } from './command-error.ts';
 import { invalidValue, queueName } from './options.ts';
@@ -20,8 +21,15 @@ const groupOption = {
   },
 } as const;
 
-export function describePause(queue: string, pausedAt: Date, pausedBy: string | null): string {
-  return `${queue} was paused by ${pausedBy} at ${pausedAt.toISOString()}. Retention keeps running, so its messages still expire.`;
+const unchangedRetention = 'Retention keeps running, so its messages still expire.';
+
+export function describePause(
+  queue: string,
+  pausedAt: Date,
+  pausedBy: string | null,
+  retentionNote: string = 'Retention keeps running.',
+): string {
+  return `${queue} was paused by ${pausedBy} at ${pausedAt.toISOString()}. ${retentionNote}`;
 }
 
 export function pauseCommands(parser: Argv<{ json: boolean }>) {
@@ -50,20 +58,26 @@ export function pauseCommands(parser: Argv<{ json: boolean }>) {
           const { id, home } = found;
           if (group !== undefined) {
             const pause = { groupId: group, seconds, pausedBy: actor.name };
-            const pausedUntil = await home.store.pauseGroup(found, pause, actor);
+            const [pausedUntil, retentionNote] = await withRetentionNote(found, () =>
+              home.store.pauseGroup(found, pause, actor),
+            );
             report(
               json,
-              { queueName: queue, messageGroupId: group, pausedUntil },
-              `The group ${group} of ${queue} is paused until ${pausedUntil?.toISOString() ?? 'it is resumed'}. Retention keeps running, so its messages still expire.`,
+              { queueName: queue, messageGroupId: group, pausedUntil, retentionNote },
+              `The group ${group} of ${queue} is paused until ${pausedUntil?.toISOString() ?? 'it is resumed'}. ${retentionNote ?? unchangedRetention}`,
             );
             return;
           }
-          const isChanged = await home.store.pauseQueue(found, actor.name, actor);
+          const [isChanged, retentionNote] = await withRetentionNote(found, () =>
+            home.store.pauseQueue(found, actor.name, actor),
+          );
           const { pausedAt, pausedBy } = await home.store.readPause(id);
           report(
             json,
-            { queueName: queue, isChanged, pausedAt, pausedBy },
-            pausedAt ? describePause(queue, pausedAt, pausedBy) : `${queue} was resumed meanwhile.`,
+            { queueName: queue, isChanged, pausedAt, pausedBy, retentionNote },
+            pausedAt
+              ? describePause(queue, pausedAt, pausedBy, retentionNote ?? unchangedRetention)
+              : `${queue} was resumed meanwhile.`,
           );
         }),
     )
@@ -76,24 +90,37 @@ export function pauseCommands(parser: Argv<{ json: boolean }>) {
           const found = await findQueue(queue);
           const { home } = found;
           if (group !== undefined) {
-            const isChanged = await home.store.resumeGroup(found, group, actor);
+            const [isChanged, retentionNote] = await withRetentionNote(found, () =>
+              home.store.resumeGroup(found, group, actor),
+            );
+            const result = isChanged
+              ? `Resumed the group ${group} of ${queue}.`
+              : `The group ${group} of ${queue} is not paused.`;
             report(
               json,
-              { queueName: queue, messageGroupId: group, isChanged },
-              isChanged
-                ? `Resumed the group ${group} of ${queue}.`
-                : `The group ${group} of ${queue} is not paused.`,
+              { queueName: queue, messageGroupId: group, isChanged, retentionNote },
+              withNote(result, retentionNote),
             );
             return;
           }
-          const isChanged = await home.store.resumeQueue(found, actor);
+          const [isChanged, retentionNote] = await withRetentionNote(found, () =>
+            home.store.resumeQueue(found, actor),
+          );
           const groups = (await listPausedGroups(home.statements, found)).map(
             ({ messageGroupId }) => messageGroupId,
           );
           const result = isChanged ? `Resumed ${queue}.` : `${queue} is not paused.`;
-          report(json, { queueName: queue, isChanged }, result + describePausedGroups(groups));
+          report(
+            json,
+            { queueName: queue, isChanged, retentionNote },
+            withNote(result + describePausedGroups(groups), retentionNote),
+          );
         }),
     );
+}
+
+function withNote(text: string, note: string | null): string {
+  return note === null ? text : `${text} ${note}`;
 }
 
 function describePausedGroups(groups: readonly string[]): string {

@@ -99,7 +99,9 @@ it('names the user of the command line, and lists the events', async () => {
   const actor = `olga@${hostname()}`;
   expect(await actionsOf(queue, actor, 'cli')).toEqual([
     'pause_queue',
+    'set_queue_attributes',
     'resume_queue',
+    'set_queue_attributes',
     'set_queue_limits',
     'set_archive_retention',
     'expedite_messages 1200',
@@ -164,6 +166,7 @@ it('names the user of the console', async () => {
   }
   expect(await actionsOf(queue, `ann (${key.accessKeyId})`, 'console')).toEqual([
     'pause_queue',
+    'set_queue_attributes',
     'set_archive_retention',
     'discard_messages 1',
     'redrive_messages 1',

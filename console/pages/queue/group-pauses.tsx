@@ -2,14 +2,12 @@ import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type { PausedGroups } from '../../../src/admin/console/shapes.ts';
 import { groupPauseActions } from '../../../src/admin/console/tenant-rules.ts';
-import { change } from '../../api.ts';
 import { formatTime } from '../../format.ts';
 import { useLive } from '../../live.ts';
 import { FormDialog } from '../../parts/dialog.tsx';
 import { Choice } from '../../parts/field.tsx';
-import { say } from '../../parts/notices.tsx';
 import { useCan } from '../../session.ts';
-import { retentionWarning } from './pause.tsx';
+import { changePause, retentionOutlook } from './pause.tsx';
 import type { TabProps } from './tab.ts';
 
 export type Pause = PausedGroups['groups'][number];
@@ -88,11 +86,14 @@ function GroupDialog({
       action={`${action} group`}
       onClose={onClose}
       onSubmit={async (form) => {
-        await change(`queues/${encodeURIComponent(queue.name)}/${action.toLowerCase()}-group`, {
-          messageGroupId,
-          seconds: Number(form.get('seconds')) || undefined,
-        });
-        say(`${action}d ${messageGroupId}.`);
+        await changePause(
+          `queues/${encodeURIComponent(queue.name)}/${action.toLowerCase()}-group`,
+          {
+            messageGroupId,
+            seconds: Number(form.get('seconds')) || undefined,
+          },
+          `${action}d ${messageGroupId}.`,
+        );
         onClose();
       }}
     >
@@ -102,7 +103,7 @@ function GroupDialog({
         <>
           <p>
             Consumers will receive no messages of this group, but can finish those they have. Sends
-            still work. {retentionWarning(queue)}
+            still work. {retentionOutlook(queue)}
           </p>
           <Choice label="Duration" name="seconds" options={pauseDurations} initial="" />
         </>

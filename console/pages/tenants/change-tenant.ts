@@ -14,16 +14,21 @@ export async function changeTenant(
   { action, queueNames, ...fields }: TenantChange,
   onProgress: (count: number) => void,
 ): Promise<TenantOutcome> {
-  const total: TenantOutcome = { done: [], failed: [] };
+  const total: TenantOutcome = { done: [], failed: [], retentionNotes: [] };
   for (let start = 0; start < queueNames.length; start += maxQueuesPerChange) {
     onProgress(start);
     try {
-      const { done, failed } = await call<TenantOutcome>('POST', `tenants/${action}`, {
-        ...fields,
-        queueNames: queueNames.slice(start, start + maxQueuesPerChange),
-      });
+      const { done, failed, retentionNotes } = await call<TenantOutcome>(
+        'POST',
+        `tenants/${action}`,
+        {
+          ...fields,
+          queueNames: queueNames.slice(start, start + maxQueuesPerChange),
+        },
+      );
       total.done.push(...done);
       total.failed.push(...failed);
+      total.retentionNotes.push(...retentionNotes);
     } catch (error) {
       if (!(error instanceof ApiError)) {
         throw error;

@@ -32,8 +32,23 @@ export function useTenantTask(): TenantTask {
   };
 }
 
-/** Shows the progress of a change, and afterward the queues in which it has failed. */
-export function Outcome({ task: { state, run } }: { task: TenantTask }) {
+/** Shows the progress of a change, and afterward its failures and what became of the retentions. */
+export function Outcome({ task }: { task: TenantTask }) {
+  const notes = task.state?.outcome?.retentionNotes ?? [];
+  return (
+    <>
+      <Progress task={task} />
+      {[...new Set(notes.map(({ note }) => note))].map((note) => (
+        <p key={note} class="notice">
+          {formatNames(notes.flatMap((one) => (one.note === note ? one.queueName : [])).sort())}:{' '}
+          {note}
+        </p>
+      ))}
+    </>
+  );
+}
+
+function Progress({ task: { state, run } }: { task: TenantTask }) {
   if (state === undefined) {
     return null;
   }

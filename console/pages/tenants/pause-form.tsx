@@ -9,6 +9,7 @@ import { Choice, Field } from '../../parts/field.tsx';
 import { Failure } from '../../parts/states.tsx';
 import { useTask } from '../../parts/task.ts';
 import { pauseDurations } from '../queue/group-pauses.tsx';
+import { fourDays } from '../queue/pause.tsx';
 import type { TenantTask } from './outcome.tsx';
 import { QueueChoice } from './queue-choice.tsx';
 
@@ -34,8 +35,9 @@ export function PauseForm({ queues, task }: { queues: readonly TenantQueue[]; ta
     hasKeyGroups || name === '' || isMessageIdentifier(name);
   const targets = wanted.filter(canHaveGroup);
   const omitted = wanted.filter((queue) => !canHaveGroup(queue));
+  const raised = targets.filter(({ retentionSeconds }) => retentionSeconds === fourDays);
   const expiring = targets.filter(
-    ({ secondsToExpiry }) => secondsToExpiry <= (seconds ?? longestPauseSeconds),
+    (queue) => !raised.includes(queue) && queue.secondsToExpiry <= (seconds ?? longestPauseSeconds),
   );
   const pause = async (): Promise<void> => {
     // A job may have been deployed since the list was read.
@@ -98,6 +100,12 @@ export function PauseForm({ queues, task }: { queues: readonly TenantQueue[]; ta
           It will not be paused in {formatNames(omitted.map((queue) => queue.name))}. A group ID has
           up to 128 ASCII characters and no spaces, so this name can only be a key, and keys are not
           groups there. Enter the messageGroupId that those jobs are sent with.
+        </p>
+      )}
+      {raised.length > 0 && (
+        <p class="notice">
+          The pause raises the retention of four days in{' '}
+          {formatNames(raised.map((queue) => queue.name))}, so that held messages do not expire.
         </p>
       )}
       {expiring.length > 0 && (

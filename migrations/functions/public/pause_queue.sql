@@ -1,4 +1,4 @@
--- Makes receives from a queue return nothing. Retention keeps running. Returns false if it was already paused.
+-- Makes receives from a queue return nothing. Returns false if it was already paused.
 create or replace function trunkline.pause_queue(queue_name text)
 returns boolean
 language plpgsql

@@ -86,6 +86,9 @@ begin
       v_queue.account_id, v_queue.name, 'pause_group',
       jsonb_strip_nulls(jsonb_build_object('message_group_id', p_group_id, 'seconds', p_seconds))
     );
+    if p_paused_by not like '%' || trunkline._handler_suffix() then
+      perform trunkline._raise_retention(v_queue, p_now);
+    end if;
   end if;
   return (
     select nullif(max(ends_at), 'infinity') from trunkline.group_pauses
@@ -113,6 +116,7 @@ begin
   perform trunkline._record_event(
     v_queue.account_id, v_queue.name, 'resume_group', jsonb_build_object('message_group_id', p_group_id)
   );
+  perform trunkline._restore_retention(v_queue, p_now);
   perform trunkline._wake_polls(p_queue_id);
   return true;
 end

@@ -5,6 +5,7 @@ import type { RequestErrors } from '../../api/http/request-errors.ts';
 import type { LocatedQueue } from '../../engine/queue-database.ts';
 import { SqsError } from '../../sqs/errors.ts';
 import { isMessageIdentifier } from '../../sqs/text.ts';
+import { withRetentionNote } from '../pause-retention.ts';
 import {
   type ConsoleApp,
   type ConsoleRouteOptions,
@@ -41,13 +42,21 @@ export function addTenantRoutes(
     queueNames: readonly string[],
     change: (queue: LocatedQueue) => Promise<void>,
   ): Promise<TenantOutcome> {
-    const outcome: TenantOutcome = { done: [], failed: [] };
+    const outcome: TenantOutcome = { done: [], failed: [], retentionNotes: [] };
     // A locked queue must not hold up the others.
     await Promise.all(
       [...new Set(queueNames)].map(async (name) => {
         try {
-          await withQueue(calls, request, { name, actions: groupPauseActions }, change);
+          const [, note] = await withQueue(
+            calls,
+            request,
+            { name, actions: groupPauseActions },
+            (queue) => withRetentionNote(queue, () => change(queue)),
+          );
           outcome.done.push(name);
+          if (note !== null) {
+            outcome.retentionNotes.push({ queueName: name, note });
+          }
         } catch (thrown) {
           const { errorName: code, message } = errors.toSqsError(thrown, request);
           outcome.failed.push({ queueName: name, code, message });

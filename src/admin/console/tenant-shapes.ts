@@ -109,6 +109,8 @@ export const tenantOutcome = Type.Object({
   failed: Type.Array(
     Type.Object({ queueName: Type.String(), code: Type.String(), message: Type.String() }),
   ),
+  /** What became of each retention that a pause has raised. */
+  retentionNotes: Type.Array(Type.Object({ queueName: Type.String(), note: Type.String() })),
 });
 
 export type TenantQueue = Static<typeof tenantQueue>;

@@ -1,5 +1,6 @@
 import { isUnavailable } from '../../engine/routing/database-set.ts';
 import { lossesOfArchiveRetention, lossesOfRetention } from '../losses.ts';
+import { isRaisedByPause, sqsDefaultSeconds } from '../pause-retention.ts';
 import type { DeclaredQueue } from './queues-file.ts';
 import type { PlanContext } from './steps.ts';
 
@@ -19,8 +20,9 @@ export async function findDeclaredLosses(
         .findQueue({ accountId, name })
         .catch((error: unknown) => (isUnavailable(error) ? undefined : Promise.reject(error))));
     if (queue) {
+      const isKept = seconds === sqsDefaultSeconds && (await isRaisedByPause(queue));
       const own = [
-        ...(seconds ? (await lossesOfRetention(queue, seconds)).now : []),
+        ...(seconds && !isKept ? (await lossesOfRetention(queue, seconds)).now : []),
         ...(archiveSeconds === undefined
           ? []
           : await lossesOfArchiveRetention(databases, queue, archiveSeconds)),

@@ -1,4 +1,5 @@
 import type { Executor } from '../../client/index.ts';
+import { sqsDefaultSeconds } from '../pause-retention.ts';
 import type { DeclaredQueue } from './queues-file.ts';
 
 // Shortening a retention deletes messages. As with limits, the queue records what the file last declared, so that a
@@ -14,6 +15,12 @@ export interface RetentionPlan {
   notices: string[];
 }
 
+interface StoredRetention {
+  present: number;
+  declared: RetentionPlan['record'] | null;
+  isRaisedByPause: boolean | null;
+}
+
 /** Decides whether the retention that a file declares may replace the queue's. */
 export async function planFileRetention(
   executor: Executor,
@@ -25,12 +32,13 @@ export async function planFileRetention(
     return plan;
   }
   const { rows } = await executor.query(
-    `select message_retention_seconds as present, declared_limits as declared
-    from trunkline.queues
+    `select message_retention_seconds as present, declared_limits as declared,
+      case when is_retention_raised then trunkline._has_operator_pause(queue) end as "isRaisedByPause"
+    from trunkline.queues as queue
     where account_id = $1 and name = $2`,
     [options.accountId, name],
   );
-  const stored: { present?: number; declared?: RetentionPlan['record'] | null } = rows[0] ?? {};
+  const stored: Partial<StoredRetention> = rows[0] ?? {};
   const { present = 0 } = stored;
   const declared = stored.declared?.fileRetentionSeconds;
   const wanted = Number(attributes['MessageRetentionPeriod']);
@@ -42,6 +50,13 @@ export async function planFileRetention(
     plan.record = { fileRetentionSeconds: wanted };
   }
   if (wanted >= present || (options.isNew && declared === undefined)) {
+    return plan;
+  }
+  if (stored.isRaisedByPause && wanted === sqsDefaultSeconds) {
+    plan.isKept = true;
+    plan.notices.push(
+      `${name}: MessageRetentionPeriod stays at ${present} while the queue or one of its groups is paused.`,
+    );
     return plan;
   }
   // Without a record, nothing tells whether the file has changed.

@@ -133,9 +133,16 @@ export async function recordLimits(
   accountId: string,
   fileRetention: object | undefined,
 ): Promise<void> {
+  // Once the retention that a pause has set is declared, no resume may shorten it.
   await executor.query(
     `update trunkline.queues
-    set declared_limits = coalesce(declared_limits, '{}') || $3::jsonb
+    set declared_limits = coalesce(declared_limits, '{}') || $3::jsonb,
+      is_retention_raised = case
+        when message_retention_seconds::text in (
+          $3::jsonb ->> 'retentionSeconds', $3::jsonb ->> 'deadLetterRetentionSeconds', $3::jsonb ->> 'fileRetentionSeconds'
+        ) then null
+        else is_retention_raised
+      end
     where account_id = $1 and name = $2`,
     [accountId, name, JSON.stringify({ ...limits, ...retentionsToRecord, ...fileRetention })],
   );

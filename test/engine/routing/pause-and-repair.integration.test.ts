@@ -19,7 +19,11 @@ it.each(['jobs', 'jobs.fifo'])('holds long polls on %s until it is resumed', asy
   const attributes = await trunkline.getQueueAttributes({ queueName });
   expect(await trunkline.pauseQueue({ queueName })).toBe(true);
   expect(await trunkline.pauseQueue({ queueName })).toBe(false);
-  expect(await trunkline.getQueueAttributes({ queueName })).toEqual(attributes);
+  expect(await trunkline.getQueueAttributes({ queueName })).toEqual({
+    ...attributes,
+    MessageRetentionPeriod: '315360000',
+    LastModifiedTimestamp: expect.any(String),
+  });
 
   await cluster.send('a', queueName, ['second'], 'other');
   expect((await cluster.ok('ReceiveMessage', attempt)).Messages ?? []).toEqual([]);
@@ -62,6 +66,7 @@ it('keeps a pause through a purge and a move, without stalling transfers', async
   const call = await openConsole(cluster.stores.a, {}, cluster.environment());
   expect((await call(`queues/${queueName}/resume`, { body: {} })).body).toEqual({
     isChanged: true,
+    retentionNote: 'Retention is back at four days.',
   });
   expect(await cluster.take('b', queueName)).toEqual(['before', 'after']);
 });

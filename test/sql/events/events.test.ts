@@ -211,7 +211,7 @@ it('records a schedule of a topic without a queue', async () => {
 
 it('names the role and the login behind a security definer function, whatever the caller claims', async () => {
   const [login, role] = [await temporaryRole(pool), await temporaryRole(pool)];
-  const queue = await createQueue(pool);
+  const queue = await createQueue(pool, { MessageRetentionPeriod: 3_600 });
   await pool.query(`
     grant ${role} to ${login};
     grant trunkline_admin to ${role};
@@ -234,7 +234,7 @@ it('names the role and the login behind a security definer function, whatever th
 });
 
 it("forgets a server's actor with its transaction, as a pooler requires", async () => {
-  const queue = await createQueue(pool);
+  const queue = await createQueue(pool, { MessageRetentionPeriod: 3_600 });
   const session = await openSession(database);
   await session.query(`select trunkline.pause_queue($1) from trunkline._act_for('ann', 'http')`, [
     queue,

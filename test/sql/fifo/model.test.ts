@@ -57,7 +57,8 @@ beforeAll(async () => {
 const anySettings: fc.Arbitrary<ModelSettings> = fc.record({
   visibility_timeout_seconds: fc.constantFrom(0, 1, 30, 43_200),
   delay_seconds: fc.constantFrom(0, 0, 0, 1, 900),
-  message_retention_seconds: fc.constantFrom(60, 3_600, 345_600, 345_600),
+  // A pause would raise a retention of four days.
+  message_retention_seconds: fc.constantFrom(60, 3_600, 259_200, 259_200),
   content_based_deduplication: fc.boolean(),
   deduplication_scope: fc.constantFrom('queue', 'messageGroup'),
   max_receive_count: fc.constantFrom(null, 1, 1, 2, 3),

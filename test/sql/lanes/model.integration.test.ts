@@ -72,7 +72,7 @@ const anyStep = fc.oneof(
   step(7, 'wait', { seconds: oneOf(1, 2, 2, 11, 35, 400) }),
   step(3, 'limit groups', { limit: anyLimit }),
   step(1, 'limit queue', { limit: oneOf(null, null, 3, 8) }),
-  step(2, 'retain', { seconds: oneOf(60, 120, 345_600) }),
+  step(2, 'retain', { seconds: oneOf(60, 120, 259_200) }),
   step(1, 'pause', {}),
   step(1, 'purge', {}),
   step(4, 'advance horizon', {}),
@@ -96,13 +96,13 @@ const anySequence = fc
     const begin: Step = { ...inside, do: 'begin' };
     const commit: Step = { ...inside, do: 'end', by: 'commit' };
     const keyed: Step = { ...alone, do: 'send keyed', ...one, delay: 0 };
-    const retain = (seconds: 60 | 345_600): Step => ({ ...alone, do: 'retain', seconds });
+    const retain = (seconds: 60 | 259_200): Step => ({ ...alone, do: 'retain', seconds });
     const wait = (seconds: 2 | 35): Step => ({ ...alone, do: 'wait', seconds });
     const sequences: Step[][] = [
       [begin, { ...inside, do: 'send', ...other, delay: 0, count: 1 }, send, pass, commit],
       [keyed, send, pass, { ...keyed, ...other, delay: 0 }],
       [send, receive, begin, { ...inside, do: 'heartbeat', seconds: 30 }, wait(2), receive, commit],
-      [retain(60), send, wait(35), keyed, send, wait(35), pass, retain(345_600)],
+      [retain(60), send, wait(35), keyed, send, wait(35), pass, retain(259_200)],
     ];
     return [...(sequences[number] ?? []), receive];
   });
@@ -512,7 +512,7 @@ it('holds each group to its limit, delivers by priority and age, and strands not
     const dead = await TenantQueue.create(first, null, { MessageRetentionPeriod: '1209600' });
     const deadLetterTargetArn = `arn:aws:sqs:us-east-1:000000000000:${dead.name}`;
     const queue = await TenantQueue.create(first, limit, {
-      MessageRetentionPeriod: '345600',
+      MessageRetentionPeriod: '259200',
       RedrivePolicy: JSON.stringify({ deadLetterTargetArn, maxReceiveCount }),
     });
     const run = new Run(queue, dead, sessions, limit);

@@ -34,7 +34,7 @@ export class Model {
   now: number;
   limit: number | null;
   maxInFlight: number | null = null;
-  retentionSeconds = 345_600;
+  retentionSeconds = 259_200;
   isPaused = false;
   /** Preferred messages then overtake others of level 0. */
   hasNoisyGroups = false;

@@ -54,7 +54,8 @@ const { database, other, sessions } = useModelDatabases(clients);
 const anySettings: fc.Arbitrary<Settings> = fc.record({
   visibility_timeout_seconds: fc.constantFrom(0, 1, 30, 43_200),
   delay_seconds: fc.constantFrom(0, 0, 1, 900),
-  message_retention_seconds: fc.constantFrom(60, 3_600, 345_600),
+  // A pause would raise a retention of four days.
+  message_retention_seconds: fc.constantFrom(60, 3_600, 259_200),
   max_receive_count: fc.constantFrom(null, 1, 1, 2, 3),
   dead_letter_retention_seconds: fc.constantFrom(60, 3_600, 345_600, 345_600),
 });
