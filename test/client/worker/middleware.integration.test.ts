@@ -109,7 +109,7 @@ it('counts towards the timeout, after which the handler does not start', async (
 
 it('refuses anything but functions, and a job without a handler', async () => {
   const jobs = [await deploy()];
-  expect(() => new Worker(jobs, { middleware: [{}] as never })).toThrow('array of functions');
+  expect(() => new Worker(jobs, { middleware: [{}] as never })).toThrow('must be a function');
   const declared = trunkline.declareJob('declared', { hasOnFailed: true });
   expect(() => new Worker([declared as never])).toThrow(
     'declared has no handler. To run it, pass job.withHandler',
