@@ -288,7 +288,7 @@ it('lets a worker with a concurrency wait for a job of which it runs only the ho
 it.for([
   [true, { onFailed }, /needs either \{ handler \}.*add onFailedOnly: true/],
   [true, { onFailed, onFailedOnly: false }, /add onFailedOnly: true/],
-  [true, { onFailed, onFailedOnly: 'yes' }, /true or false as its onFailedOnly/],
+  [true, { onFailed, onFailedOnly: 'yes' }, /onFailedOnly must be true or false/],
   [true, { onFailed, onFailedOnly: true, handler() {} }, /cannot have a handler/],
   [true, { onFailedOnly: true }, /needs a function as its onFailed, not undefined/],
   [false, { onFailed, onFailedOnly: true }, /needs hasOnFailed: true/],

@@ -170,8 +170,6 @@ describe('The plugin with accessKeys', () => {
   it.each([
     [{ encryptionKey: undefined }, 'encryptionKey'],
     [{ encryptionKey: '' }, 'encryptionKey'],
-    [true, 'encryptionKey'],
-    [null, 'encryptionKey'],
     [{ encryptionKey, previousEncryptionKey: 'short' }, 'previousEncryptionKey'],
     [{ encryptionKey, rootKey: { ...rootKey, accessKeyId: undefined } }, 'rootKey.accessKeyId'],
     [{ encryptionKey, rootKey: { ...rootKey, secretAccessKey: '' } }, 'rootKey.secretAccessKey'],
@@ -179,6 +177,13 @@ describe('The plugin with accessKeys', () => {
     const options = { pool: database.pool, accessKeys: accessKeys as never };
     await expect(fastify().register(trunkline, options).ready()).rejects.toThrow(
       `The option accessKeys.${name} must be`,
+    );
+  });
+
+  it.each([true, null])('does not start with %s in place of the keys', async (accessKeys) => {
+    const options = { pool: database.pool, accessKeys: accessKeys as never };
+    await expect(fastify().register(trunkline, options).ready()).rejects.toThrow(
+      'accessKeys must be an object or false',
     );
   });
 });

@@ -298,5 +298,5 @@ it('rejects invalid options', async () => {
 
 it('refuses a misspelled option', () => {
   const options = { databaseUrl: database.url, queuelimit: 5 };
-  expect(() => createMetrics(options)).toThrow('queuelimit. It takes databaseUrl, queueLimit.');
+  expect(() => createMetrics(options)).toThrow('queuelimit. Did you mean queueLimit?');
 });
