@@ -48,6 +48,7 @@ export function describeUnstarted(value: unknown): string | undefined {
   return undefined;
 }
 
+/** Some proxies, such as Chai's assertions, throw when an unknown property is read. */
 function hasMethod(value: unknown, name: string): boolean {
-  return typeof Object(value)[name] === 'function';
+  return name in Object(value) && typeof Object(value)[name] === 'function';
 }

@@ -58,6 +58,7 @@ describe('A job', () => {
     ['the promise of an Observable', () => lastValueFrom(observable())],
     ['a subscription', () => observable().subscribe()],
     ['the Exit of an Effect', () => ({ '~effect/Effect': {}, _tag: 'Success' })],
+    ['a proxy that refuses unknown properties', () => expect(1).toBe(1)],
     ['an iterator', () => [1].values()],
     ['rows', () => [{ next: 1, subscribe: true }, null]],
   ])('is done if its handler returns %s', async (_, handler) => {
