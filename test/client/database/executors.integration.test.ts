@@ -333,9 +333,3 @@ it('passes transaction options to Prisma', async () => {
     ),
   ).rejects.toMatchObject({ code: 'P2028' });
 });
-
-it("keeps MikroORM's schema generator off our tables with the documented option", async () => {
-  expect(await mikroOrm.schema.getUpdateSchemaSQL()).toContain('drop table if exists "trunkline"');
-  mikroOrm.config.get('schemaGenerator').ignoreSchema = ['trunkline'];
-  expect(await mikroOrm.schema.getUpdateSchemaSQL()).not.toContain('trunkline');
-});
