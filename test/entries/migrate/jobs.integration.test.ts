@@ -106,13 +106,13 @@ describe('The dead-letter queue of a job from 2.0.0', () => {
     trunkline.setQueueAttributes({ queueName, attributes: { MessageRetentionPeriod: days * day } });
 
   /** Returns a function that deploys the job again, and gives its notices and the days that result. */
-  async function deployedBefore(name: string, days: number, record = {}) {
+  async function deployedBefore(name: string, days: number) {
     const options = { deadLetterQueueName: name };
     await deploy(`${name}-job`, options);
     await setDays(name, days);
     await pool.query('update trunkline.queues set declared_limits = $2 where name = $1', [
       name,
-      { retentionSeconds: 90 * day, ...record },
+      { retentionSeconds: 90 * day, fileRetentionSeconds: 90 * day },
     ]);
     return async () => ({
       ...(await deploy(`${name}-job`, options)),
@@ -136,13 +136,16 @@ describe('The dead-letter queue of a job from 2.0.0', () => {
     expect(rows[0].declared_limits).toMatchObject({ retentionSeconds: 90 * day });
   });
 
-  it.for([
-    { days: 30, record: {} },
-    { days: 365, record: {} },
-    { days: 90, record: { fileRetentionSeconds: 90 * day } },
-  ])('keeps $days days that somebody has chosen', async ({ days, record }) => {
-    const deployAgain = await deployedBefore(`chosen-${days}`, days, record);
+  it.for([30, 365])('keeps %i days that an operator has chosen', async (days) => {
+    const deployAgain = await deployedBefore(`chosen-${days}`, days);
     expect(await deployAgain()).toEqual({ changes: [], notices: [], days });
+  });
+
+  it('keeps 90 days that are declared beside the jobs', async () => {
+    await deployedBefore('declared', 90);
+    const queues = { declared: { attributes: { MessageRetentionPeriod: 90 * day } } };
+    const jobs = [define('declared-job', { deadLetterQueueName: 'declared' })];
+    expect(await applyQueues(url, { queues, jobs })).toEqual([]);
   });
 });
 
