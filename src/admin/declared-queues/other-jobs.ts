@@ -1,5 +1,4 @@
 import { hash } from 'node:crypto';
-import { schedulePrefix } from '../../client/jobs/names.ts';
 import type { PlanContext, Step } from './steps.ts';
 
 // A job that a deploy does not name was either renamed or removed, or belongs to another service. To tell these apart,
@@ -31,6 +30,8 @@ interface Deployed {
   jobNames: readonly string[];
   queueNames: readonly string[];
   scheduleNames: readonly string[];
+  /** What the names of jobs' schedules begin with. */
+  schedulePrefix: string;
 }
 
 /** Warns of the messages and schedules that nothing will run, and returns the step that marks the deployed jobs. */
@@ -83,7 +84,7 @@ async function logMessages(
 }
 
 async function logSchedules(
-  { jobNames, scheduleNames }: Deployed,
+  { jobNames, scheduleNames, schedulePrefix }: Deployed,
   { databases, accountId, log }: PlanContext,
 ): Promise<void> {
   // Empty receives leave no trace, so between two runs it has to be enough that the latest was received.
