@@ -259,6 +259,7 @@ export async function exerciseConsole(call: Call): Promise<void> {
       },
     ],
     ['queues/seen/messages/expedite', { filter: {}, isDryRun: false }],
+    ['queues/seen/messages/redrive', { filter: {}, to: 'other', isDryRun: true }],
     ['queues/seen/messages/redrive', { filter: {}, to: 'other', isDryRun: false }],
     ['queues/other/archive', { retentionSeconds: 600 }],
     ['queues/other/messages/discard', { filter: {}, isDryRun: false }],
