@@ -43,8 +43,8 @@ async function inspect(
   name: string,
 ): Promise<SourceQueue & { node: string | undefined }> {
   let node: string | undefined;
-  const onReport = ({ routedTo }: RecordingReport): void => {
-    node = routedTo?.name;
+  const onReport = (report?: RecordingReport): void => {
+    node = report?.routedTo?.name;
   };
   const signal = AbortSignal.timeout(deadlineMs);
   // A look takes no message, but fails as a receive would: without the privilege, or if the queue is only forwarded.

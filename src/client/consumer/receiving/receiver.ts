@@ -32,7 +32,7 @@ export async function receive(scope: Scope, given: Receive): Promise<ReceiveResp
   const exchange: RecordingExchange | undefined = given.exchange && {
     ...given.exchange,
     onReport(latest) {
-      report = latest.isSkipped ? report : latest;
+      report = latest ?? report;
       given.exchange?.onReport(latest);
     },
   };
