@@ -135,6 +135,25 @@ it('erases the notices and schedules of a deleted queue', async () => {
   expect(await rowsWith(pool, marker)).toEqual([]);
 });
 
+it('erases the shared dead letters of a deleted queue whose name matches the pattern', async () => {
+  const [marker, neighbor] = [randomUUID(), randomUUID()];
+  const attributes = { RedrivePolicy: { deadLetterTargetArn: 'dropped', maxReceiveCount: 1 } };
+  await run(`create_queue('dropped')`);
+  for (const [queue, body] of [
+    ['billing-old', marker],
+    ['billing-new', marker],
+    ['shipping', neighbor],
+  ] as const) {
+    await run('create_queue($1, $2::jsonb)', queue, attributes);
+    await run(`send($1, $2::text, message_group_id => '42')`, queue, body);
+    await deadLetterNext(queue);
+  }
+  await run(`delete_queue('billing-old')`);
+  await erase(pool, { group: '42' }, 'billing-*');
+  expect(await rowsWith(pool, marker)).toEqual([]);
+  expect(await rowsWith(pool, neighbor)).toHaveLength(1);
+});
+
 it.each<[unknown, string | undefined, string]>([
   [null, undefined, 'TQ012'],
   [{}, '*', 'TQ012'],
