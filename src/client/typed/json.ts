@@ -1,7 +1,6 @@
-import { types } from 'node:util';
 import { replaceLargeIntegers, validateLargeIntegers } from './large-integers.ts';
 import { inspectValue, type Loss } from './lost-values.ts';
-import { valueAt, withValueAt } from './places.ts';
+import { partsOf, valueAt, withValueAt } from './places.ts';
 import {
   type Issue,
   type StandardSchema,
@@ -84,16 +83,7 @@ async function dropsLosses(
 }
 
 function hasText(root: unknown, text: string): boolean {
-  const parts = new Set([root]);
-  for (const part of parts) {
-    if (typeof part === 'object' && part !== null) {
-      const members = types.isMap(part) || types.isSet(part) ? [...part] : part;
-      for (const [key, member] of Object.entries(members)) {
-        parts.add(key).add(member);
-      }
-    }
-  }
-  return parts.values().some((part) => typeof part === 'string' && part.includes(text));
+  return [...partsOf(root)].some((part) => typeof part === 'string' && part.includes(text));
 }
 
 function escapeCharacter(character: string): string {

@@ -1,4 +1,4 @@
-import { type Place, pathOf, placesIn, valuesAt, withValueAt } from './places.ts';
+import { type Place, partsOf, pathOf, placesIn, valuesAt, withValueAt } from './places.ts';
 import {
   type Issue,
   keysOf,
@@ -68,14 +68,23 @@ export async function validateLargeIntegers<Output>(
       const [refused] = namedBy(result.issues, unprintable);
       return refused ? refuse(refused, result.issues) : result;
     }
-    // Coercion can turn either type into the other, and so change the digits.
-    const output = valuesAt(places, result.value);
-    const changed = integers.find((place) =>
-      asNumbers.has(place)
-        ? isRoundedBigInt(output.get(place), String(place.value))
-        : !printable.has(place) && output.get(place) === parsed.get(place),
-    );
+    const changed = findChanged(result.value);
     return changed ? refuse(changed) : result;
+  }
+
+  /** A schema can round an integer by coercing it, and can then move it. Elsewhere, another member may have that value. */
+  function findChanged(output: unknown): Place | undefined {
+    const inPlace = valuesAt(places, output);
+    const given = new Set([
+      ...places.map(({ value }) => value),
+      ...integers.flatMap(({ value }) => exactFormsOf(String(value))),
+    ]);
+    const added = partsOf(output).difference(given);
+    return integers.find((place) =>
+      roundedFormsOf(String(place.value)).some(
+        (form) => inPlace.get(place) === form || added.has(form),
+      ),
+    );
   }
 
   /** Returns the integers at or below the path of an issue, which are those that go if it is cut off. */
@@ -109,8 +118,17 @@ function printsTheSame(digits: string): boolean {
   return exponent !== undefined && digits === mantissa.padEnd(digits.length, '0');
 }
 
-function isRoundedBigInt(value: unknown, digits: string): boolean {
-  return value === BigInt(Number(digits)) && value !== BigInt(digits);
+function exactFormsOf(digits: string): unknown[] {
+  const number = Number(digits);
+  return [digits, BigInt(digits), ...(printsTheSame(digits) ? [number, String(number)] : [])];
+}
+
+/** Returns what the integer wrongly becomes on its way through a number. */
+function roundedFormsOf(digits: string): unknown[] {
+  const number = Number(digits);
+  const forms = [number, String(number), ...(Number.isFinite(number) ? [BigInt(number)] : [])];
+  const exact = exactFormsOf(digits);
+  return forms.filter((form) => !exact.includes(form));
 }
 
 /** Arithmetic and `JSON.stringify` throw when a transformation meets a `bigint`. */

@@ -1,3 +1,5 @@
+import { types } from 'node:util';
+
 // Nothing here recurses, because JSON can be nested more deeply than the stack allows.
 
 /** A member of a value, at any depth. The value itself has no parent. */
@@ -53,4 +55,18 @@ export function valuesAt(places: readonly Place[], root: unknown): Map<Place | u
     values.set(place, place.parent ? Object(values.get(place.parent))[place.key] : root);
   }
   return values;
+}
+
+/** Returns everything in a schema's output, including its keys. Unlike JSON, it may have sets, maps and cycles. */
+export function partsOf(root: unknown): Set<unknown> {
+  const parts = new Set([root]);
+  for (const part of parts) {
+    if (typeof part === 'object' && part !== null) {
+      const members = types.isMap(part) || types.isSet(part) ? [...part] : part;
+      for (const [key, member] of Object.entries(members)) {
+        parts.add(key).add(member);
+      }
+    }
+  }
+  return parts;
 }

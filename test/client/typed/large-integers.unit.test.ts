@@ -80,6 +80,22 @@ it('refuses a bigint that a schema would make from a number with another value',
   await expect(define(schema).parse(`[${sameDigits}, ${sameDigits}]`)).rejects.toThrow(advice);
 });
 
+it.for<[string, z.ZodType, string]>([
+  ['a number', z.coerce.number(), id],
+  ['a string', z.coerce.number().transform(String), id],
+  ['a bigint', z.number().transform(BigInt), sameDigits],
+])('refuses an integer that a schema rounds to %s, and renames', async ([, member, digits]) => {
+  const schema = z.object({ user_id: member }).transform(({ user_id }) => ({ userId: user_id }));
+  await expect(define(schema).parse(`{"user_id": ${digits}}`)).rejects.toThrow(advice);
+});
+
+it('tells a rounded integer from its exact neighbor', async () => {
+  const body = '{"size": 9007199254740992, "id": 9007199254740993}';
+  const sizes = z.object({ size: z.number() });
+  expect(await define(sizes).parse(body)).toEqual({ size: 2 ** 53 });
+  await expect(define(sizes.extend({ id: z.coerce.number() })).parse(body)).rejects.toThrow(advice);
+});
+
 it('accepts integers that the schema drops, next to those that it wants as numbers', async () => {
   const tweets = define(z.array(z.object({ text: z.string(), size: z.number() })));
   const ids = [sameValue, '1970668568577519617'];
