@@ -1,9 +1,15 @@
 import type { LambdaHandler } from './events.ts';
 
-/** A name, or a destructuring of up to two levels. */
-const parameter = String.raw`(?:[\w$]+|\{(?:[^{}]|\{[^{}]*\})*\})`;
-const arrow = new RegExp(String.raw`^(?:[\w$]+|\(\s*${parameter}\s*,?\s*\))\s*=>`);
-const functionOrMethod = new RegExp(String.raw`^[\w$#\s]+\(\s*${parameter}\s*,?\s*\)\s*\{`);
+/** White space and comments. */
+const gap = String.raw`(?:\s|/\*(?:[^*]|\*(?!/))*\*/|//.*\n)*`;
+const parameterList = String.raw`\(${gap}(?:[\w$]+|${destructuring(5)})${gap}(?:,${gap})?\)`;
+const arrow = new RegExp(String.raw`^(?:[\w$]+|${parameterList})${gap}=>`);
+const functionOrMethod = new RegExp(String.raw`^[\w$#\s]+${parameterList}${gap}\{`);
+
+/** A regular expression cannot count braces, so this nests a pattern for each level. */
+function destructuring(levels: number): string {
+  return String.raw`\{(?:[^{}]${levels > 1 ? `|${destructuring(levels - 1)}` : ''})*\}`;
+}
 
 /**
  * Whether a handler's source shows that it cannot reach the callback. Its `length` does not, because that omits rest and
