@@ -27,6 +27,7 @@ const schema = z.string();
 const trunkline = new library.Trunkline(pool);
 const job = trunkline.declareJob('job');
 const bound = job.withHandler({ handler });
+const definition = library.defineQueue('a', { schema });
 const source = new library.DatabaseSource(trunkline, 'queue');
 const consumer = new library.Consumer({ source, handler });
 const worker = new library.Worker([bound]);
@@ -89,6 +90,8 @@ const calls: Record<string, Call> = {
   'Trunkline.declareJob': after(trunkline, 'declareJob', 'a'),
 
   'job.withHandler': (options) => job.withHandler({ handler, ...options }),
+  'job.handler': after(job, 'handler', handler),
+  'job.batchHandler': after(job, 'batchHandler', handler),
   'job.send': after(job, 'send', 1),
   'job.sendBatch': after(job, 'sendBatch', [1]),
   'job.sendEach': (entry) => job.sendEach([entry]),
@@ -112,6 +115,8 @@ const calls: Record<string, Call> = {
   SqsSource: constructing(library.SqsSource, {}, 'http://127.0.0.1/0/a'),
   defineQueue: (options) => library.defineQueue('a', { schema, ...options }),
   defineTopic: (options) => library.defineTopic('a', { schema, ...options }),
+  'definition.handler': after(definition, 'handler', handler),
+  'definition.batchHandler': after(definition, 'batchHandler', handler),
   exponentialBackoff: library.exponentialBackoff,
   fromLambda: after(library, 'fromLambda', handler),
   fromDrizzle: after(library, 'fromDrizzle', {}, handler),
@@ -150,7 +155,7 @@ const calls: Record<string, Call> = {
 const withoutOptions = [
   // Their last argument is a transaction, which they check.
   /^job\.(status|statusOfKey|counts|pause|resume|retry|discard|resumeGroup|unschedule)$/,
-  /^(job|definition)\.(serialize|parse|handler|batchHandler)$/,
+  /^(job|definition)\.(serialize|parse)$/,
   /^(Consumer|Worker)\.(isHealthy|on|off)$/,
   /^database\.(reset|sent|advanceTime|stop)$/,
   /^(console|metrics)\.(close|text|addTo)$/,
@@ -197,7 +202,7 @@ async function findFunctions(): Promise<string[]> {
   }
   const returned = {
     job,
-    definition: library.defineQueue('a', { schema }),
+    definition,
     database,
     console: createConsole(consoleOptions),
     metrics: createMetrics({ databaseUrl }),
@@ -251,6 +256,11 @@ it.each<[string, Call, object]>([
   ['concurrency', constructing(library.Worker, [bound]), Object.create({ concurrency: '5' })],
 ])('refuses a wrong %s', async (name, call, options) => {
   expect((await errorOf(call, options)).message).toContain(`${name} must be `);
+});
+
+it('lets a bound stop listen for a signal, but refuses a bare timeout', async () => {
+  await expect(after(worker, 'stop', 'SIGTERM')(15)).resolves.toBeUndefined();
+  await expect(after(worker, 'stop')(5_000)).rejects.toThrow('It takes timeoutMs.');
 });
 
 it('does not repeat a string that could be a secret', async () => {
