@@ -79,6 +79,19 @@ describe('After a rollback', () => {
     expect([late.status, await countMessages()]).toEqual(['rejected', 1]);
   });
 
+  it('the next checkout sends although the previous one did not await its rollback', async () => {
+    const single = new Pool({ connectionString: url, max: 1 });
+    onTestFinished(() => single.end());
+    const first = await single.connect();
+    await first.query('begin');
+    await send(first);
+    const rollback = first.query('rollback');
+    first.release();
+    const second = await single.connect();
+    await Promise.all([rollback, send(second)]).finally(() => second.release());
+    expect(await countMessages()).toBe(1);
+  });
+
   it('a client outside a pool sends again after its next statement', async () => {
     const client = await new Client({ connectionString: url }).connect();
     onTestFinished(() => client.end());
