@@ -16,13 +16,9 @@ export async function confirm(question: string, losses: readonly string[] = []):
       'Cannot ask for confirmation without a terminal. To proceed anyway, add --yes.',
     );
   }
-  const terminal = createInterface({ input: host().stdin, output: host().stderr });
-  try {
-    const answer = await terminal.question(`${escapeControlsInLines(question)} (y/N) `);
-    if (!/^y(es)?$/i.test(answer.trim())) {
-      throw new CommandError('Nothing was changed.');
-    }
-  } finally {
-    terminal.close();
+  using terminal = createInterface({ input: host().stdin, output: host().stderr });
+  const answer = await terminal.question(`${escapeControlsInLines(question)} (y/N) `);
+  if (!/^y(es)?$/i.test(answer.trim())) {
+    throw new CommandError('Nothing was changed.');
   }
 }

@@ -183,12 +183,11 @@ function toReasonTable(reasons: readonly ReasonCount[]): string {
 
 /** Prints a table of messages, and returns their number. It keeps only the start of each body. */
 async function reportTable(messages: AsyncIterable<DescribedMessage>): Promise<number> {
-  const rows: DescribedMessage[] = [];
-  for await (const message of messages) {
+  const rows = await Array.fromAsync(messages, (message): DescribedMessage => {
     // A slice of a string keeps the whole string in memory, but a clone does not.
     const body = structuredClone(inOneLine(innerMessage(message.body)));
-    rows.push({ ...message, body, messageAttributes: null, errors: [] });
-  }
+    return { ...message, body, messageAttributes: null, errors: [] };
+  });
   report(false, rows, rows.length > 0 ? toTable(rows) : 'No messages found.');
   return rows.length;
 }

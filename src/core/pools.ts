@@ -142,13 +142,8 @@ const stateByPool = new WeakMap<object, Map<unknown, unknown>>();
 
 /** Returns the value that all users of a database's pool share under a key, and creates it on first use. */
 export function perPool<Value>(database: object, key: string | object, create: () => Value): Value {
-  const pool = poolOf(database);
-  const state = stateByPool.get(pool) ?? new Map();
-  if (!state.has(key)) {
-    // This comes first, because `create` may add values of its own.
-    stateByPool.set(pool, state);
-    // TypeORM has no pool until it is initialized, so its pool inherits the values from before.
-    state.set(key, stateByPool.get(ownerOf(database))?.get(key) ?? create());
-  }
-  return state.get(key);
+  const state = stateByPool.getOrInsertComputed(poolOf(database), () => new Map());
+  // TypeORM has no pool until it is initialized, so its pool inherits the values from before.
+  const inheritOrCreate = () => stateByPool.get(ownerOf(database))?.get(key) ?? create();
+  return state.getOrInsertComputed(key, inheritOrCreate) as Value;
 }

@@ -5,6 +5,7 @@ import { queueDoesNotExist, SqsError } from '../sqs/errors.ts';
 import { addressFromUrl, isPossible, type QueueAddress } from '../sqs/queue-address.ts';
 import type { LocatedQueue } from './queue-database.ts';
 import type { Databases } from './routing/databases.ts';
+import { keyOf } from './routing/places.ts';
 
 /**
  * How long a queue is used after it was looked up. This limits for how long settings that another server changed go
@@ -146,8 +147,4 @@ function predatesLoss({ queue, soughtAtMs }: CachedQueue): boolean {
 
 function isUnchanged(before: LocatedQueue, after: LocatedQueue): boolean {
   return before.home === after.home && before.id === after.id && before.version === after.version;
-}
-
-function keyOf({ accountId, name }: QueueAddress): string {
-  return `${accountId}/${name}`;
 }

@@ -62,7 +62,7 @@ export function createResponder(app: FastifyInstance, options: QueueApiOptions):
   const traces = RequestTraces.open();
   const observers = [options.metrics, requestLog, traces].filter((each) => each !== undefined);
   const meter = observers.length > 0 ? new RequestMeter(app, observers) : undefined;
-  const base = baseUrl && URL.canParse(baseUrl) ? new URL(baseUrl) : undefined;
+  const base = URL.parse(baseUrl ?? '');
   // A proxy may or may not strip the path of the base URL.
   const basePath = base?.pathname ?? '';
   const mountPath = withoutTrailingSlashes(app.prefix);
@@ -179,12 +179,8 @@ export function writeReply(
     .headers(headers)
     .header('x-amzn-requestid', requestId)
     // The body is text already. Without a serializer Fastify adds a charset to the content type.
-    .serializer(unchanged)
+    .serializer(String)
     .send(body);
-}
-
-function unchanged(body: unknown): string {
-  return String(body);
 }
 
 /** @throws {SqsError} AccessDenied */

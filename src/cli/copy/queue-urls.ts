@@ -20,12 +20,10 @@ function requireAccount(endpoint: Endpoint, queueUrl: string): string {
 }
 
 export async function listQueueUrls(endpoint: Endpoint): Promise<string[]> {
-  const urls: string[] = [];
   // Without MaxResults there is no next page.
-  for await (const page of paginateListQueues({ client: endpoint.sqs }, { MaxResults: 1_000 })) {
-    urls.push(...(page.QueueUrls ?? []));
-  }
-  return urls.map((url) => requireAccount(endpoint, url));
+  const pages = paginateListQueues({ client: endpoint.sqs }, { MaxResults: 1_000 });
+  const urls = await Array.fromAsync(pages, ({ QueueUrls }) => QueueUrls ?? []);
+  return urls.flat().map((url) => requireAccount(endpoint, url));
 }
 
 /** Returns undefined if the queue does not exist. */

@@ -52,19 +52,17 @@ export async function pollUntilFound(
 ): Promise<Message[]> {
   let deadlineMs = performance.now() + waitTimeSeconds * 1000;
   const checkIntervalMs = Math.min(maximumPauseMs, longestWaitMs);
-  let endPause = (): void => {};
+  let paused: PromiseWithResolvers<void> | undefined;
+  const endPause = (): void => paused?.resolve();
   let isOverLimit = false;
   let limitedForMs = 0;
   // At the in-flight limit or the rate limit, new messages do not help.
   const leave = waiters?.join(queueName, () => isOverLimit || limitedForMs > 0 || endPause());
-  const onAbort = (): void => endPause();
-  signal?.addEventListener('abort', onAbort);
+  signal?.addEventListener('abort', endPause);
   try {
     for (let pauseMs = firstPauseMs; ; pauseMs *= pauseGrowth) {
       // Created first, because a commit during the receive may be too late for its snapshot.
-      const paused = new Promise<void>((resolve) => {
-        endPause = resolve;
-      });
+      paused = Promise.withResolvers();
       limitedForMs = 0;
       const coveredSinceMs = waiters?.coveredSinceMs(queueName, checkIntervalMs);
       const sinceMs =
@@ -101,7 +99,7 @@ export async function pollUntilFound(
         waitMs = leaveChecks ? untilTokenMs : Math.min(untilTokenMs, maximumPauseMs);
       }
       const timer = setTimeout(endPause, Math.min(waitMs, leftMs));
-      await paused;
+      await paused.promise;
       clearTimeout(timer);
       leaveChecks?.();
       if (signal?.aborted) {
@@ -109,7 +107,7 @@ export async function pollUntilFound(
       }
     }
   } finally {
-    signal?.removeEventListener('abort', onAbort);
+    signal?.removeEventListener('abort', endPause);
     leave?.();
   }
 }

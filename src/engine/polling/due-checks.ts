@@ -221,15 +221,9 @@ class RoundRobin {
 
   /** Returns the next queues, without those that are not wanted this time. */
   next(isWanted: (queueId: QueueId) => boolean): QueueId[] {
-    const chosen = new Set<QueueId>();
-    for (const queueId of this.#preferred) {
-      if (chosen.size === maxAtOnce) {
-        break;
-      }
-      if (isWanted(queueId)) {
-        this.#preferred.delete(queueId);
-        chosen.add(queueId);
-      }
+    const chosen = new Set(this.#preferred.values().filter(isWanted).take(maxAtOnce));
+    for (const queueId of chosen) {
+      this.#preferred.delete(queueId);
     }
     let others = 0;
     for (const queueId of [...this.#queueIds]) {

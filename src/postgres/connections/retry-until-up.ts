@@ -13,22 +13,21 @@ export async function retryUntilUp(
   signal: AbortSignal,
   onFailure: (error: Error) => void = () => {},
 ): Promise<{ ended: Promise<void> }> {
-  let ended = Promise.resolve();
-  await new Promise<void>((resolve) => {
-    ended = pRetry(work, {
-      ...pausesMs,
-      retries: Number.POSITIVE_INFINITY,
-      signal,
-      onFailedAttempt({ error, attemptNumber }) {
-        if (attemptNumber === 1) {
-          onFailure(error);
-          resolve();
-        }
-      },
-    })
-      // Only the signal ends it without success.
-      .catch(() => {})
-      .finally(resolve);
-  });
+  const firstTry = Promise.withResolvers<void>();
+  const ended = pRetry(work, {
+    ...pausesMs,
+    retries: Number.POSITIVE_INFINITY,
+    signal,
+    onFailedAttempt({ error, attemptNumber }) {
+      if (attemptNumber === 1) {
+        onFailure(error);
+        firstTry.resolve();
+      }
+    },
+  })
+    // Only the signal ends it without success.
+    .catch(() => {})
+    .finally(firstTry.resolve);
+  await firstTry.promise;
   return { ended };
 }

@@ -47,10 +47,8 @@ export async function openDataDirectory(given: string, log: Log): Promise<DataDi
       `A server started as root kept a database for ${connectionPath} in ${fallback}. Only root can open it.`,
     );
   }
-  const existing: DataDirectory[] = [];
-  for (const path of await findLocations(connectionPath)) {
-    existing.push(await openExisting(path, connectionPath, log));
-  }
+  const paths = await findLocations(connectionPath);
+  const existing = await Array.fromAsync(paths, (path) => openExisting(path, connectionPath, log));
   return existing.length > 0 ? existing : [await openNew(connectionPath)];
 }
 

@@ -92,15 +92,13 @@ export async function startServer(
 }
 
 function watch(pid: number): { ended: Promise<void>; close(): void } {
-  let timer: NodeJS.Timeout | undefined;
-  const ended = new Promise<void>((resolve) => {
-    timer = setInterval(() => {
-      if (!isProcess(pid)) {
-        clearInterval(timer);
-        resolve();
-      }
-    }, watchIntervalMs);
-  });
+  const { promise: ended, resolve } = Promise.withResolvers<void>();
+  const timer = setInterval(() => {
+    if (!isProcess(pid)) {
+      clearInterval(timer);
+      resolve();
+    }
+  }, watchIntervalMs);
   return { ended, close: () => clearInterval(timer) };
 }
 
