@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
-import { expect, it, vi } from 'vitest';
+import { expect, it } from 'vitest';
 import { z } from 'zod';
 import { applyQueues } from '../../../src/entries/migrate/index.ts';
 import { commandsFor } from '../../support/command.ts';
@@ -15,7 +15,10 @@ import { jobHarness, listed } from './job-harness.ts';
 const database = useDatabase();
 const { pool } = database;
 const { trunkline, deploy, work, start, failNext } = jobHarness(database);
-const { run } = commandsFor({ DATABASE_URL: database.url, USER: 'operator' });
+// By default a command waits only five seconds for its connection, which a busy machine can exceed.
+const patientUrl = new URL(database.url);
+patientUrl.searchParams.set('connect_timeout', '600');
+const { run } = commandsFor({ DATABASE_URL: patientUrl.href, USER: 'operator' });
 
 type Job = Awaited<ReturnType<typeof deploy>>;
 
@@ -163,11 +166,11 @@ it('erases from the command line only with a filter and a confirmation', async (
 
 it('aborts a running handler, whose result is not stored', async () => {
   const marker = randomUUID();
-  const started = vi.fn();
+  const started = Promise.withResolvers<void>();
   const job = trunkline.declareJob('running', { result: z.string() }).withHandler({
     heartbeatIntervalMs: 100,
     async handler(_job, { signal }) {
-      started();
+      started.resolve();
       await once(signal, 'abort');
       return marker;
     },
@@ -175,7 +178,7 @@ it('aborts a running handler, whose result is not stored', async () => {
   await applyQueues(database.url, { jobs: [job] });
   const id = await job.send(marker);
   const worker = work([job]);
-  await vi.waitFor(() => expect(started).toHaveBeenCalled(), 20_000);
+  await started.promise;
   expect(await job.erase({ id })).toBe(1);
   await worker.stop();
   expect(await rowsWith(pool, marker)).toEqual([]);
@@ -242,6 +245,13 @@ it.each(['group', 'command'])(
   },
 );
 
+async function eraseDespiteLocks(job: Job, group: string): Promise<void> {
+  await job.erase({ group }).catch((error: unknown) => {
+    expect(error).toMatchObject({ code: 'ServiceUnavailable' });
+    return eraseDespiteLocks(job, group);
+  });
+}
+
 it.each(['', '.fifo'])(
   'loses no race with workers, dead-lettering and redrives in a job%s',
   async (suffix) => {
@@ -269,7 +279,7 @@ it.each(['', '.fifo'])(
         const marker = randomUUID();
         await job.sendBatch(Array(5).fill(marker), { messageGroupId: 'ada' });
         // It may give up on a lock, but it must never return while a job remains.
-        await vi.waitFor(() => job.erase({ group: 'ada' }), 30_000);
+        await eraseDespiteLocks(job, 'ada');
         expect(await rowsWith(pool, marker)).toEqual([]);
       }
     } finally {
