@@ -5,6 +5,7 @@ import { useDatabase } from '../../support/database.ts';
 import { runTask, runTasks } from '../../support/move-tasks.ts';
 import { openSession } from '../../support/sessions.ts';
 import { createQueue } from '../../support/sql-api-calls.ts';
+import { rowsWith } from '../../support/stored-text.ts';
 import { jobHarness, listed } from './job-harness.ts';
 
 const database = useDatabase();
@@ -163,6 +164,23 @@ it('takes a retried job for the newest once its key has been sent again', async 
   await job.send('3', { key });
   expect(await job.retry(second)).toBe(false);
 });
+
+it.for([
+  ['replace', 0],
+  ['keep', 1],
+] as const)(
+  'keeps the errors of a retried job only with its value (%s)',
+  async ([onConflict, rowCount]) => {
+    const { job } = await deployAlone(2);
+    const address = `${onConflict}@example.com`;
+    const id = await job.send('first', { key });
+    await failNext(job, new Error(`No mailbox ${address}`), 0);
+    await failNext(job, new Error(`Still no mailbox ${address}`), 0);
+    await job.retry(id);
+    expect(await job.send('second', { key, onConflict })).toBe(id);
+    expect(await rowsWith(pool, address)).toHaveLength(rowCount);
+  },
+);
 
 it('moves only the newest job if it would overtake the others', async () => {
   const { job, dead, fail } = await deployAlone();

@@ -43,7 +43,8 @@ async function work(world: World, choices: Choices): Promise<void> {
   const received = await world.trunkline.receiveMessages({ queueName, visibilityTimeout: 3_600 });
   for (const { messageId, receiptHandle, body } of received) {
     const { number } = JSON.parse(body);
-    const started = { number, queueName, messageId, receiptHandle, began, ended: world.tick() };
+    const job = { number, body, queueName, messageId, receiptHandle };
+    const started = { ...job, began, ended: world.tick() };
     world.started.push(started);
     world.running.push(started);
   }
@@ -54,7 +55,7 @@ async function finish({ running, trunkline }: World, { outcome }: Choices): Prom
   const job = outcome === 'keep running' ? undefined : running.pop();
   if (job) {
     const request = { queueName: job.queueName, receiptHandle: job.receiptHandle };
-    const error = 'The service is down.';
+    const error = `The service has refused ${job.body}.`;
     const retryInSeconds = outcome === 'retry' ? 0 : 3_600;
     const call: Promise<unknown> =
       outcome === 'succeed'

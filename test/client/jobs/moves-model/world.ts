@@ -26,6 +26,7 @@ export interface Sent extends Span {
 
 export interface Started extends Span {
   number: number;
+  body: string;
   queueName: Name;
   messageId: string;
   receiptHandle: string;
