@@ -30,7 +30,7 @@ export function checkOptions(
   if (isRecord(options)) {
     checkMembers({ caller, rules }, '', options, table);
   } else if (options !== undefined) {
-    const names = Object.keys(table).join(', ');
+    const names = Object.keys(table).join(', ') || 'none';
     throw new TypeError(
       `The options of ${caller} must be an object, but are ${describe(options)}. It takes ${names}.`,
     );

@@ -263,6 +263,11 @@ it('lets a bound stop listen for a signal, but refuses a bare timeout', async ()
   await expect(after(worker, 'stop')(5_000)).rejects.toThrow('It takes timeoutMs.');
 });
 
+it('refuses an isolation level, which a transaction would ignore', async () => {
+  const ended = after(trunkline, 'transaction', handler)('serializable');
+  await expect(ended).rejects.toThrow("but are the string 'serializable'. It takes none.");
+});
+
 it('does not repeat a string that could be a secret', async () => {
   const key = 'c2VjcmV0c2VjcmV0c2VjcmV0';
   const { message } = await errorOf(register, { accessKeys: key });

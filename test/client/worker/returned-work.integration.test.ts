@@ -1,4 +1,5 @@
 import { createRequire } from 'node:module';
+import { drizzle } from 'drizzle-orm/node-postgres';
 import { Kysely, PostgresDialect, sql } from 'kysely';
 import type { Pool } from 'pg';
 import postgres from 'postgres';
@@ -168,6 +169,14 @@ it('rolls back a transaction whose callback returns an Observable', async () => 
   );
   await expect(ended).rejects.toThrow(/^The callback of transaction returned an Observable/);
   expect(await notes()).toBe(0);
+});
+
+it('resolves a transaction to the results of its queries, which a handler cannot run again', async () => {
+  const results = await trunkline.transaction(async (client) => [
+    drizzle(client).execute('insert into notes values (1) returning note'),
+  ]);
+  expect(await Promise.all(results)).toMatchObject([{ rows: [{ note: 1 }] }]);
+  expect(await notes()).toBe(1);
 });
 
 describe('On postgres.js, a returned array of queries', () => {
