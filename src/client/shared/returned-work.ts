@@ -39,6 +39,9 @@ export function describeUnstarted(value: unknown): string | undefined {
       ? undefined
       : 'an Effect, which nothing runs. Return Effect.runPromise(effect) instead.';
   }
+  if ('~effect/Stream' in value || Symbol.for('effect/Stream') in value) {
+    return "an Effect's Stream, which nothing runs. Return Effect.runPromise(Stream.runDrain(stream)) instead.";
+  }
   if (hasMethod(value, 'next') && hasMethod(value, 'throw')) {
     return 'a generator, which nothing iterates. Use an async function instead.';
   }

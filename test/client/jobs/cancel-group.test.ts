@@ -69,6 +69,7 @@ it.each([
   { group: 'a\0' },
   { group: 'a'.repeat(257) },
   { group: 'a', key: undefined },
+  { group: 'a', key: 'k' },
   { group: 'a', id: undefined },
   { group: 'a', phase: 'retrying' },
   {},
@@ -77,15 +78,6 @@ it.each([
   await job.sendEach([{ value: 1, ...inGroup('a') }, { value: 2 }]);
   await expect(job.cancel(target as never)).rejects.toThrow(TypeError);
   expect(await listed(job)).toHaveLength(2);
-});
-
-it('ignores the group beside a key', async () => {
-  const job = await deploy();
-  await job.send('keyed', { key: 'k', ...inGroup('a') });
-  await job.send('plain', inGroup('a'));
-  const target = { key: 'k', group: 'a' };
-  expect(await job.cancel(target)).toBe(true);
-  expect(await listed(job)).toEqual(['plain queued']);
 });
 
 it('takes a key that is no valid group ID, and frees the slot of its running job', async () => {

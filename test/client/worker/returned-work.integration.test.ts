@@ -44,6 +44,7 @@ describe('A job', () => {
     ['a promise of one', async () => observable(), 'lastValueFrom'],
     ['an array of them', () => [observable()], 'lastValueFrom'],
     ['an Effect 3', () => ({ [Symbol.for('effect/Effect')]: {} }), 'runPromise'],
+    ["an Effect's Stream", () => ({ '~effect/Stream': {} }), 'runDrain'],
     ['an Effect 4', () => ({ '~effect/Effect': {} }), 'runPromise'],
     ['a generator', function* () {}, 'async function'],
     ['an async generator', async function* () {}, 'async function'],
