@@ -85,7 +85,7 @@ describe('After a rollback', () => {
     const first = await single.connect();
     await first.query('begin');
     await send(first);
-    const rollback = first.query('rollback');
+    const rollback = Promise.all([first.query('select 1'), first.query('rollback')]);
     first.release();
     const second = await single.connect();
     await Promise.all([rollback, send(second)]).finally(() => second.release());
