@@ -180,7 +180,7 @@ it('warns if watcherPool cannot connect', async () => {
 
 it('rejects a watcherPool that is not a pg Pool', () => {
   expect(() => new Trunkline(database.pool, { watcherPool: database.url as never })).toThrow(
-    'watcherPool must be a pg Pool.',
+    'watcherPool must be a pg Pool, but is a string.',
   );
 });
 
