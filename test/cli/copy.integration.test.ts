@@ -165,7 +165,7 @@ it('moves messages with all that they have, and leaves what nobody can receive',
 it('sets the longest retention that the target allows, and says so', async () => {
   const queueName = 'reminders';
   const attributes = {
-    MessageRetentionPeriod: 315_360_000,
+    MessageRetentionPeriod: 31_536_000,
     VisibilityTimeout: 77,
     DelaySeconds: 5,
   };
@@ -175,7 +175,7 @@ it('sets the longest retention that the target allows, and says so', async () =>
     const { output, errors, exitCode } = await copy(queueName);
     expect([JSON.parse(output).refused, exitCode]).toEqual([[], 0]);
     expect(errors).toContain(
-      `reminders: MessageRetentionPeriod is ${seconds} instead of 315360000`,
+      `reminders: MessageRetentionPeriod is ${seconds} instead of 31536000`,
     );
     expect(await target.getQueueAttributes({ queueName })).toMatchObject({
       MessageRetentionPeriod: `${seconds}`,
