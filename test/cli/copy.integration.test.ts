@@ -174,9 +174,7 @@ it('sets the longest retention that the target allows, and says so', async () =>
   async function expectCopied(seconds: number): Promise<void> {
     const { output, errors, exitCode } = await copy(queueName);
     expect([JSON.parse(output).refused, exitCode]).toEqual([[], 0]);
-    expect(errors).toContain(
-      `reminders: MessageRetentionPeriod is ${seconds} instead of 31536000`,
-    );
+    expect(errors).toContain(`reminders: MessageRetentionPeriod is ${seconds} instead of 31536000`);
     expect(await target.getQueueAttributes({ queueName })).toMatchObject({
       MessageRetentionPeriod: `${seconds}`,
       VisibilityTimeout: '77',
