@@ -14,10 +14,6 @@ language plpgsql
 set search_path = pg_catalog, pg_temp
 as $$
 begin
-  if message_body collate "C" = '[object Object]' then
-    raise exception 'The message body is [object Object], which a driver makes of an object. Pass JSON.stringify(value).'
-      using errcode = 'TQ014';
-  end if;
   return (select message_id from trunkline.send_message(
     queue_name, message_body, trunkline._whole_seconds(delay_seconds), message_attributes, message_group_id,
     message_deduplication_id, trace_header

@@ -1,7 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
-import postgres from 'postgres';
-import { beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { useDatabase } from '../../support/database.ts';
 import { openParty, openSessionAs } from '../../support/sessions.ts';
 import { createQueue } from '../../support/sql-api-calls.ts';
@@ -57,22 +56,6 @@ describe.each(['text', 'json', 'jsonb'])('send with a body of %s', (type) => {
     );
     await expect(sendTo(granted)).rejects.toMatchObject({ code: '42501' });
   });
-});
-
-it('refuses what postgres.js 3 makes of an object', async () => {
-  const queue = await createQueue(pool);
-  const sql = postgres(database.url, { max: 1 });
-  onTestFinished(() => sql.end());
-  await expect(
-    sql`select trunkline.send(${queue}, ${{ order: 7 } as never})`,
-  ).rejects.toMatchObject({
-    code: 'TQ014',
-    message: expect.stringContaining('JSON.stringify'),
-  });
-  await sql`select trunkline.send(${queue}, ${JSON.stringify({ text: String({}) })})`;
-  expect(await sql`select body from trunkline.message_peek(${queue})`).toEqual([
-    { body: '{"text":"[object Object]"}' },
-  ]);
 });
 
 describe('The transactions guide', () => {
