@@ -1,5 +1,5 @@
-import { isTenantPause, listIncidents } from '../../src/admin/console/queue-selection.ts';
-import type { Schedule, ScheduleList } from '../../src/admin/console/schedule-shapes.ts';
+import { isTenantPause, listIncidents } from '../../src/admin/console/queues/queue-selection.ts';
+import type { Schedule, ScheduleList } from '../../src/admin/console/schedules/schedule-shapes.ts';
 import type { QueueList, QueueSummary } from '../../src/admin/console/shapes.ts';
 import { failingSchedulesAddress, tenantsAddress, useFilters } from '../addresses.ts';
 import { plural } from '../format.ts';

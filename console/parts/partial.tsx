@@ -1,5 +1,5 @@
 import { useEffect, useLayoutEffect, useState } from 'preact/hooks';
-import type { Completeness } from '../../src/admin/console/completeness.ts';
+import type { Completeness } from '../../src/admin/console/databases/completeness.ts';
 
 /** For each answer that is on the page now, the databases that it lacks. */
 const gaps = new Set<readonly string[]>();

@@ -1,5 +1,5 @@
 import type { Argv } from 'yargs';
-import { listPausedGroups } from '../admin/console/message-groups.ts';
+import { listPausedGroups } from '../admin/console/messages/message-groups.ts';
 import { parseDuration } from '../admin/duration.ts';
 import { withRetentionNote } from '../admin/pause-retention.ts';
 import { withDatabases } from './command-database.ts';

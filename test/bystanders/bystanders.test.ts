@@ -1,8 +1,8 @@
 import Fastify, { type FastifyRequest } from 'fastify';
 import { Client } from 'pg';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { isChange } from '../../src/admin/console/access/read-only.ts';
 import { Console } from '../../src/admin/console/console.ts';
-import { isChange } from '../../src/admin/console/read-only.ts';
 import { operations } from '../../src/api/operations/registry.ts';
 import { snsActions } from '../../src/api/sns/service.ts';
 import { readConfig } from '../../src/config/config.ts';

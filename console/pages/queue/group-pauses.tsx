@@ -1,7 +1,7 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type { PausedGroups } from '../../../src/admin/console/shapes.ts';
-import { groupPauseActions } from '../../../src/admin/console/tenant-rules.ts';
+import { groupPauseActions } from '../../../src/admin/console/tenants/tenant-rules.ts';
 import { tenantsAddress } from '../../addresses.ts';
 import { formatTime } from '../../format.ts';
 import { useLive } from '../../live.ts';

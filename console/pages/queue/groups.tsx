@@ -1,7 +1,7 @@
 import type { ComponentChildren } from 'preact';
 import { useRef } from 'preact/hooks';
 import type { MessageGroup, MessageGroups } from '../../../src/admin/console/shapes.ts';
-import { groupPauseActions } from '../../../src/admin/console/tenant-rules.ts';
+import { groupPauseActions } from '../../../src/admin/console/tenants/tenant-rules.ts';
 import { queueAddress, tenantsAddress, useFilters } from '../../addresses.ts';
 import { withQuery } from '../../api.ts';
 import {

@@ -2,7 +2,7 @@ import type {
   EditedSchedule,
   Schedule,
   ScheduleAction,
-} from '../../../src/admin/console/schedule-shapes.ts';
+} from '../../../src/admin/console/schedules/schedule-shapes.ts';
 import { change, withQuery } from '../../api.ts';
 import { useLive } from '../../live.ts';
 import { FormDialog } from '../../parts/dialog.tsx';

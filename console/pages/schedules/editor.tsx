@@ -4,7 +4,7 @@ import type {
   Schedule,
   ScheduleFields,
   StoredSchedule,
-} from '../../../src/admin/console/schedule-shapes.ts';
+} from '../../../src/admin/console/schedules/schedule-shapes.ts';
 import { call, change, withQuery } from '../../api.ts';
 import { formatTime } from '../../format.ts';
 import {

@@ -1,4 +1,4 @@
-import type { Schedule } from '../../../src/admin/console/schedule-shapes.ts';
+import type { Schedule } from '../../../src/admin/console/schedules/schedule-shapes.ts';
 import { messageAddress } from '../../addresses.ts';
 import { phaseNames } from '../../phases.ts';
 

@@ -1,5 +1,8 @@
 import { useRef, useState } from 'preact/hooks';
-import type { Schedule, ScheduleList } from '../../../src/admin/console/schedule-shapes.ts';
+import type {
+  Schedule,
+  ScheduleList,
+} from '../../../src/admin/console/schedules/schedule-shapes.ts';
 import { queueAddress, topicAddress, useFilters } from '../../addresses.ts';
 import { withQuery } from '../../api.ts';
 import {

@@ -1,4 +1,4 @@
-import type { ScheduleFields } from '../../../src/admin/console/schedule-shapes.ts';
+import type { ScheduleFields } from '../../../src/admin/console/schedules/schedule-shapes.ts';
 import type { Edits, Values } from '../../parts/edits.ts';
 
 export const labels = {

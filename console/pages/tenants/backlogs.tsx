@@ -1,4 +1,4 @@
-import type { TenantBacklogs } from '../../../src/admin/console/tenant-shapes.ts';
+import type { TenantBacklogs } from '../../../src/admin/console/tenants/tenant-shapes.ts';
 import { queueAddress } from '../../addresses.ts';
 import { formatCount, formatDuration, plural } from '../../format.ts';
 import { useLive } from '../../live.ts';

@@ -1,5 +1,5 @@
-import { maxQueuesPerChange } from '../../../src/admin/console/tenant-rules.ts';
-import type { TenantOutcome } from '../../../src/admin/console/tenant-shapes.ts';
+import { maxQueuesPerChange } from '../../../src/admin/console/tenants/tenant-rules.ts';
+import type { TenantOutcome } from '../../../src/admin/console/tenants/tenant-shapes.ts';
 import { ApiError, call, changed } from '../../api.ts';
 
 export interface TenantChange {

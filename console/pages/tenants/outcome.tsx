@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks';
-import type { TenantOutcome } from '../../../src/admin/console/tenant-shapes.ts';
+import type { TenantOutcome } from '../../../src/admin/console/tenants/tenant-shapes.ts';
 import { formatCount, formatNames, plural } from '../../format.ts';
 import { say } from '../../parts/notices.tsx';
 import { describeLongerPause } from '../queue/pause.tsx';

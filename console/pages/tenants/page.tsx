@@ -1,10 +1,10 @@
 import { useRef, useState } from 'preact/hooks';
-import { isHashedKey } from '../../../src/admin/console/tenant-rules.ts';
+import { isHashedKey } from '../../../src/admin/console/tenants/tenant-rules.ts';
 import type {
   PausedTenant,
   PausedTenants,
   TenantQueues,
-} from '../../../src/admin/console/tenant-shapes.ts';
+} from '../../../src/admin/console/tenants/tenant-shapes.ts';
 import { queueAddress, useFilters } from '../../addresses.ts';
 import { withQuery } from '../../api.ts';
 import { formatCount, formatNames, formatTime } from '../../format.ts';

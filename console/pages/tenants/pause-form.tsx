@@ -1,6 +1,9 @@
 import { useState } from 'preact/hooks';
-import { longestPauseSeconds } from '../../../src/admin/console/tenant-rules.ts';
-import type { TenantQueue, TenantQueues } from '../../../src/admin/console/tenant-shapes.ts';
+import { longestPauseSeconds } from '../../../src/admin/console/tenants/tenant-rules.ts';
+import type {
+  TenantQueue,
+  TenantQueues,
+} from '../../../src/admin/console/tenants/tenant-shapes.ts';
 import { isMessageIdentifier } from '../../../src/sqs/text.ts';
 import { useFilters } from '../../addresses.ts';
 import { call } from '../../api.ts';

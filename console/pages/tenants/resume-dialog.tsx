@@ -1,5 +1,8 @@
 import { useState } from 'preact/hooks';
-import type { PausedTenant, TenantQueues } from '../../../src/admin/console/tenant-shapes.ts';
+import type {
+  PausedTenant,
+  TenantQueues,
+} from '../../../src/admin/console/tenants/tenant-shapes.ts';
 import { withQuery } from '../../api.ts';
 import { plural } from '../../format.ts';
 import { useLive } from '../../live.ts';

@@ -10,10 +10,10 @@ import { isUnreachable, toClientError } from '../../postgres/statements/sqlstate
 import { SqsError } from '../../sqs/errors.ts';
 import type { Finding } from '../doctor/finding.ts';
 import { type Examination, examineOne, joinFindings } from '../doctor/several-databases.ts';
+import { readViewer } from './access/visibility.ts';
 import { adviseWithoutCommands } from './advice.ts';
 import { type ConsoleApp, type ConsoleRouteOptions, withQueue } from './console-app.ts';
 import { type Health, health, type PolicyAnswer, policyAnswer, policyQuestion } from './shapes.ts';
-import { readViewer } from './visibility.ts';
 
 /** Health concerns the whole server, so it is for those who may list the queues of the server's account. */
 export function healthResource({ accountId }: { accountId: string }): Resource {

@@ -2,7 +2,7 @@ import Type from 'typebox';
 import { topicArn } from '../../api/sns/arns.ts';
 import { fromDatabaseError, SnsError } from '../../api/sns/errors.ts';
 import { Topics } from '../../engine/topics/topics.ts';
-import { allowedOnTopic } from '../console/allowed-actions.ts';
+import { allowedOnTopic } from '../console/access/allowed-actions.ts';
 import { type ConsoleApp, type ConsoleRouteOptions, isAllowed } from '../console/console-app.ts';
 import { withBacklogs } from './backlogs.ts';
 import { listTopics, readTopicDetails } from './reports.ts';

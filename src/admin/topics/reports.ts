@@ -2,7 +2,7 @@ import { type RawBuilder, sql } from 'kysely';
 import type { Resource } from '../../access/access.ts';
 import type { Databases } from '../../engine/routing/databases.ts';
 import type { LocatedTopic } from '../../engine/topics/topics.ts';
-import { keepAllowed } from '../console/visibility.ts';
+import { keepAllowed } from '../console/access/visibility.ts';
 import type { FailedDelivery, SubscriptionSummary, TopicDetails, TopicSummary } from './shapes.ts';
 
 const shownFailures = 50;

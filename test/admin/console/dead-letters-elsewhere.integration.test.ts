@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { DeadLetterShares } from '../../../src/admin/console/dead-letter-shares.ts';
-import { QueueStatsReader } from '../../../src/admin/console/queue-stats.ts';
+import { DeadLetterShares } from '../../../src/admin/console/statistics/dead-letter-shares.ts';
+import { QueueStatsReader } from '../../../src/admin/console/statistics/queue-stats.ts';
 import { useTwoDatabases } from '../../support/two-databases.ts';
 import { createQueue } from './pages.ts';
 import { createSource, fail } from './shared-dead-letters.ts';

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { listStatement } from '../../../src/admin/console/schedules.ts';
+import { listStatement } from '../../../src/admin/console/schedules/schedules.ts';
 import { useDatabase } from '../../support/database.ts';
 import { explain, pagesIn } from '../../support/pages.ts';
 import { openSession } from '../../support/sessions.ts';

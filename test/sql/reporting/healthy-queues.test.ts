@@ -1,6 +1,6 @@
 import { Pool } from 'pg';
 import { expect, it, onTestFinished } from 'vitest';
-import { QueueStatsReader } from '../../../src/admin/console/queue-stats.ts';
+import { QueueStatsReader } from '../../../src/admin/console/statistics/queue-stats.ts';
 import { StatementRunner } from '../../../src/postgres/statements/statement.ts';
 import { useDatabase } from '../../support/database.ts';
 
