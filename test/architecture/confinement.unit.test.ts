@@ -29,8 +29,8 @@ const confined: { text: RegExp; allowedIn: readonly string[]; reason: string }[]
   {
     text: /\bstdout\b(?!\.(isTTY|hasColors|rows)\b)/,
     allowedIn: [
-      'cli/standard-output.ts',
-      'cli/host.ts',
+      'cli/terminal/standard-output.ts',
+      'cli/terminal/host.ts',
       'api/http/log-stream.ts',
       'server/arguments.ts',
       'server/embedded/',

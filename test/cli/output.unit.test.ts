@@ -1,6 +1,6 @@
 import { afterEach, expect, it, vi } from 'vitest';
 import { describeChange } from '../../src/admin/declared-queues/apply.ts';
-import { remark, report, styled, table } from '../../src/cli/output.ts';
+import { remark, report, styled, table } from '../../src/cli/terminal/output.ts';
 
 const stored = 'a\x1b[2J\x9b\r\x7f\u202e👩‍💻é';
 const shown = 'a\\u001b[2J\\u009b\\r\\u007f\\u202e👩‍💻é';

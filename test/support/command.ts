@@ -2,7 +2,7 @@ import { PassThrough, Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, vi } from 'vitest';
 import { runCommandLine } from '../../src/cli/command-line.ts';
-import { type Host, withHost } from '../../src/cli/host.ts';
+import { type Host, withHost } from '../../src/cli/terminal/host.ts';
 
 export interface CommandResult {
   output: string;

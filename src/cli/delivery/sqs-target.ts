@@ -4,7 +4,7 @@ import { escapeControls } from '../../config/terminal-text.ts';
 import { abortable } from '../../core/timers.ts';
 import { CommandError } from '../command-error.ts';
 import { isRefusal, openEndpoint } from '../copy/endpoint.ts';
-import { withoutDeadLetterReason } from '../dead-letter-reason.ts';
+import { withoutDeadLetterReason } from '../transfer/dead-letter-reason.ts';
 import { type Target, UnavailableError } from './target.ts';
 
 const maxReasonLength = 500;

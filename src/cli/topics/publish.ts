@@ -1,14 +1,14 @@
 import type { Argv } from 'yargs';
 import { Topics } from '../../engine/topics/topics.ts';
 import { watchForDuplicates } from '../../postgres/stores/duplicates.ts';
-import { withDatabases } from '../command-database.ts';
 import {
   messageBody,
   messageOptions,
   readAttributes,
   readStandardInput,
-} from '../message-input.ts';
-import { reportSend } from '../send-report.ts';
+} from '../arguments/message-input.ts';
+import { withDatabases } from '../command-database.ts';
+import { reportSend } from '../messages/send-report.ts';
 import { findTopic } from './find-topic.ts';
 import { singleString, topicName } from './options.ts';
 

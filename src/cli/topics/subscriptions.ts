@@ -1,16 +1,16 @@
 import type { Argv } from 'yargs';
 import { Trunkline } from '../../client/trunkline/trunkline.ts';
 import { addressFromArn, type QueueAddress, queueArn } from '../../sqs/queue-address.ts';
-import { withDatabases } from '../command-database.ts';
-import { CommandError } from '../command-error.ts';
 import {
   messageBody,
   messageOptions,
   readAttributes,
   readStandardInput,
-} from '../message-input.ts';
-import { queueName } from '../options.ts';
-import { remark, report } from '../output.ts';
+} from '../arguments/message-input.ts';
+import { queueName } from '../arguments/options.ts';
+import { withDatabases } from '../command-database.ts';
+import { CommandError } from '../command-error.ts';
+import { remark, report } from '../terminal/output.ts';
 import { findTopic } from './find-topic.ts';
 import { filterOptions, readFilterPolicy, singleString, topicName } from './options.ts';
 

@@ -1,5 +1,5 @@
 import { beforeAll, expect, it } from 'vitest';
-import { messagesIn } from '../../../src/cli/import-formats.ts';
+import { messagesIn } from '../../../src/cli/transfer/import-formats.ts';
 import { hasBrowser, useBrowser } from '../../support/browser.ts';
 import { commandsFor, runCli } from '../../support/command.ts';
 import { useDatabase } from '../../support/database.ts';
