@@ -8,7 +8,7 @@ import { topicMetrics } from '../admin/topics/topic-metrics.ts';
 import type { Config } from '../config/config.ts';
 import { type DatabaseSettings, urlSettingOf } from '../config/database-settings.ts';
 import { DatabaseRuntime } from '../engine/database-runtime.ts';
-import { findDatabaseProblem } from '../migrator/compatibility.ts';
+import { findDatabaseProblem } from '../migrator/installed/compatibility.ts';
 import { migrate } from '../migrator/migrate.ts';
 import {
   type ReportFailure,

@@ -1,7 +1,7 @@
 import type { Client } from 'pg';
 import { migrate } from '../entries/migrate/index.ts';
+import { builtInRoles } from '../migrator/privileges/roles.ts';
 import { fingerprintOf, thisRelease } from '../migrator/release.ts';
-import { builtInRoles } from '../migrator/roles.ts';
 import { isDatabaseError } from '../postgres/statements/is-database-error.ts';
 
 /**

@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { thisRelease } from '../../src/migrator/release.ts';
-import { readSchemaFiles } from '../../src/migrator/schema-files.ts';
+import { readSchemaFiles } from '../../src/migrator/sql/schema-files.ts';
 
 const { migrationsDirectory } = thisRelease;
 const readme = await readFile(join(migrationsDirectory, 'README.md'), 'utf8');

@@ -5,7 +5,7 @@ import { promisify } from 'node:util';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { version } from '../../src/config/package.ts';
 import { migrate } from '../../src/migrator/migrate.ts';
-import { buildScript } from '../../src/migrator/script.ts';
+import { buildScript } from '../../src/migrator/script/script.ts';
 import { startTestDatabase } from '../../src/testing/index.ts';
 import { useGuideFiles } from '../docs/guide-files.ts';
 import { jsonClient } from '../support/clients.ts';

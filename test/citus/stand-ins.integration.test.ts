@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { checkCitus } from '../../src/admin/doctor/citus.ts';
 import { migrate } from '../../src/migrator/migrate.ts';
-import { buildScript } from '../../src/migrator/script.ts';
+import { buildScript } from '../../src/migrator/script/script.ts';
 import { commandsFor } from '../support/command.ts';
 import { hasCitus, type TestDatabase, useDatabase } from '../support/database.ts';
 import { openSession, openSessionAs } from '../support/sessions.ts';

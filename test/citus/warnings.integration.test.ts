@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { checkSchema } from '../../src/admin/doctor/schema.ts';
 import { readConfig } from '../../src/config/config.ts';
-import { findOwnerRisk } from '../../src/migrator/cluster-advice.ts';
+import { findOwnerRisk } from '../../src/migrator/citus/cluster-advice.ts';
 import { commandsFor } from '../support/command.ts';
 import { hasCitus, useDatabase } from '../support/database.ts';
 import { openSession } from '../support/sessions.ts';

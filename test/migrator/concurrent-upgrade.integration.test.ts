@@ -2,11 +2,11 @@ import { Client, Pool } from 'pg';
 import { beforeAll, expect, it } from 'vitest';
 import { checkSchema } from '../../src/admin/doctor/schema.ts';
 import { readConfig } from '../../src/config/config.ts';
-import { findDatabaseProblem } from '../../src/migrator/compatibility.ts';
-import { readInstalled } from '../../src/migrator/installed-schema.ts';
+import { findDatabaseProblem } from '../../src/migrator/installed/compatibility.ts';
+import { readInstalled } from '../../src/migrator/installed/installed-schema.ts';
+import { checksumOf } from '../../src/migrator/installed/schema-stamp.ts';
 import { previewMigration } from '../../src/migrator/migration-plan.ts';
 import { thisRelease } from '../../src/migrator/release.ts';
-import { checksumOf } from '../../src/migrator/schema-stamp.ts';
 import { useDatabase } from '../support/database.ts';
 
 const database = useDatabase();

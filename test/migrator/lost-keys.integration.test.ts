@@ -2,9 +2,9 @@ import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { beforeEach, expect, it, onTestFinished } from 'vitest';
 import { migrate } from '../../src/entries/migrate/index.ts';
-import { findLostKeys, keyedTablesOf } from '../../src/migrator/lost-keys.ts';
-import { readMigrations } from '../../src/migrator/numbered-migrations.ts';
 import { thisRelease } from '../../src/migrator/release.ts';
+import { findLostKeys, keyedTablesOf } from '../../src/migrator/restores/lost-keys.ts';
+import { readMigrations } from '../../src/migrator/sql/numbered-migrations.ts';
 import { temporaryDirectory } from '../server/embedded/temporary-directory.ts';
 import {
   findPrograms,

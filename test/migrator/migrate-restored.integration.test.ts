@@ -1,8 +1,8 @@
 import { beforeEach, expect, it } from 'vitest';
 import { migrate, reasonAgainstUse } from '../../src/migrator/migrate.ts';
-import { readMigrations } from '../../src/migrator/numbered-migrations.ts';
 import { thisRelease } from '../../src/migrator/release.ts';
-import { firstObjectOf } from '../../src/migrator/schema-repair.ts';
+import { firstObjectOf } from '../../src/migrator/restores/schema-repair.ts';
+import { readMigrations } from '../../src/migrator/sql/numbered-migrations.ts';
 import { useDatabase } from '../support/database.ts';
 import { describeSchema } from '../support/schema-description.ts';
 import { restore051 } from '../upgrades/backlog.ts';

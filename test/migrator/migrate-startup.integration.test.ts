@@ -1,6 +1,6 @@
 import { Client } from 'pg';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { migrationLock } from '../../src/migrator/migration-locks.ts';
+import { migrationLock } from '../../src/migrator/locks/migration-locks.ts';
 import { jsonClient } from '../support/clients.ts';
 import {
   runServerProcess,

@@ -1,6 +1,6 @@
 import { DatabaseError } from 'pg';
 import { expect, it } from 'vitest';
-import { explainMissingPrivilege } from '../../src/migrator/missing-privilege.ts';
+import { explainMissingPrivilege } from '../../src/migrator/privileges/missing-privilege.ts';
 
 it.each([
   ['CheckMyDatabase', 'GRANT CONNECT ON DATABASE'],

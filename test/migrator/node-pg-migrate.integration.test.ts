@@ -5,10 +5,10 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, it, onTestFinished } from 'vitest';
 import { packageDirectory } from '../../src/config/package.ts';
-import { findDatabaseProblem } from '../../src/migrator/compatibility.ts';
+import { findDatabaseProblem } from '../../src/migrator/installed/compatibility.ts';
 import { migrate } from '../../src/migrator/migrate.ts';
 import { thisRelease } from '../../src/migrator/release.ts';
-import { buildScript } from '../../src/migrator/script.ts';
+import { buildScript } from '../../src/migrator/script/script.ts';
 import { type TestDatabase, useDatabase } from '../support/database.ts';
 import { makeRelease } from '../upgrades/made-up-release.ts';
 

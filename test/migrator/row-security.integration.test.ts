@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { migrate } from '../../src/migrator/migrate.ts';
-import { explainMissingPrivilege } from '../../src/migrator/missing-privilege.ts';
+import { explainMissingPrivilege } from '../../src/migrator/privileges/missing-privilege.ts';
 import { useDatabase } from '../support/database.ts';
 import { makeRelease } from '../upgrades/made-up-release.ts';
 

@@ -3,7 +3,7 @@ import { beforeAll, describe, expect, it } from 'vitest';
 import { migrate } from '../../src/migrator/migrate.ts';
 import { previewMigration } from '../../src/migrator/migration-plan.ts';
 import { thisRelease } from '../../src/migrator/release.ts';
-import { buildScript } from '../../src/migrator/script.ts';
+import { buildScript } from '../../src/migrator/script/script.ts';
 import { type TestDatabase, useDatabase } from '../support/database.ts';
 import { openParty, openSession } from '../support/sessions.ts';
 import { describeInstallation, reduceToDump } from './scripted.ts';

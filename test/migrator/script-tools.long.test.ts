@@ -4,7 +4,7 @@ import { drizzle } from 'drizzle-orm/node-postgres';
 import { migrate as migrateWithDrizzle } from 'drizzle-orm/node-postgres/migrator';
 import { afterEach, expect, it } from 'vitest';
 import { packageDirectory } from '../../src/config/package.ts';
-import { buildScript } from '../../src/migrator/script.ts';
+import { buildScript } from '../../src/migrator/script/script.ts';
 import { temporaryDirectory } from '../server/embedded/temporary-directory.ts';
 import { useDatabase } from '../support/database.ts';
 import { prerequisite } from '../support/prerequisites.ts';

@@ -6,7 +6,7 @@ import { packageDirectory, version } from '../../src/config/package.ts';
 import { migrate } from '../../src/migrator/migrate.ts';
 import { previewMigration } from '../../src/migrator/migration-plan.ts';
 import { thisRelease } from '../../src/migrator/release.ts';
-import { buildScript } from '../../src/migrator/script.ts';
+import { buildScript } from '../../src/migrator/script/script.ts';
 import { temporaryRole } from '../sql/access/temporary-role.ts';
 import { runCli } from '../support/command.ts';
 import { useDatabase } from '../support/database.ts';

@@ -1,11 +1,11 @@
 import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { signaturesOf } from '../../src/migrator/dependents.ts';
+import { signaturesOf } from '../../src/migrator/installed/dependents.ts';
 import { migrate } from '../../src/migrator/migrate.ts';
 import { previewMigration } from '../../src/migrator/migration-plan.ts';
 import { thisRelease } from '../../src/migrator/release.ts';
-import { readSchemaFiles } from '../../src/migrator/schema-files.ts';
+import { readSchemaFiles } from '../../src/migrator/sql/schema-files.ts';
 import { useDatabase } from '../support/database.ts';
 import { openSession, openSessionAs } from '../support/sessions.ts';
 import { requireDefined } from '../support/values.ts';

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { migrate } from '../../src/migrator/migrate.ts';
 import { thisRelease } from '../../src/migrator/release.ts';
-import { buildScript } from '../../src/migrator/script.ts';
+import { buildScript } from '../../src/migrator/script/script.ts';
 import { type TestDatabase, useDatabase } from '../support/database.ts';
 import { prerequisite } from '../support/prerequisites.ts';
 import { openSession } from '../support/sessions.ts';

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { examine } from '../../src/admin/doctor/examine.ts';
 import { readConfig } from '../../src/config/config.ts';
 import { reasonAgainstUse } from '../../src/migrator/migrate.ts';
-import { buildScript } from '../../src/migrator/script.ts';
+import { buildScript } from '../../src/migrator/script/script.ts';
 import {
   countErrors,
   type Database,

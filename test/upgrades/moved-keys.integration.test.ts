@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { Trunkline } from '../../src/client/index.ts';
 import { migrate } from '../../src/migrator/migrate.ts';
 import { thisRelease } from '../../src/migrator/release.ts';
-import { buildScript } from '../../src/migrator/script.ts';
+import { buildScript } from '../../src/migrator/script/script.ts';
 import { jobHarness, listed } from '../client/jobs/job-harness.ts';
 import { useDatabase } from '../support/database.ts';
 import { runTask, startTask, taskOf } from '../support/move-tasks.ts';

@@ -5,8 +5,8 @@ import {
   readReleasedFiles,
   releasedFilesPath,
   withRelease,
-} from '../../src/migrator/released-files.ts';
-import { readSchemaFiles, type SchemaFiles } from '../../src/migrator/schema-files.ts';
+} from '../../src/migrator/script/released-files.ts';
+import { readSchemaFiles, type SchemaFiles } from '../../src/migrator/sql/schema-files.ts';
 import { isRecording, releases } from './releases.ts';
 
 it('has a record of every release', async () => {

@@ -1,7 +1,7 @@
 import type { Pool } from 'pg';
 import { describe, expect, it } from 'vitest';
 import { thisRelease } from '../../src/migrator/release.ts';
-import { buildScript } from '../../src/migrator/script.ts';
+import { buildScript } from '../../src/migrator/script/script.ts';
 import { describeInstallation, listWriters, reduceToDump } from '../migrator/scripted.ts';
 import { runCli } from '../support/command.ts';
 import { useDatabase } from '../support/database.ts';

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { thisRelease } from '../../src/migrator/release.ts';
-import { buildScript } from '../../src/migrator/script.ts';
+import { buildScript } from '../../src/migrator/script/script.ts';
 import { runCli } from '../support/command.ts';
 import { useDatabase } from '../support/database.ts';
 import { describeSchema } from '../support/schema-description.ts';

@@ -2,7 +2,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { migrate } from '../../src/migrator/migrate.ts';
 import { previewMigration } from '../../src/migrator/migration-plan.ts';
 import { thisRelease } from '../../src/migrator/release.ts';
-import { buildScript } from '../../src/migrator/script.ts';
+import { buildScript } from '../../src/migrator/script/script.ts';
 import { describeInstallation, listWriters, urlAs } from '../migrator/scripted.ts';
 import { temporaryRole } from '../sql/access/temporary-role.ts';
 import { type TestDatabase, useDatabase } from '../support/database.ts';

@@ -3,7 +3,7 @@ import { expect } from 'vitest';
 import type { Finding } from '../../src/admin/doctor/finding.ts';
 import { migrate } from '../../src/migrator/migrate.ts';
 import { thisRelease } from '../../src/migrator/release.ts';
-import { buildScript } from '../../src/migrator/script.ts';
+import { buildScript } from '../../src/migrator/script/script.ts';
 import { temporaryRole } from '../sql/access/temporary-role.ts';
 import { runCli } from '../support/command.ts';
 import type { TestDatabase } from '../support/database.ts';

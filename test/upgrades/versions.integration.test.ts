@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import { version } from '../../src/config/package.ts';
-import { findDatabaseProblem } from '../../src/migrator/compatibility.ts';
-import { isOfLaterVersion } from '../../src/migrator/installed-schema.ts';
+import { findDatabaseProblem } from '../../src/migrator/installed/compatibility.ts';
+import { isOfLaterVersion } from '../../src/migrator/installed/installed-schema.ts';
 import { migrate } from '../../src/migrator/migrate.ts';
 import { thisRelease } from '../../src/migrator/release.ts';
 import {

@@ -1,12 +1,16 @@
 import type { Pool } from 'pg';
-import { listObjects, missingObjects, presentObjects } from '../../migrator/defined-objects.ts';
-import { keyedTablesOf } from '../../migrator/lost-keys.ts';
-import { readMigrations } from '../../migrator/numbered-migrations.ts';
-import { describeStrays, withOwners } from '../../migrator/owners.ts';
-import { namesIn } from '../../migrator/relation-locks.ts';
+import {
+  listObjects,
+  missingObjects,
+  presentObjects,
+} from '../../migrator/installed/defined-objects.ts';
+import { namesIn } from '../../migrator/locks/relation-locks.ts';
+import { describeStrays, withOwners } from '../../migrator/privileges/owners.ts';
+import { describeExpiringOwner } from '../../migrator/privileges/roles.ts';
 import { thisRelease } from '../../migrator/release.ts';
-import { describeExpiringOwner } from '../../migrator/roles.ts';
-import { listFiles, readSchemaFiles } from '../../migrator/schema-files.ts';
+import { keyedTablesOf } from '../../migrator/restores/lost-keys.ts';
+import { readMigrations } from '../../migrator/sql/numbered-migrations.ts';
+import { listFiles, readSchemaFiles } from '../../migrator/sql/schema-files.ts';
 import type { CheckedDatabase, Finding } from './finding.ts';
 
 /** Checks of who owns Trunkline's objects, and of who can use them without a grant. */

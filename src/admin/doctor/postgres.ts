@@ -1,5 +1,5 @@
 import type { Pool } from 'pg';
-import { checkCompatibility } from '../../migrator/compatibility.ts';
+import { checkCompatibility } from '../../migrator/installed/compatibility.ts';
 import type { CheckedDatabase, Finding } from './finding.ts';
 import { findSettingsOff } from './settings-off.ts';
 

@@ -1,8 +1,8 @@
 import type { Argv } from 'yargs';
-import { migrateCluster, requireCitusForCluster } from '../../migrator/cluster.ts';
+import { migrateCluster, requireCitusForCluster } from '../../migrator/citus/cluster.ts';
 import { migrate } from '../../migrator/migrate.ts';
 import { previewMigration } from '../../migrator/migration-plan.ts';
-import { explainMissingPrivilege } from '../../migrator/missing-privilege.ts';
+import { explainMissingPrivilege } from '../../migrator/privileges/missing-privilege.ts';
 import { storeConfigEverywhere } from '../../postgres/stores/resolve-config.ts';
 import {
   type CommandDatabase,

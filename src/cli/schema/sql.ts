@@ -1,7 +1,7 @@
 import type { Argv } from 'yargs';
 import { thisRelease } from '../../migrator/release.ts';
-import { buildScript } from '../../migrator/script.ts';
-import { buildIndexScript } from '../../migrator/script-indexes.ts';
+import { buildScript } from '../../migrator/script/script.ts';
+import { buildIndexScript } from '../../migrator/script/script-indexes.ts';
 import { CommandError } from '../command-error.ts';
 import { report } from '../terminal/output.ts';
 

@@ -1,4 +1,4 @@
-import { findDatabaseProblem } from '../../migrator/compatibility.ts';
+import { findDatabaseProblem } from '../../migrator/installed/compatibility.ts';
 import { withPool } from '../../postgres/stores/resolve-config.ts';
 import { SqsError } from '../../sqs/errors.ts';
 

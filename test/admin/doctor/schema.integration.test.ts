@@ -5,7 +5,7 @@ import { examine } from '../../../src/admin/doctor/examine.ts';
 import type { Finding } from '../../../src/admin/doctor/finding.ts';
 import { readConfig } from '../../../src/config/config.ts';
 import { migrate } from '../../../src/migrator/migrate.ts';
-import { explainMissingPrivilege } from '../../../src/migrator/missing-privilege.ts';
+import { explainMissingPrivilege } from '../../../src/migrator/privileges/missing-privilege.ts';
 import { useDatabase } from '../../support/database.ts';
 import { call, createQueue, receive, send } from '../../support/plain-requests.ts';
 import { openServer } from '../../support/server.ts';

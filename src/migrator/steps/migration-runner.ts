@@ -1,10 +1,10 @@
 import { join } from 'node:path';
 import { type MigrationBuilder, runner } from 'node-pg-migrate';
 import type { Client } from 'pg';
-import { isDatabaseError } from '../postgres/statements/is-database-error.ts';
-import { addFileToError } from './embedded-files.ts';
-import { migrationSettings } from './numbered-migrations.ts';
-import type { Script } from './schema-files.ts';
+import { isDatabaseError } from '../../postgres/statements/is-database-error.ts';
+import { addFileToError } from '../sql/embedded-files.ts';
+import { migrationSettings } from '../sql/numbered-migrations.ts';
+import type { Script } from '../sql/schema-files.ts';
 
 async function runMigration(builder: MigrationBuilder, { name, text }: Script): Promise<void> {
   // Otherwise node-pg-migrate would commit, and programs would meet new tables with old functions.

@@ -1,8 +1,8 @@
-import { quote } from './embedded-files.ts';
-import type { Script } from './schema-files.ts';
-import { catchUpHistory, initialRowsOf, objectsQuery } from './schema-repair.ts';
-import { firstStampedVersion, type Stamp } from './schema-stamp.ts';
-import { eachMigration, isLater, refuse, textArray } from './script-expressions.ts';
+import { firstStampedVersion, type Stamp } from '../installed/schema-stamp.ts';
+import { catchUpHistory, initialRowsOf, objectsQuery } from '../restores/schema-repair.ts';
+import { quote } from '../sql/embedded-files.ts';
+import type { Script } from '../sql/schema-files.ts';
+import { eachMigration, isLater, refuse, textArray } from '../sql/script-expressions.ts';
 
 /** The part of the script that compares the bookkeeping with the catalog, and repairs what a schema dump has lost. */
 

@@ -1,11 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ClientBase } from 'pg';
-import { MigrationError } from '../postgres/migration-error.ts';
-import { isDatabaseError } from '../postgres/statements/is-database-error.ts';
-import { isConnectionFailure } from '../postgres/statements/sqlstate.ts';
-import { describeProcess } from './describe-process.ts';
-import type { MigrationConnection } from './migration-connection.ts';
-import type { IndexAhead, Migration } from './numbered-migrations.ts';
+import { MigrationError } from '../../postgres/migration-error.ts';
+import { isDatabaseError } from '../../postgres/statements/is-database-error.ts';
+import { isConnectionFailure } from '../../postgres/statements/sqlstate.ts';
+import { describeProcess } from '../locks/describe-process.ts';
+import type { MigrationConnection } from '../migration-connection.ts';
+import type { IndexAhead, Migration } from '../sql/numbered-migrations.ts';
 
 /**
  * Builds the indexes of large tables before the migration's transaction, while requests go on. A build runs outside any

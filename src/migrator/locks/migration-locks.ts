@@ -1,11 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client, QueryResult } from 'pg';
-import { MigrationError } from '../postgres/migration-error.ts';
-import { isDatabaseError } from '../postgres/statements/is-database-error.ts';
-import { isConnectionFailure } from '../postgres/statements/sqlstate.ts';
+import { MigrationError } from '../../postgres/migration-error.ts';
+import { isDatabaseError } from '../../postgres/statements/is-database-error.ts';
+import { isConnectionFailure } from '../../postgres/statements/sqlstate.ts';
+import { type MigrationConnection, migratorName } from '../migration-connection.ts';
+import type { MigrationPlan } from '../migration-plan.ts';
 import { describeProcess } from './describe-process.ts';
-import { type MigrationConnection, migratorName } from './migration-connection.ts';
-import type { MigrationPlan } from './migration-plan.ts';
 import { findRelations } from './relation-locks.ts';
 
 /**

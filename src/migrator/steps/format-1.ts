@@ -1,8 +1,8 @@
 import pRetry from 'p-retry';
 import type { ClientBase } from 'pg';
-import { MigrationError } from '../postgres/migration-error.ts';
-import { isDatabaseError } from '../postgres/statements/is-database-error.ts';
-import { readScript, type Script } from './schema-files.ts';
+import { MigrationError } from '../../postgres/migration-error.ts';
+import { isDatabaseError } from '../../postgres/statements/is-database-error.ts';
+import { readScript, type Script } from '../sql/schema-files.ts';
 
 /** The upgrade from storage format 1 (commit be2d884). Its SQL is in migrations/format-1. */
 export interface Format1Upgrade {

@@ -1,6 +1,6 @@
 import type { ClientBase } from 'pg';
-import { MigrationError } from '../postgres/migration-error.ts';
-import type { Script } from './schema-files.ts';
+import { MigrationError } from '../../postgres/migration-error.ts';
+import type { Script } from '../sql/schema-files.ts';
 
 /** Finds the user's objects that depend on a function or view that an upgrade drops. They are never altered. */
 

@@ -1,6 +1,6 @@
 import type { Client, ClientBase, Pool } from 'pg';
+import { message } from '../sql/script-expressions.ts';
 import { areStraysRepairable, withOwners } from './owners.ts';
-import { message } from './script-expressions.ts';
 
 /** Roles for programs and people that use SQL. What they may do is in migrations/installing/rights.sql. */
 export const builtInRoles: string[] = ['trunkline_messages', 'trunkline_admin', 'trunkline_report'];

@@ -1,4 +1,4 @@
-import { isDatabaseError } from '../postgres/statements/is-database-error.ts';
+import { isDatabaseError } from '../../postgres/statements/is-database-error.ts';
 import { rowSecurityAdvice } from './row-security.ts';
 
 /**

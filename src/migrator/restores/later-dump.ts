@@ -1,9 +1,9 @@
 import { compareVersions } from 'compare-versions';
-import { type InstalledSchema, insertVersionSql } from './installed-schema.ts';
-import type { Release } from './release.ts';
-import type { Script } from './schema-files.ts';
+import { type InstalledSchema, insertVersionSql } from '../installed/installed-schema.ts';
+import type { Stamp } from '../installed/schema-stamp.ts';
+import type { Release } from '../release.ts';
+import type { Script } from '../sql/schema-files.ts';
 import { historySql, initialRowsOf } from './schema-repair.ts';
-import type { Stamp } from './schema-stamp.ts';
 
 /** A schema-only dump of a later release needs its rows, but must keep its functions. */
 

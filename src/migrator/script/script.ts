@@ -1,5 +1,5 @@
-import { protectWritesBlock } from './citus.ts';
-import { citusSettings } from './citus-settings.ts';
+import { protectWritesBlock } from '../citus/citus.ts';
+import { citusSettings } from '../citus/citus-settings.ts';
 import {
   describeEncoding,
   describeOldPostgres,
@@ -8,23 +8,20 @@ import {
   oldestPostgres,
   onlyTablesNotice,
   routingNotice,
-} from './compatibility.ts';
-import { listObjects } from './defined-objects.ts';
-import { dependentsMessage } from './dependents.ts';
-import { embed, quote, runFilesBlock } from './embedded-files.ts';
+} from '../installed/compatibility.ts';
+import { listObjects } from '../installed/defined-objects.ts';
+import { dependentsMessage } from '../installed/dependents.ts';
+import { recordVersionSql } from '../installed/installed-schema.ts';
 import {
-  fileChangesQuery,
-  functionWriters,
-  installSettings,
-  leftoversQuery,
-  recordFilesSql,
-} from './file-installer.ts';
-import { format1Notice } from './format-1.ts';
-import { recordVersionSql } from './installed-schema.ts';
-import { describeLostKeys, keyedTablesOf, keylessTablesQuery } from './lost-keys.ts';
-import { longLockWait, migrationLock } from './migration-locks.ts';
-import { describeLater, describeTooNew, describeUnknownMigration } from './migration-plan.ts';
-import { migrationSettings, readMigrations } from './numbered-migrations.ts';
+  checksumOf,
+  installedChecksum,
+  stampPattern,
+  stampQuery,
+  stampSql,
+} from '../installed/schema-stamp.ts';
+import { longLockWait, migrationLock } from '../locks/migration-locks.ts';
+import { lockRelationsBlock, namesIn, relationsNamed } from '../locks/relation-locks.ts';
+import { describeLater, describeTooNew, describeUnknownMigration } from '../migration-plan.ts';
 import {
   actAsFunctionOwner,
   actAsTableOwner,
@@ -33,11 +30,7 @@ import {
   handOverTablesBlock,
   requireOwnerBlock,
   resumeRole,
-} from './owners.ts';
-import { lockRelationsBlock, namesIn, relationsNamed } from './relation-locks.ts';
-import { type Release, thisRelease } from './release.ts';
-import { findStartingPoint } from './released-files.ts';
-import { fourDayQueuesBlock } from './retention-notice.ts';
+} from '../privileges/owners.ts';
 import {
   builtInRoles,
   describeExpiringOwner,
@@ -45,19 +38,26 @@ import {
   privilegesAreOutdated,
   privilegesSetting,
   snapshotPrivileges,
-} from './roles.ts';
-import { describeHiddenTables, hiddenTablesQuery } from './row-security.ts';
-import { describeSafeupdate, safeupdateRefusal } from './safeupdate.ts';
-import { listFiles, readSchemaFiles, type Script } from './schema-files.ts';
-import { catchUpHistory, firstObjectOf } from './schema-repair.ts';
+} from '../privileges/roles.ts';
+import { describeHiddenTables, hiddenTablesQuery } from '../privileges/row-security.ts';
+import { type Release, thisRelease } from '../release.ts';
+import { describeLostKeys, keyedTablesOf, keylessTablesQuery } from '../restores/lost-keys.ts';
+import { catchUpHistory, firstObjectOf } from '../restores/schema-repair.ts';
+import { describeSafeupdate, safeupdateRefusal } from '../safeupdate.ts';
+import { embed, quote, runFilesBlock } from '../sql/embedded-files.ts';
+import { migrationSettings, readMigrations } from '../sql/numbered-migrations.ts';
+import { listFiles, readSchemaFiles, type Script } from '../sql/schema-files.ts';
+import { eachMigration, isLater, message, refuse, textArray } from '../sql/script-expressions.ts';
 import {
-  checksumOf,
-  installedChecksum,
-  stampPattern,
-  stampQuery,
-  stampSql,
-} from './schema-stamp.ts';
-import { eachMigration, isLater, message, refuse, textArray } from './script-expressions.ts';
+  fileChangesQuery,
+  functionWriters,
+  installSettings,
+  leftoversQuery,
+  recordFilesSql,
+} from '../steps/file-installer.ts';
+import { format1Notice } from '../steps/format-1.ts';
+import { fourDayQueuesBlock } from '../steps/retention-notice.ts';
+import { findStartingPoint } from './released-files.ts';
 import { checkInstalled, initialRowsAfter } from './script-repair.ts';
 
 /**

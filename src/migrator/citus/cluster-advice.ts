@@ -1,5 +1,5 @@
 import type { ClientBase, Pool } from 'pg';
-import { type CitusNode, describeNode, hasCitus } from '../postgres/connections/citus-nodes.ts';
+import { type CitusNode, describeNode, hasCitus } from '../../postgres/connections/citus-nodes.ts';
 import { ddlPropagation } from './citus-settings.ts';
 
 /** Citus passes the text of a SET LOCAL to every open connection, also to those that our functions open as the owner. */

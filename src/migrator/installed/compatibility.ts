@@ -1,15 +1,15 @@
 import { compareVersions } from 'compare-versions';
 import { sql } from 'kysely';
 import type { ClientBase, Pool } from 'pg';
-import { checkOptions } from '../core/options/check-options.ts';
-import { flag, text } from '../core/options/option-types.ts';
-import { readOnlyCauses } from '../postgres/statements/database-fault.ts';
-import { typedDatabase } from '../postgres/statements/typed-database.ts';
-import { format1Notice } from './format-1.ts';
+import { checkOptions } from '../../core/options/check-options.ts';
+import { flag, text } from '../../core/options/option-types.ts';
+import { readOnlyCauses } from '../../postgres/statements/database-fault.ts';
+import { typedDatabase } from '../../postgres/statements/typed-database.ts';
+import { describeHiddenTables, findRestrictedTables } from '../privileges/row-security.ts';
+import { thisRelease } from '../release.ts';
+import { readMigrationNames } from '../sql/schema-files.ts';
+import { format1Notice } from '../steps/format-1.ts';
 import { isTooNewFor } from './installed-schema.ts';
-import { thisRelease } from './release.ts';
-import { describeHiddenTables, findRestrictedTables } from './row-security.ts';
-import { readMigrationNames } from './schema-files.ts';
 import { parseStamp, stampQuery } from './schema-stamp.ts';
 
 export const oldestPostgres = 150_000;

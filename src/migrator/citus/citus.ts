@@ -1,8 +1,8 @@
 import type { ClientBase, Pool } from 'pg';
-import { hasCitus } from '../postgres/connections/citus-nodes.ts';
+import { hasCitus } from '../../postgres/connections/citus-nodes.ts';
+import { lockRelationsBlock } from '../locks/relation-locks.ts';
+import { quote } from '../sql/embedded-files.ts';
 import { ddlPropagation } from './citus-settings.ts';
-import { quote } from './embedded-files.ts';
-import { lockRelationsBlock } from './relation-locks.ts';
 
 /**
  * Makes Trunkline's writes commit atomically with those on other nodes of Citus, as show_write_to_citus.sql explains.

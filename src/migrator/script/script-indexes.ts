@@ -1,10 +1,10 @@
-import { quote } from './embedded-files.ts';
-import { longLockWait } from './migration-locks.ts';
-import { readMigrations } from './numbered-migrations.ts';
-import type { Release } from './release.ts';
+import { longLockWait } from '../locks/migration-locks.ts';
+import type { Release } from '../release.ts';
+import { quote } from '../sql/embedded-files.ts';
+import { readMigrations } from '../sql/numbered-migrations.ts';
+import { readSchemaFiles } from '../sql/schema-files.ts';
+import { refuse } from '../sql/script-expressions.ts';
 import { findStartingPoint } from './released-files.ts';
-import { readSchemaFiles } from './schema-files.ts';
-import { refuse } from './script-expressions.ts';
 
 /** Only PostgreSQL 17 and later have this setting. */
 function withTransactionTimeout(statement: string): string {

@@ -1,7 +1,7 @@
 import type { Client } from 'pg';
-import { quote } from './embedded-files.ts';
-import type { MigrationPlan } from './migration-plan.ts';
-import type { Script } from './schema-files.ts';
+import type { MigrationPlan } from '../migration-plan.ts';
+import { quote } from '../sql/embedded-files.ts';
+import type { Script } from '../sql/schema-files.ts';
 
 export function namesIn({ text }: Script): string[] {
   return [...new Set(text.match(/(?<=trunkline\.)\w+/g))];

@@ -1,7 +1,7 @@
 /** A dump of a cluster's coordinator has the names of the workers' queues, but not the queues. */
 
 import type { Pool } from 'pg';
-import { hasCitus } from '../postgres/connections/citus-nodes.ts';
+import { hasCitus } from '../../postgres/connections/citus-nodes.ts';
 
 /** Returns the queues that a restored dump lacks, each as `account/name`. The database need not have Citus. */
 export async function findMissingQueues(pool: Pool): Promise<string[]> {

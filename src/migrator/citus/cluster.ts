@@ -6,19 +6,19 @@ import {
   describeNode,
   nodeUrl,
   readNodes,
-} from '../postgres/connections/citus-nodes.ts';
-import { isConnectTimeout } from '../postgres/connections/paused-database.ts';
-import { MigrationError } from '../postgres/migration-error.ts';
-import { isDatabaseError } from '../postgres/statements/is-database-error.ts';
-import { isConnectionFailure } from '../postgres/statements/sqlstate.ts';
-import { withPool } from '../postgres/stores/resolve-config.ts';
+} from '../../postgres/connections/citus-nodes.ts';
+import { isConnectTimeout } from '../../postgres/connections/paused-database.ts';
+import { MigrationError } from '../../postgres/migration-error.ts';
+import { isDatabaseError } from '../../postgres/statements/is-database-error.ts';
+import { isConnectionFailure } from '../../postgres/statements/sqlstate.ts';
+import { withPool } from '../../postgres/stores/resolve-config.ts';
+import { migrate } from '../migrate.ts';
+import { MigrationConnection } from '../migration-connection.ts';
+import { actAsTableOwner } from '../privileges/owners.ts';
+import { ownsSchema } from '../privileges/roles.ts';
 import { ddlPropagation } from './citus-settings.ts';
 import { findClonedSchema, findOwnerRisk, findRebalancerRisk } from './cluster-advice.ts';
-import { migrate } from './migrate.ts';
-import { MigrationConnection } from './migration-connection.ts';
-import { actAsTableOwner } from './owners.ts';
 import { describeMissingQueues, findMissingQueues, findStillMissing } from './restored-cluster.ts';
-import { ownsSchema } from './roles.ts';
 
 interface ClusterOptions {
   /** Whether to begin a cluster if there is none. */

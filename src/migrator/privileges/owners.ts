@@ -1,6 +1,6 @@
 import { type ClientBase, escapeLiteral } from 'pg';
-import { definedObjects, missingObjects, presentObjects } from './defined-objects.ts';
-import { message } from './script-expressions.ts';
+import { definedObjects, missingObjects, presentObjects } from '../installed/defined-objects.ts';
+import { message } from '../sql/script-expressions.ts';
 
 /**
  * Makes an upgrade give the same schema, whoever runs it. PostgreSQL gives a new object to its creator, with the

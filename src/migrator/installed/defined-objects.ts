@@ -1,5 +1,5 @@
+import type { SchemaFile } from '../sql/schema-files.ts';
 import { signaturesOf } from './dependents.ts';
-import type { SchemaFile } from './schema-files.ts';
 
 /**
  * Compares the functions and views that the files define with the catalog. It goes by signatures, because a name does

@@ -1,10 +1,10 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { compareVersions } from 'compare-versions';
-import { MigrationError } from '../postgres/migration-error.ts';
-import type { Release } from './release.ts';
-import type { SchemaFile, SchemaFiles } from './schema-files.ts';
-import { checksumOf } from './schema-stamp.ts';
+import { MigrationError } from '../../postgres/migration-error.ts';
+import { checksumOf } from '../installed/schema-stamp.ts';
+import type { Release } from '../release.ts';
+import type { SchemaFile, SchemaFiles } from '../sql/schema-files.ts';
 
 /** The record of which release last changed each file. It lets `trunkline sql --from` leave the others out. */
 

@@ -1,5 +1,5 @@
 import type { ClientBase, Pool } from 'pg';
-import type { Script } from './schema-files.ts';
+import type { Script } from '../sql/schema-files.ts';
 
 /**
  * `pg_restore --clean` cannot drop a table on which an object depends that the backup lacks. It drops the table's keys,

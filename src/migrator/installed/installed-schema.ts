@@ -1,8 +1,8 @@
 import { compareVersions } from 'compare-versions';
 import type { ClientBase } from 'pg';
-import { quote } from './embedded-files.ts';
-import type { Release } from './release.ts';
-import type { InstalledFile } from './schema-files.ts';
+import type { Release } from '../release.ts';
+import { quote } from '../sql/embedded-files.ts';
+import type { InstalledFile } from '../sql/schema-files.ts';
 
 /** What an earlier migration left in the database. */
 export interface InstalledSchema {

@@ -1,8 +1,8 @@
 import { compareVersions } from 'compare-versions';
 import type { ClientBase } from 'pg';
-import { quote } from './embedded-files.ts';
-import type { MigrationPlan } from './migration-plan.ts';
-import { isLater, message } from './script-expressions.ts';
+import type { MigrationPlan } from '../migration-plan.ts';
+import { quote } from '../sql/embedded-files.ts';
+import { isLater, message } from '../sql/script-expressions.ts';
 
 /**
  * Before 2.0.0, every queue got a retention of four days by default. Nothing tells who chose it, so an upgrade only lists

@@ -1,6 +1,6 @@
 import { type ClientBase, escapeLiteral } from 'pg';
-import { MigrationError } from '../postgres/migration-error.ts';
-import type { Script } from './schema-files.ts';
+import { MigrationError } from '../../postgres/migration-error.ts';
+import type { Script } from '../sql/schema-files.ts';
 
 /** A schema-only dump, or truncating every table, loses the migration history and the rows that migrations insert. */
 

@@ -1,9 +1,9 @@
 import type { Client } from 'pg';
-import { missingObjects } from './defined-objects.ts';
-import { quote, runFiles } from './embedded-files.ts';
-import { actAsFunctionOwner, handOverStraysBlock, runAs } from './owners.ts';
-import { ownsSchema, snapshotPrivileges } from './roles.ts';
-import { listFiles, type SchemaFile, type SchemaFiles } from './schema-files.ts';
+import { missingObjects } from '../installed/defined-objects.ts';
+import { actAsFunctionOwner, handOverStraysBlock, runAs } from '../privileges/owners.ts';
+import { ownsSchema, snapshotPrivileges } from '../privileges/roles.ts';
+import { quote, runFiles } from '../sql/embedded-files.ts';
+import { listFiles, type SchemaFile, type SchemaFiles } from '../sql/schema-files.ts';
 
 /** The SQL in this module is shared with the script. Arguments that go into SQL are expressions. */
 
