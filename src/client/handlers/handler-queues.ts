@@ -1,5 +1,5 @@
 import { perProcess } from '../../core/library-copies.ts';
-import { warnOnce } from '../option-checks/warn-once.ts';
+import { warnOnce } from '../shared/warn-once.ts';
 
 const queueByHandler = perProcess('handlerQueues', () => new WeakMap<object, string>());
 

@@ -6,9 +6,9 @@ import { Calls } from '../consumer/calls.ts';
 import { briefLockTimeoutMs, withLockTimeout } from '../consumer/database/lock-waits.ts';
 import type { Activity, Roster } from '../consumer/monitoring/activity.ts';
 import type { DatabaseLike } from '../database/database.ts';
-import { warnIfUnavailable } from '../option-checks/unavailable.ts';
 import { readCommitted } from '../requests/read-committed.ts';
 import { statements } from '../requests/statements.ts';
+import { warnIfUnavailable } from '../shared/unavailable.ts';
 import { abortableExecutor } from './abortable-executor.ts';
 
 const sampleIntervalMs = 10_000;

@@ -6,8 +6,8 @@ import {
   HandlerAbortedError,
   NotStartedError,
 } from '../../handlers/errors.ts';
-import { warnOnce } from '../../option-checks/warn-once.ts';
 import type { Message } from '../../requests/message.ts';
+import { warnOnce } from '../../shared/warn-once.ts';
 import type { Delivery } from '../delivery.ts';
 import type { ConsumerEvents, FailedCall } from '../events.ts';
 import { isRefusal } from '../refusal.ts';
