@@ -1,5 +1,5 @@
 import type { Executor } from './executor.ts';
-import { perPool } from './pools.ts';
+import { perPool } from './pools/per-pool.ts';
 
 /**
  * Work on an application's pool that no caller waits for. It should end before the pool is closed: Prisma reconnects

@@ -1,4 +1,4 @@
-import { perPool } from '../../core/pools.ts';
+import { perPool } from '../../core/pools/per-pool.ts';
 import { Semaphore } from '../../core/semaphore.ts';
 
 /** Does work that one consumer of a pool does for all. The others wait until it has stopped, and then one takes over. */

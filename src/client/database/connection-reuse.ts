@@ -1,4 +1,5 @@
-import { type Pool, perPool } from '../../core/pools.ts';
+import { perPool } from '../../core/pools/per-pool.ts';
+import type { Pool } from '../../core/pools/pg-pool.ts';
 
 /** More would help a distant database, but slow down an overloaded one, and a client cannot tell them apart. */
 export const maxActiveStatements = 3;

@@ -1,5 +1,6 @@
 import { describeError } from '../../core/errors/describe-error.ts';
-import { type Client, isPgPool, poolOf } from '../../core/pools.ts';
+import { poolOf } from '../../core/pools/identity.ts';
+import { type Client, isPgPool } from '../../core/pools/pg-pool.ts';
 import { emitWarning } from '../../core/standard-error.ts';
 import { watchRollbacks } from './adapters/pg-rollback.ts';
 

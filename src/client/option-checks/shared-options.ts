@@ -12,7 +12,7 @@ import {
   text,
   time,
 } from '../../core/options/option-types.ts';
-import { isPgPool } from '../../core/pools.ts';
+import { isPgPool } from '../../core/pools/pg-pool.ts';
 import type { SetQueueLimitsRequest } from '../../core/queue-limits.ts';
 
 // These are the options that several functions take.

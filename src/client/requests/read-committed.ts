@@ -1,5 +1,5 @@
 import type { Executor } from '../../core/executor.ts';
-import { perPool } from '../../core/pools.ts';
+import { perPool } from '../../core/pools/per-pool.ts';
 import { columnCount } from './statements.ts';
 
 type Rows = Awaited<ReturnType<Executor['query']>>;

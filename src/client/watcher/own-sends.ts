@@ -1,5 +1,5 @@
 import { isAutocommit } from '../../core/executor.ts';
-import { nativeTransactionOf } from '../../core/pools.ts';
+import { nativeTransactionOf } from '../../core/pools/identity.ts';
 import { databaseOf } from '../database/database.ts';
 import type { MessageToSend } from '../requests/requests.ts';
 import { wakePolls } from './waiters.ts';

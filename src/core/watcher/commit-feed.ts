@@ -1,6 +1,6 @@
 import { callForRows } from '../call.ts';
 import type { Executor } from '../executor.ts';
-import type { Client, Pool } from '../pools.ts';
+import type { Client, Pool } from '../pools/pg-pool.ts';
 import { StatementNames } from '../statement-names.ts';
 import { endsWithin, TimeoutError } from '../timers.ts';
 

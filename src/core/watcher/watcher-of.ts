@@ -1,6 +1,9 @@
 import { backgroundOf } from '../background-work.ts';
 import type { Executor } from '../executor.ts';
-import { isPgPool, overflowFor, type Pool, perPool, poolOf } from '../pools.ts';
+import { poolOf } from '../pools/identity.ts';
+import { overflowFor } from '../pools/overflow.ts';
+import { perPool } from '../pools/per-pool.ts';
+import { isPgPool, type Pool } from '../pools/pg-pool.ts';
 import { type CommitFeed, DedicatedFeed, SharedFeed } from './commit-feed.ts';
 import { CommitWatcher } from './commit-watcher.ts';
 

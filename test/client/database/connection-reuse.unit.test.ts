@@ -4,7 +4,7 @@ import {
   maxActiveStatements as limit,
   type TurnOptions,
 } from '../../../src/client/database/connection-reuse.ts';
-import type { Pool } from '../../../src/core/pools.ts';
+import type { Pool } from '../../../src/core/pools/pg-pool.ts';
 
 beforeEach(() => {
   vi.useFakeTimers();

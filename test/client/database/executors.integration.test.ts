@@ -4,7 +4,7 @@ import { databaseOf } from '../../../src/client/database/database.ts';
 import { fromPrisma, type TransactionLike, Trunkline } from '../../../src/client/index.ts';
 import { waitersOf } from '../../../src/client/watcher/waiters.ts';
 import { describeError } from '../../../src/core/errors/describe-error.ts';
-import { nativeTransactionOf } from '../../../src/core/pools.ts';
+import { nativeTransactionOf } from '../../../src/core/pools/identity.ts';
 import { useDatabase } from '../../support/database.ts';
 import { useCurrentClients } from './client-versions.ts';
 

@@ -14,7 +14,8 @@ import {
   fromSequelize,
   Trunkline,
 } from '../../../src/client/index.ts';
-import { perPool, pooledBy } from '../../../src/core/pools.ts';
+import { pooledBy } from '../../../src/core/pools/identity.ts';
+import { perPool } from '../../../src/core/pools/per-pool.ts';
 
 const stateOf = (database: object): object => perPool(database, 'test', () => ({}));
 

@@ -1,4 +1,4 @@
-import { perPool } from '../../../core/pools.ts';
+import { perPool } from '../../../core/pools/per-pool.ts';
 import type { Message } from '../../requests/message.ts';
 import type { Delivery } from '../delivery.ts';
 import type { Scope } from '../scope.ts';

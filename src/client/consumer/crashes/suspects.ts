@@ -1,4 +1,4 @@
-import { perPool } from '../../../core/pools.ts';
+import { perPool } from '../../../core/pools/per-pool.ts';
 import { endsWithin } from '../../../core/timers.ts';
 import type { Delivery } from '../delivery.ts';
 import { describeDuration, minuteMs, print } from '../monitoring/log.ts';

@@ -2,7 +2,7 @@ import { backgroundOf } from '../../../core/background-work.ts';
 import { call, onlyResult } from '../../../core/call.ts';
 import { sqlStateOf } from '../../../core/errors/database-error.ts';
 import type { Connection, Executor } from '../../../core/executor.ts';
-import { poolSizeOf } from '../../../core/pools.ts';
+import { poolSizeOf } from '../../../core/pools/identity.ts';
 import { Semaphore } from '../../../core/semaphore.ts';
 import { endsWithin } from '../../../core/timers.ts';
 import type { Lender } from '../../database/adapters/driver.ts';

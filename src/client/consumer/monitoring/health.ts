@@ -1,5 +1,5 @@
 import { AsyncResource } from 'node:async_hooks';
-import { perPool } from '../../../core/pools.ts';
+import { perPool } from '../../../core/pools/per-pool.ts';
 import { alignedPauseMs, pause } from '../../../core/timers.ts';
 import { isOverridden } from '../../shared/overridden-methods.ts';
 import { whenOnDuty } from '../pool-duty.ts';

@@ -1,4 +1,4 @@
-import { perPool } from '../../../core/pools.ts';
+import { perPool } from '../../../core/pools/per-pool.ts';
 import type { Ticket } from '../capacity/capacity.ts';
 import type { Suspects } from '../crashes/suspects.ts';
 import type { Delivery } from '../delivery.ts';

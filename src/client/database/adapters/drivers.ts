@@ -1,6 +1,6 @@
 import type { EventEmitter } from 'node:events';
 import type { Connection } from '../../../core/executor.ts';
-import { nativeTransactionOf, poolOf } from '../../../core/pools.ts';
+import { nativeTransactionOf, poolOf } from '../../../core/pools/identity.ts';
 import { type Driver, has, type Lender } from './driver.ts';
 import { drizzleDriver } from './drizzle.ts';
 import { knexDriver } from './knex.ts';

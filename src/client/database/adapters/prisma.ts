@@ -1,7 +1,7 @@
 import type { Connection, Executor } from '../../../core/executor.ts';
 import { checkOptions } from '../../../core/options/check-options.ts';
 import { milliseconds, type OptionTable } from '../../../core/options/option-types.ts';
-import { pooledBy } from '../../../core/pools.ts';
+import { pooledBy } from '../../../core/pools/identity.ts';
 import { type Driver, has, type Use } from './driver.ts';
 import { splitAtPlaceholders } from './placeholders.ts';
 import { rowsOf } from './rows.ts';

@@ -1,5 +1,5 @@
 import type { Connection, Executor } from '../../../../core/executor.ts';
-import { perPool } from '../../../../core/pools.ts';
+import { perPool } from '../../../../core/pools/per-pool.ts';
 import { Semaphore } from '../../../../core/semaphore.ts';
 import type { TurnOptions } from '../../../database/connection-reuse.ts';
 import type { TransactionOptions, TransactionPermits } from '../../source.ts';
