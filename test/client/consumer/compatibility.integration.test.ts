@@ -13,7 +13,8 @@ import {
 import { startConsumer } from '../../support/consuming.ts';
 import { numbered, useConsumedQueues } from './consumed-queues.ts';
 
-const { database, trunkline, openQueue, openWithAttempts, send, untilEmpty } = useConsumedQueues();
+const { database, trunkline, openQueue, openWithAttempts, send, interruptTwice, untilEmpty } =
+  useConsumedQueues();
 
 it.each(['handler', 'transactionalHandler', 'batchHandler', 'transactionalBatchHandler'])(
   'starts each call of a %s in the asynchronous context of start()',
@@ -86,10 +87,10 @@ describe('An overridden method', () => {
     expect(await countCalls(owner, method, kind)).toBe(expected);
   });
 
-  it('still gets the messages of an unanswered batch alone', async () => {
+  it('still gets the messages of a batch alone after two interruptions', async () => {
     const queueName = await openQueue();
     await send(queueName, numbered(3));
-    await trunkline.receiveMessages({ queueName, maxNumberOfMessages: 3, visibilityTimeout: 0 });
+    await interruptTwice(queueName);
     const client = new Trunkline(database.pool);
     vi.spyOn(client, 'receiveMessages');
     const sizes: number[] = [];

@@ -45,6 +45,7 @@ interface Change {
   event: 'receive' | 'extend' | 'answer' | 'delete';
   handle: string;
   wasUnanswered: boolean;
+  interruptions: number | null;
   isGivenBack: boolean;
   visibleAtMs: number;
 }
@@ -54,10 +55,12 @@ beforeAll(async () => {
     create table effects (name text);
     create table changes (
       position bigserial, queue text, name text, "group" text, event text, handle text, "wasUnanswered" boolean,
-      "isGivenBack" boolean, "visibleAtMs" float8
+      interruptions integer, "isGivenBack" boolean, "visibleAtMs" float8
     );
     create function record_change() returns trigger language plpgsql as $$ begin
-      insert into public.changes (queue, name, "group", event, handle, "wasUnanswered", "isGivenBack", "visibleAtMs")
+      insert into public.changes (
+        queue, name, "group", event, handle, "wasUnanswered", interruptions, "isGivenBack", "visibleAtMs"
+      )
       select
         queue.name, split_part(old.body, ' ', 1), old.group_id,
         case
@@ -67,7 +70,7 @@ beforeAll(async () => {
           else 'extend'
         end,
         trunkline._receipt_handle(old.id, coalesce(new.receipt_nonce, old.receipt_nonce)),
-        old.receipt_nonce is not null,
+        old.receipt_nonce is not null, new.interruptions,
         new.precedence is not null, 1000 * date_part('epoch', new.visible_at)
       from trunkline.queues as queue
       where queue.id = old.queue_id;
@@ -210,11 +213,11 @@ it.concurrent.for(runs)(
       ),
     ).toEqual([]);
 
-    // A message whose last receive was not answered comes alone.
+    // A message that was interrupted twice in a row comes alone.
+    expect(receives.some(({ wasUnanswered }) => wasUnanswered)).toBe(true);
     const suspects = new Set(
-      receives.filter(({ wasUnanswered }) => wasUnanswered).map(({ handle }) => handle),
+      receives.filter(({ interruptions }) => Number(interruptions) > 1).map(({ handle }) => handle),
     );
-    expect(suspects.size).toBeGreaterThan(0);
     expect(
       starts?.filter(
         ({ handles }) => handles.length > 1 && handles.some((handle) => suspects.has(handle)),

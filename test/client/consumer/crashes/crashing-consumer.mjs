@@ -3,7 +3,8 @@ import { appendFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import pg from 'pg';
 
-const { library, url, queueName, file, isTransactional, killAfterMs } = JSON.parse(process.argv[2]);
+const settings = JSON.parse(process.argv[2]);
+const { library, url, queueName, file, isTransactional, killAfterMs, batchSize } = settings;
 const { Consumer, DatabaseSource, Trunkline } = await import(library);
 
 async function handler({ body, receiveCount }) {
@@ -16,11 +17,20 @@ async function handler({ body, receiveCount }) {
   }
 }
 
+async function batchHandler(messages) {
+  for (const message of messages) {
+    await handler(message);
+  }
+}
+
+const single = isTransactional ? { transactionalHandler: handler } : { handler };
+const batched = isTransactional ? { transactionalBatchHandler: batchHandler } : { batchHandler };
+
 new Consumer({
   source: new DatabaseSource(new Trunkline(new pg.Pool({ connectionString: url })), queueName),
   visibilityTimeout: 600,
   maintenance: false,
-  ...(isTransactional ? { transactionalHandler: handler } : { handler }),
+  ...(batchSize ? { batchSize, ...batched } : single),
 }).start();
 // Its parent has gone.
 process.stdin.on('end', () => process.exit()).resume();

@@ -478,11 +478,11 @@ describe.each([
   });
 
   it.each(['batchHandler', 'transactionalBatchHandler'])(
-    'calls a %s with each message of an unanswered batch alone',
+    'calls a %s with each message alone after two interruptions',
     async (kind) => {
-      const queueName = await openWithAttempts(3, type);
+      const queueName = await openWithAttempts(4, type);
       await sendToGroups(queueName, numbered(4), 2);
-      await trunkline.receiveMessages({ queueName, maxNumberOfMessages: 4, visibilityTimeout: 0 });
+      await interruptTwice(queueName);
       await sendToGroups(queueName, ['a', 'b', 'c'], 1);
       const batches: string[][] = [];
       startConsumer({
@@ -493,6 +493,20 @@ describe.each([
       expect(batches.toSorted()).toEqual([['0'], ['1'], ['2'], ['3'], ['a', 'b', 'c']]);
     },
   );
+
+  it('splits an interrupted batch if its last attempt makes the receive fail', async () => {
+    const queueName = await openWithAttempts(2, type);
+    await sendToGroups(queueName, numbered(4), 4);
+    const sizes: unknown[] = [];
+    for (const _ of numbered(3)) {
+      const { rowCount } = await database.pool.query(
+        `select from trunkline._receive_messages_for_consumer($1, '{}', 4, 4, 0, 'batch', false) where report is null`,
+        [queueName],
+      );
+      sizes.push(rowCount);
+    }
+    expect(sizes).toEqual([4, 4, 1]);
+  });
 
   it('runs last attempts after two crashes one after another', async () => {
     const queueName = await openWithAttempts(3, type);
@@ -513,8 +527,9 @@ describe.each([
   });
 
   it('starts last attempts together if a message from a crash has ended their receive', async () => {
-    const queueName = await openWithAttempts(2, type);
+    const queueName = await openWithAttempts(3, type);
     await sendToGroups(queueName, numbered(4), 4);
+    await trunkline.receiveMessages({ queueName, maxNumberOfMessages: 4, visibilityTimeout: 0 });
     const messages = await trunkline.receiveMessages({ queueName, maxNumberOfMessages: 4 });
     for (const { receiptHandle, body } of messages) {
       await (body === '3'
