@@ -1,8 +1,10 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { useDatabase } from '../../support/database.ts';
+import { openSession } from '../../support/sessions.ts';
 import { createQueue } from '../../support/sql-api-calls.ts';
 
-const { pool } = useDatabase();
+const database = useDatabase();
+const { pool } = database;
 
 beforeAll(async () => {
   await pool.query(`
@@ -48,13 +50,23 @@ describe.each(calls)('A lateral call of %s', (call) => {
     expect([sent.rowCount, stored.rowCount]).toEqual([expected, expected]);
   });
 
-  it('costs too little for JIT compilation with a single row', async () => {
-    const { rows } = await pool.query(
-      `explain (format json)
-      with created as (insert into public.orders values (61, '1') returning customer)
-      select to_json(sent)::text from created, trunkline.${call} as sent`,
-      ['orders'],
-    );
-    expect(rows[0]['QUERY PLAN'][0].Plan['Total Cost']).toBeLessThan(100_000);
+  it('is not cached when there is memory for any result', async () => {
+    const session = await openSession(database);
+    await session.query(`set work_mem = '1GB'`);
+    const { rows } = await session.query(`explain select from public.orders, trunkline.${call}`, [
+      'orders',
+    ]);
+    expect(JSON.stringify(rows)).not.toContain('Memoize');
+  });
+
+  it('costs too little for JIT compilation', async () => {
+    for (const query of [
+      `select to_json(sent)::text from public.orders, trunkline.${call} as sent`,
+      // The planner expects 100 elements in any JSON array.
+      `select trunkline.${call} from json_array_elements_text('[1]') as customer`,
+    ]) {
+      const { rows } = await pool.query(`explain (format json) ${query}`, ['orders']);
+      expect(rows[0]['QUERY PLAN'][0].Plan['Total Cost']).toBeLessThan(100_000);
+    }
   });
 });
