@@ -216,6 +216,12 @@ it.each([
   expect(await (source === 'exists' ? take('c', 'k') : take('b', 'kd'))).toEqual(['1']);
 });
 
+/** In 0.1.0, the new home took a queue over first, and did not record its previous home. */
+async function takeOverAsIn010(columns: unknown): Promise<void> {
+  await sql('b', `select trunkline._take_over_queue($1, 'c')`, columns);
+  await sql('b', `update trunkline.queues set previous_home = null where name = 'q'`);
+}
+
 it.each(['_move_queue_away', '_take_over_queue', 'the last step of 0.1.0'])(
   'responds with 503, and finishes the move, when the source fails before %s',
   async (step) => {
@@ -227,7 +233,7 @@ it.each(['_move_queue_away', '_take_over_queue', 'the last step of 0.1.0'])(
       await cluster.reconcile();
       cluster.faults.isCut = () => false;
     } else {
-      await sql('b', `select trunkline._take_over_queue($1, 'c')`, columns);
+      await takeOverAsIn010(columns);
     }
     await cluster.restart();
     setDown('c');
@@ -257,7 +263,7 @@ it('removes the forwarding queue of a queue that was deleted during an outage', 
 it('deletes all of a queue whose move was interrupted under 0.1.0', async () => {
   await create('q', 'c');
   const [{ columns }] = await requestMove('q', 'c', 'b');
-  await sql('b', `select trunkline._take_over_queue($1, 'c')`, columns);
+  await takeOverAsIn010(columns);
   await ok('DeleteQueue', { QueueUrl: 'q' });
   await settle();
   expect(await cluster.everywhere('select name from trunkline.queues')).toEqual([]);
