@@ -159,6 +159,13 @@ describe.runIf(prerequisite('The git history', isInHistory(release0190)))('after
     await expect(analyst.query('select visible from trunkline.queue_backlog')).rejects.toThrow(
       'permission denied',
     );
+    // Only the roles that had a function gain its new signature.
+    const { rows: holders } = await pool.query(
+      `select role from unnest($1::text[]) as role
+      where has_function_privilege(role, 'trunkline._report_dead_letters'::regproc, 'execute')`,
+      [[direct, timer, 'pg_read_all_data']],
+    );
+    expect(holders).toEqual([{ role: direct }]);
   });
 
   it('reports the same of random queues, but no age when nothing is in flight', async () => {
