@@ -17,7 +17,27 @@ begin
 end
 $$;
 
--- Raises a retention of four days. p_queue need not be locked.
+-- Does as _has_operator_pause, but also counts a pause of a group that may be about to commit. The caller has locked
+-- p_queue. If the result is false, new pauses wait for the caller's commit, and so see the retention that it sets.
+create or replace function trunkline._needs_raised_retention(p_queue trunkline.queues, p_now timestamptz)
+returns boolean
+language plpgsql
+set search_path = pg_catalog, pg_temp
+as $$
+begin
+  if trunkline._has_operator_pause(p_queue, p_now) then
+    return true;
+  elsif p_queue.has_group_pauses is null then
+    -- A pause must set this flag, for which it needs the caller's lock.
+    return false;
+  end if;
+  -- An open pause holds the row for key share. If it rolls back, _reap_group_pauses restores the retention.
+  perform from trunkline.queues where id = p_queue.id for update skip locked;
+  return not found or trunkline._has_operator_pause(p_queue, p_now);
+end
+$$;
+
+-- Raises a retention of four days. The caller has read p_queue under a lock, if only for key share.
 create or replace function trunkline._raise_retention(p_queue trunkline.queues, p_now timestamptz)
 returns void
 language plpgsql
@@ -26,10 +46,9 @@ as $$
 declare
   v_queue trunkline.queues;
 begin
-  if p_queue.message_retention_seconds <> 345600 and p_queue.is_retention_raised is null then
+  if p_queue.message_retention_seconds <> 345600 then
     return;
   end if;
-  -- A concurrent resume either sees this pause, or has restored the four days by now.
   v_queue := trunkline._require_locked_queue(p_queue.id);
   if v_queue.message_retention_seconds = 345600 and trunkline._longest_retention() > 345600 then
     perform trunkline._set_queue_attributes(
@@ -55,7 +74,7 @@ begin
   end if;
   v_queue := trunkline._require_locked_queue(p_queue.id, true);
   if v_queue.is_retention_raised and v_queue.forwards_to is null
-    and not trunkline._has_operator_pause(v_queue, p_now)
+    and not trunkline._needs_raised_retention(v_queue, p_now)
     and v_queue.delay_seconds <= trunkline._extended_delay_limit(345600)
     -- The backlog needs time to drain. queue_problems warns of the same last tenth of the retention.
     and not trunkline._would_lose_messages(v_queue, 345600, coalesce(p_now, clock_timestamp()) + interval '34560 seconds')

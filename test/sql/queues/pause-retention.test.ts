@@ -139,25 +139,46 @@ it('restores the retention after a pause has run out', async () => {
   }
 });
 
+it.for(['group', 'queue'] as const)(
+  'raises the retention again for a pause that waits for the last resume of a %s',
+  async (kind) => {
+    const queue_name = await createQueue(pool);
+    await pauses[kind]('pause', queue_name);
+    const [one, other] = [await openParty(database), await openParty(database)];
+    await one.begin();
+    const group = kind === 'group' && { message_group_id: 'acme' };
+    await call(one.client, `resume_${kind}`, { queue_name, ...group });
+    const waiting = call(other.client, 'pause_group', { queue_name, message_group_id: 'new' });
+    await other.untilBlocked();
+    await one.commit();
+    await waiting;
+    expect(await daysOf(queue_name)).toBe(tenYears);
+  },
+);
+
 it.for([
-  ['pause', 'resume'],
-  ['resume', 'pause'],
-] as const)('keeps the retention raised if a %s and a %s overlap', async ([first, second]) => {
-  const queue_name = await createQueue(pool);
-  const groups = { pause: 'new', resume: 'old' };
-  await pauses.group('pause', queue_name, 'old');
-  const [one, other] = [await openParty(database), await openParty(database)];
-  await one.begin();
-  await call(one.client, `${first}_group`, { queue_name, message_group_id: groups[first] });
-  const waiting = call(other.client, `${second}_group`, {
-    queue_name,
-    message_group_id: groups[second],
-  });
-  await other.untilBlocked();
-  await one.commit();
-  await waiting;
-  expect(await daysOf(queue_name)).toBe(tenYears);
-});
+  ['commit', tenYears],
+  ['rollback', 4],
+] as const)(
+  'keeps a raised retention, and blocks no group, until the %s of a pause',
+  async ([end, days]) => {
+    const queue_name = await createQueue(pool);
+    await pauses.group('pause', queue_name, 'old');
+    const open = await openParty(database);
+    await open.begin();
+    await call(open.client, 'pause_group', { queue_name, message_group_id: 'new' });
+
+    await pauses.group('pause', queue_name, 'other');
+    await pauses.group('resume', queue_name, 'other');
+    await pauses.group('resume', queue_name, 'old');
+    await jsonClient(server.url).setQueueAttributes({ QueueUrl: queue_name, Attributes: fourDays });
+    expect(await daysOf(queue_name)).toBe(tenYears);
+
+    await open[end]();
+    await pool.query('select trunkline._reap_group_pauses(1000)');
+    expect(await daysOf(queue_name)).toBe(days);
+  },
+);
 
 it('says in the command what became of the retention', async () => {
   const queue = await createQueue(pool);
