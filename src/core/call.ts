@@ -1,6 +1,7 @@
 import { raisedBy, toTrunklineError } from './errors/database-error.ts';
 import { addSetupHint } from './errors/hints.ts';
 import type { Executor } from './executor.ts';
+import { guardOf, withGuard } from './rollback-guard.ts';
 
 /** Shows that a connection responds, and that its transaction has not failed. */
 export const pingStatement = `select 'true' as result`;
@@ -28,7 +29,7 @@ export async function callForRows<Row>(
   const text = statement.trim();
   let answer: Awaited<ReturnType<Executor['query']>>;
   try {
-    answer = await executor.query(text, values.map(toParameter));
+    answer = await executor.query(text, withGuard(values.map(toParameter), guardOf(values)));
   } catch (error) {
     addSetupHint(error, raisedBy(error));
     throw toTrunklineError(error);

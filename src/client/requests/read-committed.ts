@@ -1,5 +1,6 @@
 import type { Executor } from '../../core/executor.ts';
 import { perPool } from '../../core/pools/per-pool.ts';
+import { guardOf, withGuard } from '../../core/rollback-guard.ts';
 import { columnCount } from './statements.ts';
 
 type Rows = Awaited<ReturnType<Executor['query']>>;
@@ -37,7 +38,7 @@ export function readCommitted(executor: Executor, database: object): Executor {
       const list = values.map((_, index) => `$${index + 2}::text`).join(', ');
       const response = await executor.query(
         `/* read committed */ call ${procedure}($1::text, array[${list}]::text[], null)`,
-        [text, ...values],
+        withGuard([text, ...values], guardOf(values)),
       );
       const { rows, level } = JSON.parse(String(firstValue(response)));
       sessionsOf(database).level = level;

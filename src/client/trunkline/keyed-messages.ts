@@ -1,4 +1,5 @@
 import { onlyResult } from '../../core/call.ts';
+import { asChange, asSend } from '../../core/rollback-guard.ts';
 import type {
   KeyedMessageRequest,
   SendKeyedMessageRequest,
@@ -63,7 +64,7 @@ export abstract class KeyedMessages<Transaction> extends QueueAdministration<Tra
       const values = toKeyedSendParameters(key, outgoing, keptFields);
       const usual = outgoing.sendAt ? keyStatements.sendAt : keyStatements.send;
       const statement = keptFields ? keyStatements.sendJob : usual;
-      const sent = this.callForValue<SentKeyedMessage>(statement, values, transaction);
+      const sent = this.callForValue<SentKeyedMessage>(statement, asSend(values), transaction);
       results.push(await sent.catch((error: unknown) => rethrowWithSendAt(error, [outgoing])));
       noteSend(this, queueName, [message], transaction);
       return results.map(({ messageId }) => ({ messageId, sequenceNumber: undefined }));
@@ -79,6 +80,6 @@ export abstract class KeyedMessages<Transaction> extends QueueAdministration<Tra
   ): Promise<boolean> {
     const { queueName, messageKey } = readRequest('cancelKeyedMessage', request, transaction);
     const values = toKeyParameters({ queueName, messageKey });
-    return await this.callForValue(keyStatements.cancel, values, transaction);
+    return await this.callForValue(keyStatements.cancel, asChange(values), transaction);
   }
 }

@@ -1,6 +1,7 @@
 import { onlyResult, toParameter } from '../../core/call.ts';
 import { TrunklineError } from '../../core/errors/error.ts';
 import { toStoredAttributes } from '../../core/messages/message-attributes.ts';
+import { asChange, asSend } from '../../core/rollback-guard.ts';
 import type { MessageToSend } from '../requests/requests.ts';
 import type {
   CreateTopicRequest,
@@ -90,7 +91,7 @@ export abstract class Topics<Transaction> extends KeyedMessages<Transaction> {
       }));
       const published = await this.call<{ message_id: string; sequence_number: string | null }>(
         statements.publish,
-        toTopicParameters(topicName, rows),
+        asSend(toTopicParameters(topicName, rows)),
         transaction,
       );
       return published.map((row) => ({
@@ -110,7 +111,7 @@ export abstract class Topics<Transaction> extends KeyedMessages<Transaction> {
     const { topicName, attributes, tags } = readRequest('createTopic', request, transaction);
     return await this.callForValue(
       statements.createTopic,
-      toTopicParameters(topicName, attributes, tags),
+      asChange(toTopicParameters(topicName, attributes, tags)),
       transaction,
     );
   }
@@ -120,7 +121,7 @@ export abstract class Topics<Transaction> extends KeyedMessages<Transaction> {
     const { topicName } = readRequest('deleteTopic', request, transaction);
     return await this.callForValue(
       statements.deleteTopic,
-      toTopicParameters(topicName),
+      asChange(toTopicParameters(topicName)),
       transaction,
     );
   }
@@ -154,19 +155,23 @@ export abstract class Topics<Transaction> extends KeyedMessages<Transaction> {
     const { topicName, attributes } = readRequest('setTopicAttributes', request, transaction);
     await this.call(
       statements.setTopicAttributes,
-      toTopicParameters(topicName, attributes),
+      asChange(toTopicParameters(topicName, attributes)),
       transaction,
     );
   }
 
   async tagTopic(request: Named<TagTopicRequest>, transaction?: Transaction): Promise<void> {
     const { topicName, tags } = readRequest('tagTopic', request, transaction);
-    await this.call(statements.tagTopic, toTopicParameters(topicName, tags), transaction);
+    await this.call(statements.tagTopic, asChange(toTopicParameters(topicName, tags)), transaction);
   }
 
   async untagTopic(request: Named<UntagTopicRequest>, transaction?: Transaction): Promise<void> {
     const { topicName, tagKeys } = readRequest('untagTopic', request, transaction);
-    await this.call(statements.untagTopic, toTopicParameters(topicName, tagKeys), transaction);
+    await this.call(
+      statements.untagTopic,
+      asChange(toTopicParameters(topicName, tagKeys)),
+      transaction,
+    );
   }
 
   async listTopicTags(
@@ -186,7 +191,7 @@ export abstract class Topics<Transaction> extends KeyedMessages<Transaction> {
     const { topicName, queueName, attributes } = readRequest('subscribe', request, transaction);
     return await this.callForValue(
       statements.subscribe,
-      toTopicParameters(topicName, queueName, attributes),
+      asChange(toTopicParameters(topicName, queueName, attributes)),
       transaction,
     );
   }
@@ -199,7 +204,7 @@ export abstract class Topics<Transaction> extends KeyedMessages<Transaction> {
     const { topicName, queueName } = readRequest('unsubscribe', request, transaction);
     return await this.callForValue(
       statements.unsubscribe,
-      toTopicParameters(topicName, queueName),
+      asChange(toTopicParameters(topicName, queueName)),
       transaction,
     );
   }
@@ -216,7 +221,7 @@ export abstract class Topics<Transaction> extends KeyedMessages<Transaction> {
     );
     await this.call(
       statements.setSubscriptionAttributes,
-      toTopicParameters(topicName, queueName, attributes),
+      asChange(toTopicParameters(topicName, queueName, attributes)),
       transaction,
     );
   }
