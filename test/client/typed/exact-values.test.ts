@@ -100,3 +100,10 @@ it('refuses NaN as a whole untyped body', async () => {
     code: 'InvalidMessageContents',
   });
 });
+
+it('sends a row whose values are empty', async () => {
+  const { rows } = await pool.query(
+    `select interval '0' as wait, array[interval '0'] as waits, bytea '' as file, jsonb '{}' as details`,
+  );
+  expect(await trunkline.declareJob('row').serialize(rows[0])).toBe(JSON.stringify(rows[0]));
+});
