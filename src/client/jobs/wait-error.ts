@@ -1,6 +1,4 @@
 import { shareAcrossCopies } from '../../core/library-copies.ts';
-import { checkOptions } from '../../core/options/check-options.ts';
-import { anything, type OptionTable, text } from '../../core/options/option-types.ts';
 
 const explanations = {
   failed: 'has failed',
@@ -18,8 +16,6 @@ interface Details extends ErrorOptions {
   explanation?: string | undefined;
 }
 
-const detailOptions: OptionTable<Details> = { lastError: text, explanation: text, cause: anything };
-
 /** Why `job.wait` has no result. */
 export class JobWaitError extends Error {
   override readonly name = 'JobWaitError';
@@ -29,7 +25,6 @@ export class JobWaitError extends Error {
   readonly lastError: string | undefined;
 
   constructor(reason: JobWaitError['reason'], messageId: string, details: Details = {}) {
-    checkOptions('JobWaitError', details, detailOptions);
     const { lastError, explanation = explanations[reason], cause } = details;
     const ending = lastError === undefined ? '.' : `: ${lastError}`;
     super(`The job ${messageId} ${explanation}${ending}`, cause === undefined ? {} : { cause });

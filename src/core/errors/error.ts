@@ -1,7 +1,5 @@
 import type { ErrorCode as QueueErrorCode, topicErrorCodes } from '../../sqs/error-codes.ts';
 import { shareAcrossCopies } from '../library-copies.ts';
-import { checkOptions } from '../options/check-options.ts';
-import { anything, text } from '../options/option-types.ts';
 
 export type ErrorCode = QueueErrorCode | (typeof topicErrorCodes)[keyof typeof topicErrorCodes];
 
@@ -18,7 +16,6 @@ export class TrunklineError extends Error {
     details: { sqlState?: string; cause?: unknown } = {},
   ) {
     super(message, { cause: details.cause });
-    checkOptions('TrunklineError', details, { sqlState: text, cause: anything });
     this.code = code;
     this.sqlState = details.sqlState;
   }

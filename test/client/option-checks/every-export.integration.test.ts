@@ -106,11 +106,9 @@ const calls: Record<string, Call> = {
   Consumer: (options) => new library.Consumer({ source, handler, ...options }),
   'Consumer.start': after(consumer, 'start'),
   'Consumer.run': after(consumer, 'run'),
-  'Consumer.stop': after(consumer, 'stop'),
   Worker: constructing(library.Worker, [bound]),
   'Worker.start': after(worker, 'start'),
   'Worker.run': after(worker, 'run'),
-  'Worker.stop': after(worker, 'stop'),
   DatabaseSource: constructing(library.DatabaseSource, trunkline, 'a'),
   SqsSource: constructing(library.SqsSource, {}, 'http://127.0.0.1/0/a'),
   defineQueue: (options) => library.defineQueue('a', { schema, ...options }),
@@ -126,15 +124,6 @@ const calls: Record<string, Call> = {
   fromPrisma: after(library, 'fromPrisma', {}),
   fromSequelize: after(library, 'fromSequelize', {}, undefined),
   fromTypeOrm: after(library, 'fromTypeOrm', {}),
-
-  DeadLetterError: constructing(library.DeadLetterError, 'No.'),
-  HandlerAbortedError: constructing(library.HandlerAbortedError, 'message lost'),
-  JobWaitError: constructing(library.JobWaitError, 'failed', messageId),
-  MigrationError: constructing(setup.MigrationError, 'No.'),
-  ReceiptHandleExpiredError: constructing(library.ReceiptHandleExpiredError, 'No.'),
-  RetryLaterError: constructing(library.RetryLaterError, 1),
-  'RetryLaterError delay': (delay) => new library.RetryLaterError({ delaySeconds: 1, ...delay }),
-  TrunklineError: constructing(library.TrunklineError, 'NotFound', 'No.'),
 
   migrate: after(setup, 'migrate', databaseUrl),
   'migrate limits': (limits) => setup.migrate(databaseUrl, { limits }),
@@ -159,6 +148,8 @@ const withoutOptions = [
   /^(Consumer|Worker)\.(isHealthy|on|off)$/,
   /^database\.(reset|sent|advanceTime|stop)$/,
   /^(console|metrics)\.(close|text|addTo)$/,
+  // These run on a path of failure, and ignore what they do not know.
+  /^\w+Error$|^(Consumer|Worker)\.stop$/,
   // These are protected, or only the library calls them.
   /^Trunkline\.(executor|call|callForValue)$/,
   /^(DatabaseSource|SqsSource|openTelemetry)\./,
@@ -258,9 +249,34 @@ it.each<[string, Call, object]>([
   expect((await errorOf(call, options)).message).toContain(`${name} must be `);
 });
 
-it('lets a bound stop listen for a signal, but refuses a bare timeout', async () => {
-  await expect(after(worker, 'stop', 'SIGTERM')(15)).resolves.toBeUndefined();
-  await expect(after(worker, 'stop')(5_000)).rejects.toThrow('It takes timeoutMs.');
+it('lets a bound stop listen for any event, but refuses a mistaken timeout', async () => {
+  const stop = after(worker, 'stop');
+  for (const event of ['SIGTERM', 1, null, new Error('No.'), new Event('abort'), { messageId }]) {
+    await expect(stop(event)).resolves.toBeUndefined();
+  }
+  for (const mistake of [5_000, { timeout: 5_000 }, { timeoutMs: '5000' }]) {
+    await expect(stop(mistake)).rejects.toThrow('timeoutMs');
+  }
+});
+
+it.each<[string, Call]>([
+  ['DeadLetterError', constructing(library.DeadLetterError, 'No.')],
+  ['HandlerAbortedError', constructing(library.HandlerAbortedError, 'message lost')],
+  ['JobWaitError', constructing(library.JobWaitError, 'failed', messageId)],
+  ['MigrationError', constructing(setup.MigrationError, 'No.')],
+  ['ReceiptHandleExpiredError', constructing(library.ReceiptHandleExpiredError, 'No.')],
+  ['RetryLaterError', constructing(library.RetryLaterError, 1)],
+  ['RetryLaterError', (more) => new library.RetryLaterError({ delaySeconds: 1, ...more })],
+  ['TrunklineError', constructing(library.TrunklineError, 'NotFound', 'No.')],
+])('lets a %s ignore an unknown option', (name, construct) => {
+  expect(construct({ cause: new Error('Declined'), code: 402 })).toMatchObject({ name });
+});
+
+it('lets a RetryLaterError take the string of a Retry-After header, but not a missing one', () => {
+  const construct = constructing(library.RetryLaterError);
+  expect(construct('30')).toMatchObject({ delaySeconds: 30 });
+  expect(() => construct(null)).toThrow(RangeError);
+  expect(() => construct({ delaySeconds: null })).toThrow(RangeError);
 });
 
 it('refuses an isolation level, which a transaction would ignore', async () => {
