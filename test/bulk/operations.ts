@@ -81,6 +81,16 @@ const sql: Operation[] = [
     'unsent',
     rows('trunkline.send_message_batch(:queueName, :bodies::text[], message_group_ids => :groups)'),
   ],
+  ...['send_at_commit', 'publish_at_commit'].map(
+    (name): Operation => [
+      name,
+      'unsent',
+      rows(`(
+        select trunkline.${name}(:queueName, body, message_group_id => group_id)
+        from unnest(:bodies::text[], :groups::text[]) as given (body, group_id)
+      ) as called`),
+    ],
+  ),
   [
     'publish_batch',
     'unsent',

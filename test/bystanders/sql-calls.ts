@@ -57,6 +57,7 @@ export const sqlCalls: Call[] = [
   ['delete_queue', 'emptyQueue', queue()],
 
   ['send', 'send', queue(message)],
+  ['send_at_commit', 'send', queue(message)],
   ['send_message', 'send', queue(message)],
   [
     'send_message_batch',
@@ -146,6 +147,7 @@ export const sqlCalls: Call[] = [
   ],
   ['unsubscribe', 'changeSubscription', subscription()],
   ['publish', 'send', topic({ message: 'new/1', message_group_id: 'new' })],
+  ['publish_at_commit', 'send', topic({ message: 'new/1', message_group_id: 'new' })],
   ['publish_batch', 'sendTwo', topic({ messages: ['new/1', 'new/2'], ...twoGroups })],
 
   ['create_schedule', 'createSchedule', newSchedule('unused')],

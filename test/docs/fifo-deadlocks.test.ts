@@ -14,8 +14,10 @@ const guide = readFileSync(
 );
 const excerpt = (pattern: RegExp): string => requireDefined(pattern.exec(guide)?.[0]);
 
-const batch = excerpt(/^select trunkline.send_message_batch.*?;/ms);
-const trigger = excerpt(/^create function public.announce_transfers[^`]+/m);
+const batch = `select trunkline.send_message_batch('transfers.fifo', array_agg(id::text),
+  message_group_ids => array_agg(account_id::text), message_deduplication_ids => array_agg(id::text))
+  from public.transfers where id in (1, 2)`;
+const trigger = excerpt(/^create function public.announce_transfer[^`]+/m);
 const check = excerpt(/set constraints[^`]+/);
 const returning = `returning
   trunkline.send('transfers.fifo', 'x', message_group_id => account_id::text, message_deduplication_id => id::text)`;
@@ -31,7 +33,13 @@ async function failuresOf(...transactions: Promise<string | undefined>[]): Promi
 describe.each([
   { form: 'in RETURNING', setup: '', send: returning, overGroups: ['40P01'], overKey: ['40P01'] },
   { form: 'last, in one batch', setup: '', send: `; ${batch}` },
-  { form: 'from a statement-level trigger', setup: trigger, send: '' },
+  {
+    form: 'at the commit, in RETURNING',
+    setup: '',
+    send: returning.replace('.send', '$&_at_commit'),
+  },
+  { form: 'from a row trigger', setup: trigger, send: '' },
+  { form: 'from a row trigger, with a deferred check', setup: `${defer}; ${trigger}`, send: '' },
   { form: 'before a deferred check', setup: defer, send: `; ${batch}`, overKey: ['40P01'] },
   { form: 'after a deferred check', setup: defer, send: `; ${check}; ${batch}` },
 ])('A FIFO send $form', ({ setup, send, overGroups = [], overKey = [] }) => {
@@ -39,6 +47,7 @@ describe.each([
     await database.pool.query(`
       ${excerpt(/^select trunkline.create_queue\('transfers.*/m)}
       drop table if exists public.transfers, public.accounts;
+      drop function if exists public.announce_transfer;
       create table public.accounts (id bigint primary key);
       insert into public.accounts values (7), (8), (9);
       ${excerpt(/^create table public.transfers.*/m)}
@@ -64,6 +73,7 @@ describe.each([
     // Holding group 8 stops the first sender between its other two groups.
     await gate.begin();
     await transfer(gate, [8]);
+    await gate.client.query(check);
     const forward = transfer(first, [7, 8, 9]);
     await first.untilBlocked();
     const backward = transfer(second, [9, 7, 8]);
@@ -81,4 +91,19 @@ describe.each([
     const holding = transfer(holder, [7]).finally(() => holder.commit());
     expect(await failuresOf(waiting, holding)).toEqual(overKey);
   });
+});
+
+it('sends a row that is inserted into a partition, and one that is corrected', async () => {
+  await database.pool.query(`
+    drop table if exists public.transfers;
+    drop function if exists public.announce_transfer;
+    ${excerpt(/^select trunkline.create_queue\('transfers.*/m)}
+    create table public.transfers (id bigint, account_id bigint) partition by range (id);
+    create table public.early partition of public.transfers default;
+    ${trigger}
+    insert into public.early values (1, 70); delete from public.transfers; insert into public.transfers values (1, 90)`);
+  const sent = await database.pool.query(
+    `select message_group_id from trunkline.queue_messages where message_group_id in ('70', '90') order by 1`,
+  );
+  expect(sent.rows).toEqual([{ message_group_id: '70' }, { message_group_id: '90' }]);
 });

@@ -151,6 +151,40 @@ export async function sendInSql(
   return { messageId, sequence: BigInt(sequenceNumber) - 10n ** 19n, outcome: null };
 }
 
+export async function sendAtCommit(
+  connection: Connection,
+  queueId: string,
+  { group, deduplicationId, body }: Outgoing,
+): Promise<void> {
+  await connection.query(
+    `select trunkline.send_at_commit(
+      (trunkline._require_queue($1)).name, $2::text, message_group_id => $3, message_deduplication_id => $4
+    )`,
+    [queueId, body ?? deduplicationId ?? 'body', group, deduplicationId],
+  );
+}
+
+/** Returns what a send of these messages would have answered, from their deduplication IDs. */
+export async function findSent(
+  connection: Connection,
+  queueId: string,
+  messages: readonly Outgoing[],
+): Promise<Sent[]> {
+  const { rows } = await connection.query<{ message_id: string; id: string }>(
+    `select known.message_id, known.id
+    from unnest($2::text[], $3::text[]) with ordinality as given (group_id, deduplication_id)
+    join trunkline.deduplications as known
+      on queue_id = $1 and known.deduplication_id = given.deduplication_id and scope in ('', group_id)
+    order by ordinality`,
+    [queueId, messages.map(({ group }) => group), messages.map((each) => each.deduplicationId)],
+  );
+  return rows.map((row) => ({
+    messageId: row.message_id,
+    sequence: BigInt(row.id),
+    outcome: null,
+  }));
+}
+
 export async function receive(
   connection: Connection,
   queueId: string,

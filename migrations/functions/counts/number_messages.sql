@@ -3,7 +3,8 @@
 --
 -- After a copy by logical replication, the sequence is behind the stored ids until maintenance runs. A message with
 -- such an id would come before its group's head, where no receive looks. The statement draws its ids after taking its
--- snapshot, so it cannot see a higher one for any other reason.
+-- snapshot, so it cannot see a higher one for any other reason. Under serializable, looking for one would conflict with
+-- every other sender of the queue, so _is_sequence_behind answers instead.
 create or replace function trunkline._number_messages(
   p_queue_id bigint,
   p_group_ids text[],
@@ -16,12 +17,13 @@ set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_
 set enable_seqscan = off set enable_bitmapscan = off set enable_sort = off
 as $$
 declare
+  v_is_serializable constant boolean := current_setting('transaction_isolation') = 'serializable';
   v_last_head_id bigint;
   v_has_later_message boolean;
 begin
   select
     numbered.*,
-    exists (
+    not v_is_serializable and exists (
       select from trunkline.messages as message where message.queue_id = p_queue_id and message.id >= numbered.ids[1]
     )
   into ids, are_in_use, v_last_head_id, v_has_later_message
@@ -37,6 +39,9 @@ begin
       limit 1
     ) as latest on true
   ) as numbered;
+  if v_is_serializable then
+    v_has_later_message := trunkline._is_sequence_behind(ids[1]);
+  end if;
 
   if v_has_later_message or v_last_head_id >= ids[1] then
     -- Another sender that has caught up keeps this lock until its commit, and may need our send locks before then. So
@@ -57,3 +62,42 @@ begin
   end if;
 end
 $$;
+
+-- Returns whether any queue has a message from p_id on, an id that was just drawn. It reads messages only if the sequence
+-- has not been checked in this database, or has been set back since. Only one transaction reads them, and so none fails.
+create or replace function trunkline._is_sequence_behind(p_id bigint)
+returns boolean
+language plpgsql
+set search_path = pg_catalog, pg_temp
+as $$
+declare
+  v_is_behind boolean := false;
+begin
+  if not trunkline._is_sequence_checked() then
+    begin
+      perform pg_advisory_xact_lock(hashtext('trunkline'), hashtext('check message ids'));
+      if not trunkline._is_sequence_checked() then
+        v_is_behind := exists (
+          select
+          from trunkline.queues as queue
+          cross join lateral (select from trunkline.messages where queue_id = queue.id and id >= p_id limit 1) as later
+        );
+        perform setval('trunkline.checked_message_id', p_id) where not v_is_behind;
+      end if;
+      raise exception 'The rollback releases the lock, and does not undo setval.';
+    exception when raise_exception then
+      return v_is_behind;
+    end;
+  end if;
+  perform setval('trunkline.checked_message_id', p_id);
+  return false;
+end
+$$;
+
+-- The mark is read first, so a concurrent sender cannot make it seem to be ahead of the sequence. Inlined.
+create or replace function trunkline._is_sequence_checked()
+returns boolean
+language sql
+return (
+  pg_sequence_last_value('trunkline.checked_message_id') <= pg_sequence_last_value('trunkline.messages_id_seq')
+) is true;

@@ -18,6 +18,7 @@ begin
     raise exception 'The request must contain one of the parameters MessageId, MessageKey and MessageGroupId.'
       using errcode = 'TQ013';
   elsif v_id is null then
+    perform trunkline._store_staged_now();
     select array_agg(distinct id) filter (where id is not null), bool_or(not is_complete)
     into v_message_ids, v_is_locked
     from trunkline._erase_matches(v_job.account_id, v_job.name, jsonb_strip_nulls(jsonb_build_object('group', p_group_id)), p_key)

@@ -38,6 +38,7 @@ begin
   perform trunkline._check_message_filter(v_filter);
   perform trunkline._check_erasure_scope(v_account_id, v_pattern, this_database_only is true);
 
+  perform trunkline._store_staged_now();
   -- Schedules come first, so that the search sees every run that they have sent.
   select array_agg(erased.queue_name) as queue_names, array_agg(erased.name) as names into v_schedules
   from trunkline._erase_schedules(v_account_id, v_pattern, v_filter) as erased;

@@ -45,7 +45,8 @@ declare
   v_earlier_ids bigint[];
   v_claimed bigint;
 begin
-  -- Nearly always no id is known, which is much cheaper to find out.
+  -- Nearly always no id is known, which is much cheaper to find out. Under serializable, this read would conflict with
+  -- other senders' inserts into the same page, so the insert is left to find an id of the present scope.
   perform
   from (select unnest(p_deduplication_ids) as deduplication_id) as given
   cross join lateral (
@@ -54,6 +55,7 @@ begin
     where earlier.queue_id = (p_queue).id and earlier.deduplication_id = given.deduplication_id
     limit 1
   ) as known
+  where current_setting('transaction_isolation') <> 'serializable' or p_queue.has_changed_deduplication_scope
   limit 1;
   if found then
     select array_agg(known.message_id order by given.ordinality), array_agg(known.id order by given.ordinality)
@@ -115,6 +117,8 @@ begin
     where claimed.queue_id = (p_queue).id
       and claimed.deduplication_id = given.deduplication_id
       and claimed.scope = trunkline._deduplication_scope(p_queue, given.group_id)
+      -- An old snapshot also shows an expired row that has been reaped.
+      and claimed.expires_at > p_now
       and given.message_id is not null
     limit 1
   ) as known on true;

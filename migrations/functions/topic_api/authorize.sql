@@ -31,7 +31,7 @@ begin
     select
     from pg_proc
     where pronamespace = 'trunkline'::regnamespace
-      and proname in ('publish', 'publish_batch')
+      and proname in ('publish', 'publish_at_commit', 'publish_batch')
       and has_function_privilege(v_role, oid, 'execute')
   );
 end

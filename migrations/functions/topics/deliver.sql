@@ -1,5 +1,8 @@
 -- Stores each notification in the queue of every matching subscription, or else in its dead-letter queue. If neither
 -- can take it, raises TQ106 unless p_may_drop. Returns the failed deliveries, and the queues that got messages.
+--
+-- With p_staged_ids, the IDs of the notifications in staged_messages, the copies for FIFO queues are staged too. The commit
+-- then stores them with the transaction's other messages for those queues.
 create or replace function trunkline._deliver(
   p_topic trunkline.topics,
   p_notifications trunkline.notification[],
@@ -7,6 +10,7 @@ create or replace function trunkline._deliver(
   p_has_keys boolean,
   p_base_url text,
   p_now timestamptz,
+  p_staged_ids bigint[] default null,
   out failures jsonb,
   out queue_ids bigint[]
 )
@@ -93,7 +97,15 @@ begin
           unnest(v_target.are_dead_letters) as is_dead_letter
       ) as delivery
     );
-    if (v_target.batch_queue).is_fifo then
+    if (v_target.batch_queue).is_fifo and p_staged_ids is not null then
+      insert into trunkline.staged_messages (
+        published_id, is_for_topic, account_id, name, group_id, deduplication_id, trace_header, attributes, body
+      )
+      select
+        p_staged_ids[unnest(v_target.numbers)], false, (v_target.batch_queue).account_id, (v_target.batch_queue).name,
+        unnest(v_copies.group_ids), unnest(v_copies.deduplication_ids), unnest(v_copies.trace_headers),
+        unnest(v_copies.attributes), unnest(v_copies.bodies);
+    elsif (v_target.batch_queue).is_fifo then
       perform trunkline._add_fifo_messages(v_target.batch_queue, v_copies);
     else
       v_ignored := trunkline._insert_messages(v_target.batch_queue, v_copies, null, v_ids, v_target.queue_ids);

@@ -1,5 +1,23 @@
--- Numbers the messages of a FIFO topic, and returns those that are not duplicates in `fresh`. The topic stands in for a
--- queue, so a group's send lock is held until commit and every subscriber gets the group in the same order.
+-- Returns a queue that stands in for a topic in the code for send locks and deduplication.
+create or replace function trunkline._topic_as_queue(p_topic trunkline.topics)
+returns trunkline.queues
+language plpgsql
+immutable
+set search_path = pg_catalog, pg_temp
+as $$
+declare
+  v_stand_in trunkline.queues;
+begin
+  v_stand_in.id := p_topic.id;
+  v_stand_in.deduplication_scope :=
+    case p_topic.attributes ->> 'FifoThroughputScope' when 'MessageGroup' then 'messageGroup' else 'queue' end;
+  v_stand_in.has_changed_deduplication_scope := p_topic.has_changed_deduplication_scope;
+  return v_stand_in;
+end
+$$;
+
+-- Numbers the messages of a FIFO topic, and returns those that are not duplicates in `fresh`. A group's send lock is held
+-- until commit, so every subscriber gets the group in the same order.
 create or replace function trunkline._sequence_notifications(
   p_topic trunkline.topics,
   p_notifications trunkline.notification[],
@@ -13,18 +31,12 @@ set search_path = pg_catalog, pg_temp
 as $$
 declare
   v_group_ids constant text[] := array(select group_id from unnest(p_notifications));
-  v_stand_in trunkline.queues;
   v_claimed record;
   v_notification trunkline.notification;
 begin
-  v_stand_in.id := p_topic.id;
-  v_stand_in.deduplication_scope :=
-    case p_topic.attributes ->> 'FifoThroughputScope' when 'MessageGroup' then 'messageGroup' else 'queue' end;
-  v_stand_in.has_changed_deduplication_scope := true;
-
   perform trunkline._take_send_locks(p_topic.id, v_group_ids, false);
   v_claimed := trunkline._deduplicate(
-    v_stand_in,
+    trunkline._topic_as_queue(p_topic),
     array(select deduplication_id from unnest(p_notifications)),
     v_group_ids,
     array(select message_id from unnest(p_notifications)),

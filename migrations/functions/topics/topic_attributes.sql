@@ -73,9 +73,15 @@ set search_path = pg_catalog, pg_temp
 as $$
 declare
   v_topic trunkline.topics := trunkline._lock_topic(p_account_id, p_name);
+  v_attributes constant jsonb :=
+    jsonb_strip_nulls(v_topic.attributes || trunkline._parse_topic_attributes(p_attributes, v_topic.is_fifo));
 begin
   update trunkline.topics
-  set attributes = jsonb_strip_nulls(attributes || trunkline._parse_topic_attributes(p_attributes, is_fifo))
+  set attributes = v_attributes,
+      has_changed_deduplication_scope = coalesce(
+        has_changed_deduplication_scope,
+        nullif(v_attributes -> 'FifoThroughputScope' is distinct from attributes -> 'FifoThroughputScope', false)
+      )
   where id = v_topic.id
   returning * into v_topic;
   perform trunkline._check_subscription_limit(v_topic);

@@ -10,7 +10,7 @@ import type { Script } from '../sql/schema-files.ts';
  */
 export function firstObjectOf({ text }: Script): string | undefined {
   const [, name, table, column] =
-    /^(?:create (?:table|sequence|type|domain|(?:unique )?index) (?!if )(?:trunkline\.)?(\w+)|alter table trunkline\.(\w+)\s+add column (?!if )(\w+))/m.exec(
+    /^(?:create (?:(?:unlogged )?table|sequence|type|domain|(?:unique )?index) (?!if )(?:trunkline\.)?(\w+)|alter table trunkline\.(\w+)\s+add column (?!if )(\w+))/m.exec(
       text.replace(/(?<=table|sequence) if not exists/g, ''),
     ) ?? [];
   return name ?? (table && `${table}.${column}`);

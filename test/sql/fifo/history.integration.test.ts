@@ -12,10 +12,12 @@ import {
   createFifoQueue,
   type Delivery,
   deleteAll,
+  findSent,
   type Outgoing,
   receive,
   type Sent,
   sendAll,
+  sendAtCommit,
   sendInSql,
 } from '../../support/fifo-calls.ts';
 import { runLength } from '../../support/run-length.ts';
@@ -89,6 +91,16 @@ class Recorder {
           ...(await sendAll(client, this.queueId, messages, { isAutocommit: chance(0.5) })),
         );
         isCommitted = true;
+      } else if (chance(0.5)) {
+        await client.query('begin');
+        for (const message of messages) {
+          await sendAtCommit(client, this.queueId, message);
+          await sleep(Math.random() * 10);
+        }
+        const isKept = chance(0.8);
+        await client.query(isKept ? 'commit' : 'rollback');
+        isCommitted = isKept;
+        sent.push(...(isKept ? await findSent(client, this.queueId, messages) : []));
       } else {
         await client.query('begin');
         for (const message of messages) {
@@ -210,7 +222,7 @@ async function sendUntilDone(recorder: Recorder, client: Client, name: number) {
       group: `g${Math.floor(Math.random() * groups)}`,
       deduplicationId: `${name}-${number}-${index}`,
     }));
-    const isOneStatement = chance(0.8);
+    const isOneStatement = chance(0.7);
     // A client that saw no answer sends again, even while the first attempt is still under way.
     const attempts = [recorder.send(client, messages, isOneStatement)];
     if (chance(0.1) && isOneStatement) {

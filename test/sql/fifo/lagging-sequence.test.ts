@@ -22,17 +22,24 @@ async function drain(queue: string) {
 }
 
 it.each([
-  { position: "before the group's head", value: 1 },
-  { position: "between the group's messages", value: 1_500 },
-])('delivers a send in order while the sequence is $position', async ({ value }) => {
+  { position: "between the group's messages", value: 1_500, level: 'serializable' },
+  { position: "before the group's head", value: 1, level: 'serializable' },
+  { position: "before the group's head", value: 1, level: 'read committed' },
+  { position: "between the group's messages", value: 1_500, level: 'read committed' },
+])('delivers a $level send in order while the sequence is $position', async ({ value, level }) => {
   const queue = await createQueue(pool, attributes);
+  const session = await openSession(database);
+  await session.query(`set default_transaction_isolation = '${level}'`);
   await setMessageSequence(1_000);
   await send(pool, queue, 'first', inGroup);
   await setMessageSequence(2_000);
   await send(pool, queue, 'second', inGroup);
   await setMessageSequence(value);
-  await send(pool, queue, 'third', inGroup);
-  expect(await drain(queue)).toEqual(['first', 'second', 'third']);
+  await send(session, queue, 'third', inGroup);
+  await send(session, queue, 'fourth', inGroup);
+  await setMessageSequence(value);
+  await send(session, queue, 'fifth', inGroup);
+  expect(await drain(queue)).toEqual(['first', 'second', 'third', 'fourth', 'fifth']);
 });
 
 it('delivers a send to an emptied group whose head is ahead of the sequence', async () => {

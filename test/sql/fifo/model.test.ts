@@ -13,10 +13,12 @@ import {
   createFifoQueue,
   type Delivery,
   deleteAll,
+  findSent,
   inFlightQuota,
   type ReceiveOptions,
   receive,
   sendAll,
+  sendAtCommit,
   setDelay,
 } from '../../support/fifo-calls.ts';
 import { finishPendingReceives } from '../../support/isolation.ts';
@@ -37,21 +39,30 @@ import {
   repair,
 } from '../../support/repair-calls.ts';
 import { countMessages } from '../../support/standard-calls.ts';
+import { replaceClock } from '../counts/replaced-clock.ts';
 import { type Entry, FifoQueueModel, type ModelSettings } from './model.ts';
 
 /**
  * Random commands, with the background services at any moment and time moved by hand: the SQL functions have
- * to do what the model does. Ann sends in transactions that stay open while all else goes on.
+ * to do what the model does. Ann sends in transactions that stay open while all else goes on. Bob's
+ * do too, but he sends at the commit, so the model knows nothing of his messages until then.
  */
 
-const { database, other, sessions } = useModelDatabases(['ann', 'others']);
-const { ann, others } = sessions;
+const { database, other, sessions } = useModelDatabases(['ann', 'bob', 'others']);
+const { ann, bob, others } = sessions;
+/** The messages of Bob's open transaction. */
+const staged: Entry[] = [];
 
 beforeAll(async () => {
   // Vacuum locks a table while it shortens it, and sends of a server do not wait for that.
   for (const table of ['messages', 'message_groups', 'message_group_names', 'deduplications']) {
     await others.query(`alter table trunkline.${table} set (vacuum_truncate = false)`);
   }
+  // A commit takes no time as an argument.
+  await replaceClock(
+    others,
+    `begin return coalesce(nullif(current_setting('test.now', true), '')::timestamptz, clock_timestamp()); end`,
+  );
 });
 
 const anySettings: fc.Arbitrary<ModelSettings> = fc.record({
@@ -81,6 +92,9 @@ const harness = new ModelHarness<FifoQueueModel, ModelSettings>({
     if (except !== 'ann' && model.isAnnInTransaction) {
       await ann.query('commit');
       model.commit();
+    }
+    if (except !== 'bob' && staged.splice(0).length > 0) {
+      await bob.query('rollback');
     }
   },
   expire: async (model, limit, isDeadLetterQueueFirst, real) =>
@@ -149,6 +163,30 @@ const sendsOfAnn = anyEntries.map((entries) =>
     text: `ann sends ${describeEntries(entries)}`,
     async run(model, real, now) {
       model.send(true, entries, await sendAll(ann, real.queueId, entries, { now }));
+    },
+  }),
+);
+
+const sendsOfBob = fc.tuple(anyEntries, fc.boolean()).map(([entries, isCommitting]) =>
+  command({
+    client: 'bob',
+    text: `bob stages ${describeEntries(entries)}${isCommitting ? ' and commits' : ''}`,
+    // The commit could wait for Ann.
+    isPossible: (model) => !(isCommitting && model.isAnnInTransaction),
+    async run(model, real, now) {
+      if (staged.length === 0) {
+        await bob.query('begin');
+      }
+      for (const entry of entries) {
+        const identified = { ...entry, deduplicationId: entry.deduplicationId ?? 'bob' };
+        staged.push(identified);
+        await sendAtCommit(bob, real.queueId, identified);
+      }
+      if (isCommitting) {
+        const committed = staged.splice(0);
+        await bob.query(`set local test.now = '${now.toISOString()}'; commit`);
+        model.send(false, committed, await findSent(others, real.queueId, committed));
+      }
     },
   }),
 );
@@ -391,6 +429,7 @@ const commands = [
   sends,
   sends,
   sendsOfAnn,
+  sendsOfBob,
   transactions,
   transactions,
   receives,

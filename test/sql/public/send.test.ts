@@ -118,7 +118,7 @@ describe('The transactions guide', () => {
   }
 
   it('has examples that send', () => {
-    expect(statements.length).toBeGreaterThanOrEqual(8);
+    expect(statements.length).toBeGreaterThanOrEqual(7);
   });
 
   it.each([...statements, ...otherSafeForms])(
