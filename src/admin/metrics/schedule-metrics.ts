@@ -1,4 +1,5 @@
 import { Gauge, Registry } from 'prom-client';
+import { readScheduleHealth } from '../schedules/read-schedule-health.ts';
 import type { Metric, MetricStatements } from './metric.ts';
 import { sharedQuery } from './shared-query.ts';
 
@@ -15,25 +16,16 @@ export function scheduleMetrics(statements: MetricStatements): () => Promise<Met
     help: 'How long a due schedule has waited for maintenance.',
     registers: [registry],
   });
-  // Both parts read partial indexes, so pending schedules cost nothing.
-  const read = sharedQuery(() =>
-    statements.run<{ failing: number; lag_seconds: number }>(
-      `select
-        (select count(*)::integer from trunkline.schedule_overview where failing_since is not null) as failing,
-        greatest(0, extract(epoch from now() - (select min(next_attempt_at) from trunkline.schedule_overview)))::float8
-          as lag_seconds`,
-      [],
-    ),
-  );
+  const read = sharedQuery(() => readScheduleHealth(statements.typed));
   return async () => {
-    const [health] = (await read()) ?? [];
+    const health = await read();
     if (health === undefined) {
       // A zero would silence the alert.
       failing.remove();
       lag.remove();
     } else {
       failing.set(health.failing);
-      lag.set(health.lag_seconds);
+      lag.set(health.lagSeconds);
     }
     return await registry.getMetricsAsJSON();
   };

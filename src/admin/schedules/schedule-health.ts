@@ -1,39 +1,11 @@
-import { sql } from 'kysely';
 import type { Pool } from 'pg';
-import type { StatementRunner } from '../../postgres/statements/statement.ts';
 import { typedDatabase } from '../../postgres/statements/typed-database.ts';
 import type { CheckedDatabase, Finding, Subject } from '../doctor/finding.ts';
 import { listNames, type Target, type Viewer } from '../viewer.ts';
+import { readScheduleHealth } from './read-schedule-health.ts';
 
 const about = 'schedules';
 const maxNamed = 5;
-/** Without a server, maintenance may run only once a minute. */
-const overdueSeconds = 120;
-
-interface ScheduleHealth {
-  failing: number;
-  /** How long the longest-waiting schedule has been due without an attempt to send it. */
-  lagSeconds: number;
-}
-
-/** Both parts read partial indexes, so pending schedules cost nothing. */
-function readHealth(database: StatementRunner['typed']): Promise<ScheduleHealth> {
-  const schedules = database.selectFrom('trunkline.schedules');
-  return database
-    .selectNoFrom([
-      schedules
-        .select(sql<number>`count(*)::integer`.as('count'))
-        .where('failing_since', 'is not', null)
-        .as('failing'),
-      schedules
-        .select(
-          sql<number>`greatest(0, extract(epoch from now() - min(attempt_at)))::float8`.as('lag'),
-        )
-        .as('lagSeconds'),
-    ])
-    .$castTo<ScheduleHealth>()
-    .executeTakeFirstOrThrow();
-}
 
 interface NamedSchedule extends Target {
   accountId: string;
@@ -112,8 +84,7 @@ function shownTo<Row extends NamedSchedule>(viewer: Viewer | undefined, rows: Ro
 }
 
 export async function checkSchedules({ pool, viewer }: CheckedDatabase): Promise<Finding[]> {
-  const database = typedDatabase(pool);
-  const { failing, lagSeconds } = await readHealth(database);
+  const { failing, lagSeconds, isOverdue } = await readScheduleHealth(typedDatabase(pool));
   const findings: Finding[] = [];
   if (failing > 0) {
     const rows = await readFailing(pool, viewer);
@@ -137,7 +108,7 @@ export async function checkSchedules({ pool, viewer }: CheckedDatabase): Promise
       list: { summary, subjects, total: failing, advice },
     });
   }
-  if (lagSeconds > overdueSeconds) {
+  if (isOverdue) {
     findings.push({
       level: 'problem',
       about,
