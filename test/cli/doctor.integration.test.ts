@@ -227,6 +227,14 @@ describe('The check of transactions', () => {
       findings.find(({ text }) => text.startsWith(`Process ${pid} (`))?.text;
     expect(textAbout(reading)).toMatch(/idle in transaction.* It keeps dead rows/);
     expect(textAbout(writing)).toMatch(/It keeps dead rows/);
+    // The writer is idle, and so holds no snapshot. The metric must count it all the same.
+    await reader.query('commit');
+    const { rows: ages } = await database.pool.query(
+      `select extract(epoch from now() - xact_start) <= trunkline._report_snapshot_metric() as "isInMetric"
+      from pg_stat_activity where pid = $1`,
+      [writing],
+    );
+    expect(ages).toEqual([{ isInMetric: true }]);
     await writer.query(`select trunkline.create_queue('uncommitted')`);
     findings = await checkTransactions(database, 0);
     expect(textAbout(writing)).toMatch(/It holds back the commit horizon/);

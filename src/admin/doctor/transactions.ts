@@ -1,3 +1,5 @@
+import { thisRelease } from '../../migrator/release.ts';
+import { readScript } from '../../migrator/sql/schema-files.ts';
 import { duration } from '../duration.ts';
 import type { CheckedDatabase, Finding } from './finding.ts';
 
@@ -7,6 +9,12 @@ type Connected = Pick<CheckedDatabase, 'pool'>;
 
 /** The server warns of a transaction after the same time. */
 const defaultLongSeconds = 120;
+
+/** Returns the query behind the metric of the oldest snapshot. Its function may not be installed, or not be granted. */
+function openTransactions(): string {
+  const file = readScript(thisRelease.migrationsDirectory, 'functions/reporting/open_transactions');
+  return `(${file.text.split('$$')[1]}) as open`;
+}
 
 /** The rule of `_have_writers_ended`, repeated because the doctor also runs without the schema or access to it. */
 const trunklineWriters = `select own.transactionid
@@ -55,15 +63,14 @@ export async function checkTransactions(
       usename as role,
       datname as database,
       state,
-      extract(epoch from clock_timestamp() - xact_start)::double precision as "ageSeconds",
-      ${await holdsHorizon({ pool }, 'backend_xid')} as "holdsHorizon"
-    from pg_stat_activity
-    where backend_type = 'client backend'
-      and (backend_xid is not null or backend_xmin is not null)
+      extract(epoch from clock_timestamp() - since)::double precision as "ageSeconds",
+      ${await holdsHorizon({ pool }, 'transaction_id')} as "holdsHorizon"
+    from ${openTransactions()}
+    join pg_stat_activity using (pid)
+    where since < clock_timestamp() - make_interval(secs => $1)
       -- Ending a commit that waits for a standby would publish a write that the standby lacks.
       and wait_event is distinct from 'SyncRep'
-      and xact_start < clock_timestamp() - make_interval(secs => $1)
-    order by xact_start`,
+    order by since`,
     [longSeconds],
   );
   const findings: Finding[] = rows.map((open) => ({
@@ -112,11 +119,12 @@ export async function checkPreparedTransactions(
     `select
       quote_literal(gid) as id,
       database,
-      ${await holdsHorizon({ pool }, 'transaction')} as "holdsHorizon",
-      extract(epoch from clock_timestamp() - prepared)::double precision as "ageSeconds"
-    from pg_prepared_xacts
-    where prepared < clock_timestamp() - make_interval(secs => $1)
-    order by prepared`,
+      ${await holdsHorizon({ pool }, 'transaction_id')} as "holdsHorizon",
+      extract(epoch from clock_timestamp() - since)::double precision as "ageSeconds"
+    from ${openTransactions()}
+    join pg_prepared_xacts using (gid)
+    where since < clock_timestamp() - make_interval(secs => $1)
+    order by since`,
     [longSeconds],
   );
   return rows.length === 0

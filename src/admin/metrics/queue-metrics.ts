@@ -86,7 +86,7 @@ export class QueueMetrics {
   );
   readonly #oldestSnapshot = this.#gauge(
     'trunkline_oldest_snapshot_age_seconds',
-    'For how long the oldest snapshot has kept dead rows from being removed.',
+    'For how long the oldest open or prepared transaction has kept dead rows from being removed.',
   );
   readonly #messages = this.#gauge('trunkline_queue_messages', 'Messages in a queue.', [
     ...queueLabels,

@@ -18,6 +18,11 @@ it('names prepared transactions that nobody ended', async (context) => {
   onTestFinished(async () => {
     await database.pool.query(`rollback prepared 'it''s left'`);
   });
+  const { rows: ages } = await database.pool.query(
+    `select extract(epoch from now() - prepared) <= trunkline._report_snapshot_metric() as "isInMetric"
+    from pg_prepared_xacts where gid = 'it''s left'`,
+  );
+  expect(ages).toEqual([{ isInMetric: true }]);
   expect(await checkPreparedTransactions(database)).toMatchObject([{ level: 'ok' }]);
   expect(await checkPreparedTransactions(database, 0)).toContainEqual({
     level: 'problem',

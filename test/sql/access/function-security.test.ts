@@ -40,8 +40,8 @@ describe('A function that everybody may call', () => {
             -- It reads no table.
             and function.proname <> 'seconds_until'
           or function.proname like '\\_report\\_%' and not function.prosecdef
-            -- It reads no table, and shows the sessions that its caller may see.
-            and function.proname <> '_report_snapshot_metric'
+            -- These read no table, and show the sessions that their caller may see.
+            and function.proname not in ('_report_snapshot_metric', '_report_open_transactions')
         )`,
     );
     expect(rows).toEqual([]);
