@@ -188,8 +188,19 @@ describe.runIf(prerequisite('The git history', isInHistory(release0190)))('after
     );
     const reword = (detail: unknown) =>
       String(detail).replace('Nobody has received', 'No consumer has received a message');
-    expect(await readAtSeveralTimes('queue_problems', rows[0].start)).toEqual(
-      problems.map((row) => ({ ...row, detail: reword(row['detail']) })),
-    );
+    // 0.19.0 did not count stuck groups, and missed them beside one that was retried promptly.
+    const now = await readAtSeveralTimes('queue_problems', rows[0].start);
+    const keyOf = (row: Row) => [row['queue_name'], row['limit'], row['seconds']].join();
+    const stuckIn = (all: Row[]) =>
+      new Set(all.filter((row) => row['problem'] === 'stuck_group').map(keyOf));
+    const newlyStuck = stuckIn(now).difference(stuckIn(problems));
+    const comparable = (all: Row[]) =>
+      all
+        .filter((row) => !newlyStuck.has(keyOf(row)))
+        .map((row) => ({
+          ...row,
+          detail: reword(row['detail']).replace(/ In all, \d+ groups are stuck\.$/, ''),
+        }));
+    expect(comparable(now)).toEqual(comparable(problems));
   }, 600_000);
 });

@@ -115,7 +115,7 @@ function FifoGroups({ queue }: TabProps) {
         </div>
       )}
       <CutShort list={list} of="groups">
-        Blocked ones come first. Search to find others.
+        Stuck and blocked ones come first. Search to find others.
       </CutShort>
       {footnote}
       {dialog}
@@ -158,8 +158,14 @@ function GroupRow({ id, group, pause, queueName, children }: GroupRowProps) {
 function Blockage({ group, queueName }: { group: MessageGroup; queueName: string }) {
   const { firstMessageId, isBlocked, stuckSince, lastError } = group;
   const since = stuckSince ?? group.blockedSince;
+  const error = lastError && <small class="error">{lastError}</small>;
   if (since === null || firstMessageId === null) {
-    return <span class="muted">can be received</span>;
+    return (
+      <>
+        <span class="muted">can be received</span>
+        {error}
+      </>
+    );
   }
   const receiveCount = group.firstReceiveCount ?? 0;
   const left = group.blockedUntil === null ? 0 : secondsUntil(group.blockedUntil);
@@ -174,7 +180,7 @@ function Blockage({ group, queueName }: { group: MessageGroup; queueName: string
         {isBlocked ? describeWait(group) : 'can be received again'}
         {left >= 1 && `, for ${formatDuration(left)} more`}
       </span>
-      {lastError && <small class="error">{lastError}</small>}
+      {error}
     </>
   );
 }

@@ -1,11 +1,11 @@
--- Returns message groups of a FIFO queue for the console: first the blocked ones, the longest blocked first, then those
--- that can be received from, the longest waiting first. With p_is_blocked it returns only the ones or the others, with
--- p_search those whose id begins with it. message_group_backlog describes the columns;
--- the first message is also that of a group that is not blocked, and a retry does not restart blocked_since.
+-- Returns message groups of a FIFO queue for the console: first the stuck ones, then the blocked ones, and then those
+-- that can be received from, each beginning with the one that has been so for longest. With p_is_blocked it returns only
+-- the blocked ones or the others, with p_search those whose id begins with it. message_group_backlog describes the
+-- columns, except that a retry does not restart blocked_since.
 --
--- Costs the same for any number of groups: it looks at a thousand of those that are blocked, namely the ones that stay
--- so for longest, or at the first thousand that p_search finds. Only a search that finds more than that also reads
--- through the blocked groups, so that it misses none of them.
+-- Costs the same for any number of groups. Besides those of _report_failing_groups, it looks at a thousand that are
+-- blocked, namely the ones that stay so for longest, or at the first thousand that p_search finds. Only a search that
+-- finds more than that also reads through the blocked groups, so that it misses none of them.
 create or replace function trunkline._list_message_groups(
   p_queue trunkline.queues,
   p_is_blocked boolean,
@@ -47,6 +47,13 @@ begin
     v_is_broad := found;
   end if;
   return query
+  with stuck as materialized (
+    select group_id, head_id, visible_at, stuck_since
+    from trunkline._report_failing_groups((p_queue).id, true, p_now)
+    where stuck_since is not null
+      and starts_with(group_id, p_search)
+      and (p_is_blocked is null or p_is_blocked = (visible_at > p_now))
+  )
   select
     listed.group_id,
     trunkline._report_group_depth((p_queue).id, listed.group_id, listed.head_id),
@@ -77,6 +84,8 @@ begin
       head.receive_count,
       head.sent_at
     from (
+      select group_id collate "C", head_id, visible_at from stuck
+      union
       (
         select blocked.group_id, blocked.head_id, blocked.visible_at
         from trunkline.message_groups as blocked
@@ -89,7 +98,7 @@ begin
         order by blocked.visible_at desc
         limit 1000
       )
-      union all
+      union
       (
         select ready.group_id, ready.head_id, ready.visible_at
         from trunkline.message_groups as ready
@@ -102,7 +111,7 @@ begin
         order by ready.visible_at
         limit p_limit
       )
-      union all
+      union
       (
         select latest.group_id, latest.head_id, latest.visible_at
         from (
@@ -129,7 +138,10 @@ begin
       )
     ) as known
     cross join lateral trunkline._report_group_head((p_queue).id, known.group_id, known.head_id, v_sent_after) as head
-    order by is_blocked desc, since, known.visible_at
+    -- A join could compare every group with every stuck one.
+    order by
+      ((select jsonb_object_agg(group_id, stuck_since) from stuck) ->> known.group_id)::timestamptz,
+      is_blocked desc, since, known.visible_at
     limit p_limit
   ) as listed;
 end

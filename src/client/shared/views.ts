@@ -145,6 +145,10 @@ export type TrunklineViews = {
     blocked_by_message_id: string | null;
     blocked_by_receive_count: number | null;
     oldest_sent_at: Date;
+    first_message_id: string;
+    first_receive_count: number;
+    first_error: string | null;
+    stuck_since: Date | null;
   };
   'trunkline.paused_groups': {
     account_id: string;

@@ -17,7 +17,7 @@ const unknown = {
   lastError: null,
 };
 
-/** Returns message groups: of a FIFO queue the blocked ones first, of a standard queue the noisy ones. */
+/** Returns message groups: of a FIFO queue the stuck and the blocked ones first, of a standard queue the noisy ones. */
 export async function listMessageGroups(
   statements: StatementRunner,
   queue: Queue,
@@ -49,22 +49,15 @@ export async function listMessageGroups(
     stuck_since: Date | null;
     last_error: string | null;
   }>(
-    // As in _report_stuck_group, a dead letter's errors and receives in its source queue do not count.
-    `select
-      listed.*,
-      head.is_retrying,
-      case when head.has_failed or head.receives >= 3 then head.since end as stuck_since,
-      case when head.has_failed then head.last_error end as last_error
+    `select listed.*, head.*
     from trunkline._require_queue($1) as queue
     cross join lateral trunkline._list_message_groups(queue, $2, $3, $4, statement_timestamp())
       with ordinality as listed
     left join lateral (
       select
         trunkline._is_retrying(message, statement_timestamp()) as is_retrying,
-        last_error_at > coalesce(dead_lettered_at, sent_at) as has_failed,
-        receive_count - coalesce(receive_count_on_arrival, 0) as receives,
-        greatest(first_received_at, dead_lettered_at) as since,
-        last_error
+        trunkline._report_stuck_since(queue_id, group_id, id, message_id, statement_timestamp()) as stuck_since,
+        trunkline._error_in_queue(message) as last_error
       from trunkline.messages as message
       where (listed.is_blocked or listed.first_receive_count > 0)
         and queue_id = queue.id

@@ -260,7 +260,7 @@ export function addQueueRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): voi
     {
       schema: {
         summary:
-          'Message groups: of a FIFO queue the blocked ones first, of a standard queue the noisy ones',
+          'Message groups: of a FIFO queue the stuck and the blocked ones first, of a standard queue the noisy ones',
         params: queuePath,
         querystring: Type.Object({
           blocked: Type.Optional(
