@@ -1,25 +1,13 @@
 import { readFileSync } from 'node:fs';
-import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { useDatabase } from '../support/database.ts';
 import { prerequisite } from '../support/prerequisites.ts';
 import { startProgram } from '../support/programs.ts';
 import { pythonWith } from '../support/python.ts';
+import { exampleOf, page, setup } from './drivers-page.ts';
 
 /** Runs the examples of the guide with each installed driver. */
-
-const page = await readFile(resolve(import.meta.dirname, '../../examples/drivers.md'), 'utf8');
-
-/** The first code block below a heading. */
-function exampleOf(driver: string): string {
-  const section = page.split(`\n## ${driver}\n`)[1]?.split('\n## ')[0];
-  const [, program] = /^```\w+\n(.*?)^```$/ms.exec(section ?? '') ?? [];
-  if (program === undefined) {
-    throw new Error(`drivers.md has no program for ${driver}.`);
-  }
-  return program;
-}
 
 /** The guide has psycopg's program in full, and an excerpt of each one in `drivers/`. */
 function programOf(driver: string, command: string | undefined): string {
@@ -62,7 +50,6 @@ describe.each(runnable)('The program for $driver', ({ driver, command, flags }) 
   });
 
   it.runIf(isInstalled)('sends, acknowledges and shows an error', async () => {
-    const setup = /^```sql\n(.*?)^```$/ms.exec(page)?.[1] ?? '';
     await database.pool.query(setup);
     const program = startProgram(command ?? '', [...flags, programOf(driver, command)], {
       databaseUrl: database.url,
@@ -85,6 +72,9 @@ it('says of every driver how its program was run', () => {
   const [, inTests = '', elsewhere = ''] =
     /^\| Run by the test suite \| (.*) \|\n\| Not run .*? \| (.*) \|$/m.exec(page) ?? [];
   const named = (text: string) => drivers.filter((driver) => text.includes(driver));
-  expect(named(inTests).sort()).toEqual(runnable.map(({ driver }) => driver).sort());
+  const inLongTests = ['pgx', 'JDBC', 'jOOQ'];
+  expect(named(inTests).sort()).toEqual(
+    [...runnable.map(({ driver }) => driver), ...inLongTests].sort(),
+  );
   expect([...named(inTests), ...named(elsewhere)].sort()).toEqual(drivers.sort());
 });
