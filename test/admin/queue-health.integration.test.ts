@@ -174,10 +174,16 @@ it.skipIf(!hasBrowser)(
     await failures.getByRole('link', { name: 'Show all in dead' }).click();
     await page.getByRole('heading', { name: 'Failure reasons in dead' }).waitFor();
 
+    await pool.query(
+      `select trunkline.tag_queue('abandoned', '{"trunkline:finish-within": "1m"}')`,
+    );
     await page.goto(`${url}queues/abandoned`);
     await page.getByText('No consumer has received a message for').waitFor();
     await page.getByText('Processing p95').waitFor();
     await page.getByText('Latency p95').waitFor();
+    await page.getByText('cover only finished messages').waitFor();
+    await page.getByText('Finished within 1m: 50%').waitFor();
+    await pool.query(`select trunkline.untag_queue('abandoned', '{trunkline:finish-within}')`);
   },
 );
 

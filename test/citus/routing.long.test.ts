@@ -288,6 +288,8 @@ describe.runIf(citusBin)('A cluster', { timeout: 300_000 }, () => {
         `select visible from trunkline.backlog_history('charted', step => '5 minutes') where sent > 0`,
       );
       expect(rows).toEqual([{ visible: '1' }]);
+      const objective = `select overdue, share_on_time from trunkline.queue_objective('charted', within => '0')`;
+      expect(await query(owner(node), objective)).toEqual([{ overdue: '1', share_on_time: 0 }]);
     }
     await query(owner(), `select trunkline.delete_queue('charted')`);
   });

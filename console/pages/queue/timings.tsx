@@ -32,6 +32,7 @@ export function Timings({ waitingSeconds, processingSeconds, latencySeconds }: T
         )}
       </dl>
       <small class="muted">
+        These percentiles cover only finished messages.{' '}
         {hasLatency
           ? 'Waiting lasts until the first attempt, and latency until the message is done. Both start'
           : 'Waiting lasts until the first attempt. It starts'}{' '}

@@ -1,4 +1,5 @@
--- A delete puts its messages' timings into its count delta, and folding adds them to the histograms of that minute.
+-- A delete puts its messages' timings into its count delta. The next fold or the next sample of the history, whichever
+-- comes first, adds them to the histograms of that minute.
 
 -- Returns the seconds that a message waited, was processed, and took in all, if it is deleted now. Inlined.
 -- The last counts from _due_at, which is spelled out for a message in flight: calling it costs a delete 2% more.
@@ -86,25 +87,36 @@ begin
 end
 $$;
 
--- Stores the timings of the count deltas after p_after up to p_through, which are about to be folded.
-create or replace function trunkline._fold_timings(p_after bigint, p_through bigint, p_now timestamptz)
-returns void
+-- Returns whether a sample has stored the timings of a delta already. Inlined.
+--
+-- The last test is for a delta that was copied from another cluster, whose transaction ID can lie in the future here.
+create or replace function trunkline._is_timed(p_id bigint, p_timed_by xid8, p_through bigint, p_snapshot pg_snapshot)
+returns boolean
+language sql
+stable
+return p_id <= coalesce(p_through, 0) and (
+  p_timed_by is null
+  or pg_visible_in_snapshot(p_timed_by, p_snapshot)
+  or p_timed_by >= pg_snapshot_xmax(pg_current_snapshot())
+);
+
+-- Returns the histograms of the count deltas after p_after up to p_through, without the timings that are stored already.
+create or replace function trunkline._new_timings(p_after bigint, p_through bigint, p_now timestamptz)
+returns trunkline.timing_statistics[]
 language plpgsql
+stable
 set search_path = pg_catalog, pg_temp
 as $$
+declare
+  v_horizon constant trunkline.commit_horizon := (
+    select horizon from trunkline.commit_horizon as horizon order by version desc limit 1
+  );
 begin
-  perform trunkline._add_timings(
-    array_agg(
-      row(queue.account_id, queue.name, p_now, false, buckets, waiting, processing, latency)::trunkline.timing_statistics
-    )
-  )
-  from (
-    select
-      queue_id,
-      array_agg(bucket) as buckets,
-      array_agg(waiting) as waiting,
-      array_agg(processing) as processing,
-      array_agg(latency) as latency
+  return array(
+    select row(
+      queue.account_id, queue.name, p_now, false, array_agg(bucket), array_agg(waiting), array_agg(processing),
+      array_agg(latency)
+    )::trunkline.timing_statistics
     from (
       select
         queue_id,
@@ -120,14 +132,64 @@ begin
           select queue_id, timings, removed, cardinality(timings) as numbers
           from trunkline.count_deltas
           where id > p_after and id <= p_through and timings is not null
+            and not trunkline._is_timed(id, timed_by, v_horizon.timed_through, v_horizon.timed_snapshot)
           offset 0
         ) as delta
       ) as timing
       group by 1, 2
     ) as counted
-    group by queue_id
-  ) as histogram
-  cross join lateral (select account_id, name from trunkline.queues where id = histogram.queue_id limit 1) as queue
-  having count(*) > 0;
+    -- Like the history, the timings outlive a purge or a deletion.
+    cross join lateral (
+      select account_id, name from trunkline.queues where id = counted.queue_id
+      union all
+      select account_id, queue_name from trunkline.former_queues where queue_id = counted.queue_id
+      limit 1
+    ) as queue
+    group by queue.account_id, queue.name
+  );
+end
+$$;
+
+-- Stores the timings of the count deltas after p_after up to p_through, which are about to be folded.
+create or replace function trunkline._fold_timings(p_after bigint, p_through bigint, p_now timestamptz)
+returns void
+language plpgsql
+set search_path = pg_catalog, pg_temp
+as $$
+declare
+  v_timings constant trunkline.timing_statistics[] := trunkline._new_timings(p_after, p_through, p_now);
+begin
+  if v_timings <> '{}' then
+    perform trunkline._add_timings(v_timings);
+  end if;
+end
+$$;
+
+-- Stores the timings of all committed deltas, since an open transaction can keep them from being folded for hours. The
+-- snapshot that it leaves in commit_horizon tells later samples and folds which deltas it has seen.
+create or replace function trunkline._sample_timings(p_now timestamptz)
+returns void
+language plpgsql
+set search_path = pg_catalog, pg_temp
+as $$
+declare
+  v_seen record;
+begin
+  perform pg_advisory_xact_lock(hashtext('trunkline'), hashtext('advance commit horizon'));
+  -- These must come from one statement, and so from one snapshot.
+  select
+    horizon.version,
+    last.id as last_id,
+    pg_current_snapshot() as snapshot,
+    trunkline._new_timings(horizon.horizon_delta_id, last.id, p_now) as timings
+  into v_seen
+  from (select * from trunkline.commit_horizon order by version desc limit 1) as horizon
+  cross join lateral (select max(id) as id from trunkline.count_deltas where id > horizon.horizon_delta_id) as last;
+  if v_seen.timings <> '{}' then
+    perform trunkline._add_timings(v_seen.timings);
+    update trunkline.commit_horizon
+    set version = version + 1, timed_through = v_seen.last_id, timed_snapshot = v_seen.snapshot
+    where version = v_seen.version;
+  end if;
 end
 $$;

@@ -104,9 +104,13 @@ begin
       end,
       case when v_row.sent is null then v_hour.outcomes else trunkline._add_outcomes(v_hour.outcomes, v_row.outcomes) end,
       coalesce(v_hour.timed_out + v_row.timed_out, v_hour.timed_out, v_row.timed_out),
-      greatest(v_hour.peak_visible, v_row.visible)
+      greatest(v_hour.peak_visible, v_row.visible),
+      null
     );
   end loop;
+  select sample.oldest_due_age into v_hour.oldest_due_age
+  from trunkline.queue_statistics as sample
+  where sample.account_id = p_account_id and sample.queue_name = p_queue_name and sample.sampled_at = v_hour.sampled_at;
 
   with replaced as (
     delete from trunkline.hourly_statistics as hour

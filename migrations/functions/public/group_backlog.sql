@@ -57,7 +57,7 @@ begin
       coalesce(sum(weight) filter (where state = 'delayed'), 0)::bigint as delayed,
       v_now - min(visible_at) filter (where state = 'visible') as age,
       bool_or(is_estimate) as is_estimate
-    from trunkline._weighted_messages(v_queue, v_now)
+    from trunkline._weighted_backlog(v_queue, v_now)
     where group_id is not null
     group by group_id
   ) as grouped

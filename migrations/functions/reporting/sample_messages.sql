@@ -91,11 +91,12 @@ $$;
 -- Returns a queue's unexpired messages without their contents, each with the number of messages that it stands for.
 -- The first 10,000 visible and the first 10,000 hidden messages stand for themselves. If there are more, a sample stands
 -- for the rest, and is_estimate is true in every row.
-create or replace function trunkline._weighted_messages(p_queue trunkline.queues, p_now timestamptz)
+create or replace function trunkline._weighted_backlog(p_queue trunkline.queues, p_now timestamptz)
 returns table (
   group_id text,
   state text,
   visible_at timestamptz,
+  due_at timestamptz,
   weight double precision,
   is_estimate boolean
 )
@@ -119,7 +120,7 @@ begin
   with counted as materialized (
     (
       select ctid as tid, group_id, trunkline._message_state(message, p_now) as state,
-        visible_at, sent_at
+        visible_at, trunkline._due_at(message) as due_at, sent_at
       from trunkline.messages as message
       where queue_id = (p_queue).id and visible_at > '-infinity' and visible_at between v_from and p_now
       order by visible_at
@@ -127,7 +128,7 @@ begin
     )
     union all
     (
-      select ctid, group_id, trunkline._message_state(message, p_now), visible_at, sent_at
+      select ctid, group_id, trunkline._message_state(message, p_now), visible_at, trunkline._due_at(message), sent_at
       from trunkline.messages as message
       where queue_id = (p_queue).id and visible_at > '-infinity' and visible_at > p_now
       order by visible_at
@@ -154,14 +155,14 @@ begin
     group by tid
     having every(weight is not null)
   )
-  select group_id, state, visible_at, weight, (select is_sampled from rest)
+  select group_id, state, visible_at, due_at, weight, (select is_sampled from rest)
   from (
-    select group_id, state, visible_at, sent_at, 1 as weight from counted
+    select group_id, state, visible_at, due_at, sent_at, 1 as weight from counted
     union all
     select found.*, sampled.weight * (select messages from rest) / (select sum(weight) from sampled)
     from sampled
     cross join lateral (
-      select group_id, trunkline._message_state(message, p_now), visible_at, sent_at
+      select group_id, trunkline._message_state(message, p_now), visible_at, trunkline._due_at(message), sent_at
       from trunkline.messages as message
       where ctid = sampled.tid and queue_id + 0 = (p_queue).id
       limit 1

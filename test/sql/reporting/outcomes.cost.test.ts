@@ -73,3 +73,19 @@ it('fetches the timings of a large delete once when it folds them', async () => 
   const fold = `select trunkline._fold_timings(${rows[0].id} - 1, ${rows[0].id}, now())`;
   expect(await pagesFor(fold)).toBeLessThan(100);
 });
+
+it('does not fetch the timings again that a sample has stored', async () => {
+  const name = await createQueue(pool);
+  await storeMany(pool, name, 30_000);
+  for (let batch = 0; batch < 30; batch++) {
+    await pool.query(
+      `select trunkline.delete_message_batch($1, array_agg(receipt_handle))
+      from trunkline.receive_message($1, 1000)`,
+      [name],
+    );
+  }
+  const read = 'select trunkline._new_timings(0, 1000000, now())';
+  const before = await pagesFor(read);
+  await pool.query('select trunkline._sample_timings(now())');
+  expect(await pagesFor(read)).toBeLessThan(before / 4);
+});

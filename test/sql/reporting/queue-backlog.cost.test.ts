@@ -151,6 +151,19 @@ describe.each(kinds)('The backlog of a $kind queue', ({ kind, queue, fifo }) => 
     expect(await backlogOf(pool, name)).toMatchObject({ in_per_minute: 1, out_per_minute: 0 });
   });
 
+  it('shows them while an open transaction holds the commit horizon back', async () => {
+    const name = await createQueue(pool, queue);
+    await pool.query('truncate trunkline.queue_statistics');
+    await sample(pool, await minutesAgo(60));
+    await sendSome(name, 5);
+    await pool.query(`
+      update trunkline.commit_horizon set horizon_at = clock_timestamp() - interval '30 minutes';
+      select trunkline._record_server_maintenance('0')`);
+    const backlog = await backlogOf(pool, name);
+    await pool.query('delete from trunkline.maintenance_state');
+    expect(backlog).toMatchObject({ in_per_minute: 1, out_per_minute: 0 });
+  });
+
   it('does not spread a change over the time in which nothing changed', async () => {
     const name = await createQueue(pool, queue);
     await pool.query('truncate trunkline.queue_statistics');

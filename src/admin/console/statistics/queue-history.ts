@@ -104,7 +104,29 @@ export async function readHistory(
   if (timings === undefined) {
     throw new Error('The database did not return the timings.');
   }
-  return { points, outcomes: await readOutcomesOf(statements, queue, hours * 60), timings };
+  const outcomes = await readOutcomesOf(statements, queue, hours * 60);
+  return { points, outcomes, timings, objective: await readObjective(statements, queue, hours) };
+}
+
+async function readObjective(
+  statements: StatementRunner,
+  { accountId, name }: QueueStats,
+  hours: number,
+): Promise<History['objective']> {
+  const [objective] = await statements.run<NonNullable<History['objective']>>(
+    `select
+      tags ->> 'trunkline:finish-within' as within,
+      on_time::double precision as "onTime",
+      late::double precision,
+      failed::double precision,
+      overdue::double precision,
+      share_on_time as "shareOnTime",
+      is_estimate as "isEstimate"
+    from trunkline.queues, trunkline._queue_objective($1, $2, now() - make_interval(hours => $3), null, null)
+    where account_id = $1 and name = $2`,
+    [accountId, name, hours],
+  );
+  return objective ?? null;
 }
 
 /** @param isQuiet whether nothing was sampled in the period, so that the step is an earlier one */
