@@ -54,6 +54,8 @@ function forCommands(hint: string, raised: DatabaseError): string {
       return `${hint} To raise it, run \`trunkline apply\` with a queues file.`;
     case 'delay_beyond_any_retention':
       return `${hint} Run \`trunkline schedules create\` with --send-at.`;
+    case 'partial_match':
+      return hint.replace("the filter's member match", '--match');
     default:
       return hint;
   }

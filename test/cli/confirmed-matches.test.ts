@@ -94,10 +94,13 @@ it('replays only the entries that it counted', async () => {
 it('erases no new match in place of one that has vanished', async () => {
   const queue = await createQueue(pool);
   await fill(queue, 2);
-  const { output } = await agreeAfter(['erase', queue, '--search', 'm'], async () => {
-    await run(['discard', queue, '--search', 'm1', '--yes']);
-    await send(pool, queue, 'm3');
-  });
+  const { output } = await agreeAfter(
+    ['erase', queue, '--search', 'm', '--match', 'parts'],
+    async () => {
+      await run(['discard', queue, '--search', 'm1', '--yes']);
+      await send(pool, queue, 'm3');
+    },
+  );
   expect(output).toContain('Left 1 message ');
   expect(await bodiesIn(queue)).toEqual(['m3']);
 });

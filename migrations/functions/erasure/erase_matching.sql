@@ -15,6 +15,8 @@ declare
   v_max_passes constant integer := 8;
   v_account_id constant text := trunkline._account_id();
   v_filter constant jsonb := trunkline._require_json_object(filter, 'filter');
+  -- This one raises nothing for a part of a word, which only the search for what to erase has to report.
+  v_lenient_filter constant jsonb := '{"match": "parts"}' || v_filter;
   v_pattern constant text := coalesce(queue_pattern, '*');
   v_schedules record;
   v_place record;
@@ -24,8 +26,8 @@ declare
   v_counts integer[];
 begin
   -- The other filters say where a message is, or are unknown to its notice.
-  if v_filter = '{}' or v_filter - '{json,text,group}'::text[] <> '{}' then
-    raise exception 'Value for parameter filter is invalid. Reason: Must have json, text or group, and nothing else.'
+  if v_filter = '{}' or v_filter - '{json,text,group,match}'::text[] <> '{}' then
+    raise exception 'Value for parameter filter is invalid. Reason: Must have json, text or group, and nothing else but match.'
       using errcode = 'TQ012';
   elsif v_filter ? 'group' and queue_pattern is null then
     raise exception 'The filter group needs a queue pattern, because a group ID can mean something else in each queue.'
@@ -35,7 +37,10 @@ begin
       left(v_pattern, 100)
       using errcode = 'TQ012';
   end if;
-  perform trunkline._check_message_filter(v_filter);
+  perform trunkline._check_erasure_filter(v_filter);
+  if v_pattern <> '*' then
+    perform trunkline._record_stranded_dead_letters(v_account_id, v_pattern);
+  end if;
   perform trunkline._check_erasure_scope(v_account_id, v_pattern, this_database_only is true);
 
   perform trunkline._store_staged_now();
@@ -53,13 +58,15 @@ begin
         v_unfinished_name := v_place.queue_name;
       end if;
     end loop;
-    v_unfinished_name := coalesce(v_unfinished_name, trunkline._find_matching_transfer(v_account_id, v_pattern, v_filter));
+    v_unfinished_name := coalesce(
+      v_unfinished_name, trunkline._find_matching_transfer(v_account_id, v_pattern, v_lenient_filter)
+    );
     exit when v_unfinished_name is null;
     if v_pass = v_max_passes then
       raise exception 'Matching messages of the queue % stay locked or keep moving. Try again.', v_unfinished_name
         using errcode = 'lock_not_available';
     end if;
-    perform trunkline._catch_moving_matches(v_account_id, v_pattern, v_filter, 0.03 * v_pass);
+    perform trunkline._catch_moving_matches(v_account_id, v_pattern, v_lenient_filter, 0.03 * v_pass);
     -- A queue may have been created, or have begun to move.
     perform trunkline._check_erasure_scope(v_account_id, v_pattern, this_database_only is true);
   end loop;
@@ -151,7 +158,7 @@ begin
       from trunkline.messages
       where queue_id = queue.id and id > v_last_id
         and (earlier_sources || array[split_part(dead_letter_source_arn, ':', 6), queue.name]) && v_names
-        and trunkline._matches_filter(p_filter, message_id, body, attributes, group_id, null, last_error)
+        and trunkline._matches_erasure(p_filter, message_id, body, attributes, group_id, null, last_error)
       for update skip locked
     ) as caught
     where queue.account_id = p_account_id and queue.name = any (v_scope) and not queue.is_fifo
@@ -179,7 +186,7 @@ begin
     cross join lateral json_populate_recordset(null::trunkline.messages, transfer.messages::json) as message
     where ltrim(queue.account_id, '/') = p_account_id and queue.name = any (v_scope)
       and (message.earlier_sources || array[split_part(message.dead_letter_source_arn, ':', 6), queue.name]) && v_names
-      and trunkline._matches_filter(
+      and trunkline._matches_erasure(
         p_filter, message.message_id, message.body, message.attributes, message.group_id, null, message.last_error
       )
     limit 1

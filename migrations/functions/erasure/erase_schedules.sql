@@ -13,8 +13,7 @@ begin
     where queue.account_id = p_schedule.account_id and queue.name = p_schedule.queue_name;
   end if;
   -- The filter text matches a part of a subject, as it does of an error.
-  return trunkline._matches_filter(p_filter, null, p_schedule.body, null, p_schedule.group_id, null, p_schedule.subject)
-    is true;
+  return trunkline._matches_erasure(p_filter, null, p_schedule.body, null, p_schedule.group_id, null, p_schedule.subject);
 end
 $$;
 
@@ -35,7 +34,7 @@ begin
     select queue_name, created_by, array_agg(name order by name) filter (
       -- The first test is inlined, so it compiles the filter json once for all rows.
       where trunkline._matches_filter(p_filter - '{group,text}'::text[], null, body, null, null, null, null)
-        and trunkline._schedule_matches(schedule, p_filter)
+        and trunkline._schedule_matches(schedule, p_filter || '{"match": "parts"}')
     ) as names
     from trunkline.schedules as schedule
     where account_id = p_account_id and coalesce(trunkline._matches_grant(queue_name, p_pattern), p_pattern = '*')
@@ -47,6 +46,9 @@ begin
       perform trunkline._require_privilege(p_account_id, coalesce(v_target.queue_name, '*'), 'peek');
     end if;
     foreach v_name in array coalesce(v_target.names, '{}') loop
+      -- The error for a part of a word reveals something too, so it comes after that check.
+      select * into v_schedule from trunkline.schedules where account_id = p_account_id and name = v_name;
+      continue when not trunkline._schedule_matches(v_schedule, p_filter);
       v_schedule := trunkline._lock_schedule(v_name, p_is_optional => true);
       continue when v_schedule.name is null or not trunkline._schedule_matches(v_schedule, p_filter);
       perform trunkline.delete_schedule(v_name);

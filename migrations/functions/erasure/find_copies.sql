@@ -206,20 +206,21 @@ declare
   v_place record;
   v_found uuid[];
 begin
-  perform trunkline._check_message_filter(p_filter);
+  perform trunkline._check_erasure_filter(p_filter);
   for v_place in
     select * from trunkline._message_places(p_queue.account_id, v_chain)
     where v_state is null or is_archive = trunkline._is_archive_state(v_state)
   loop
     execute format(
       $search$
-        select array_agg(message_id)
+        select array_agg(message_id) filter (
+          where trunkline._matches_erasure($1, message_id, body, attributes, group_id, dead_letter_source_arn, last_error)
+        )
         from %s as message
         where coalesce(id = trunkline._parse_row_id($1 ->> 'id'), true)
           and coalesce(listed_at >= trunkline._parse_time($1 ->> 'since'), true)
           and coalesce(listed_at < trunkline._parse_time($1 ->> 'until'), true)
           and (coalesce($1 ->> 'state', 'archived') = 'archived' or state = $1 ->> 'state')
-          and trunkline._matches_filter($1, message_id, body, attributes, group_id, dead_letter_source_arn, last_error)
       $search$,
       trunkline._place_source(v_place.holder, v_place.is_archive, array[p_queue.name], v_state)
     )
@@ -229,13 +230,13 @@ begin
   end loop;
 
   -- A notice may be all that is left of a job. It repeats too little of the job for the other filters.
-  if p_filter - '{text,json,group,id}'::text[] = '{}' and trunkline._parse_row_id(p_filter ->> 'id') is null then
+  if p_filter - '{text,match,json,group,id}'::text[] = '{}' and trunkline._parse_row_id(p_filter ->> 'id') is null then
     for v_place in select * from trunkline._notice_places(p_queue) loop
       execute format(
         $search$
           select array_agg(job_id)
           from (select job_id, trunkline._body_json(body) as job from %s as notice offset 0) as parsed
-          where trunkline._matches_filter($1, job_id, job ->> 'body', null, job ->> 'messageGroupId', null, job ->> 'error')
+          where trunkline._matches_erasure($1, job_id, job ->> 'body', null, job ->> 'messageGroupId', null, job ->> 'error')
         $search$,
         v_place.source
       )

@@ -1,7 +1,8 @@
 -- Finds everything that is stored of the messages that match a filter of json, text and group, in many queues at once.
 -- The functions are stable, so they read one snapshot and cannot miss a moving message.
 
--- Returns the names of the queues that match a pattern, and of those that hold their failure notices.
+-- Returns the names of the queues that match a pattern, and of those that hold their failure notices. That includes
+-- deleted queues whose dead-letter queues are on record.
 create or replace function trunkline._queues_with_notices(p_account_id text, p_pattern text)
 returns text[]
 language sql
@@ -12,10 +13,15 @@ as $$
     select distinct given.name
     from trunkline.queues as queue, unnest(array[queue.name, trunkline._notice_queue_name(queue)]) as given (name)
     where queue.account_id = p_account_id and trunkline._matches_grant(queue.name, p_pattern) and given.name is not null
+    union
+    select unnest(array[source_name, replace(source_name, '.', '-') || '-on-failed'])
+    from trunkline.earlier_dead_letter_queues
+    where account_id = p_account_id and trunkline._matches_grant(source_name, p_pattern)
+      and (select true from trunkline.queues where account_id = p_account_id and name = source_name) is null
   )
 $$;
 
--- Returns the names of these queues and of all their dead-letter queues.
+-- Returns the names of these queues, which need not exist, and of all their dead-letter queues.
 create or replace function trunkline._dead_letter_chains(p_account_id text, p_names text[])
 returns text[]
 language sql
@@ -23,9 +29,10 @@ stable
 set search_path = pg_catalog, pg_temp
 as $$
   select array(
-    select distinct unnest(trunkline._dead_letter_chain(queue))
-    from trunkline.queues as queue
-    where queue.account_id = p_account_id and queue.name = any (p_names)
+    select distinct unnest(trunkline._dead_letter_chain(
+      jsonb_populate_record(null::trunkline.queues, jsonb_build_object('account_id', p_account_id, 'name', name))
+    ))
+    from unnest(p_names) as name
   )
 $$;
 
@@ -96,7 +103,7 @@ begin
     tested as (
       select queue_name, queue_id, archive_id, id, message_id, message_key collate "default", sources[1], is_notice, (
         ($2 is null or message_key = $2)
-        and trunkline._matches_filter($1, message_id, body, attributes, group_id, null, last_error)
+        and trunkline._matches_erasure($1, message_id, body, attributes, group_id, null, last_error)
       ) is true as is_match
       from unwrapped
       offset 0

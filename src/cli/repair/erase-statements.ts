@@ -1,4 +1,4 @@
-import { type MessageFilter, toFilterJson } from '../../core/messages/message-search.ts';
+import { type ErasureFilter, toFilterJson } from '../../core/messages/message-search.ts';
 import type { LocatedQueue } from '../../engine/queue-database.ts';
 import { isUnavailable } from '../../engine/routing/database-set.ts';
 import type { Databases } from '../../engine/routing/databases.ts';
@@ -21,7 +21,7 @@ type Outcome = 'erased' | 'notice_erased' | 'not_found' | 'locked' | 'other_data
 /** Searches a queue, its dead letters and their archives in one snapshot, which cannot miss a message that moves. */
 export async function searchEverywhere(
   queue: LocatedQueue,
-  filter: MessageFilter,
+  filter: ErasureFilter,
 ): Promise<Matches> {
   const { rows } = await queue.home.pools.requests.query(
     ...onQueue(

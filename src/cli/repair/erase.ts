@@ -6,7 +6,7 @@ import {
   noCounts,
   type RepairCounts,
 } from '../../admin/repair/repair-counts.ts';
-import type { MessageFilter } from '../../core/messages/message-search.ts';
+import type { ErasureFilter } from '../../core/messages/message-search.ts';
 import type { LocatedQueue } from '../../engine/queue-database.ts';
 import type { Actor } from '../../postgres/stores/actor.ts';
 import { filterOf } from '../arguments/message-filter.ts';
@@ -35,12 +35,20 @@ export function eraseCommand(parser: Argv<{ json: boolean }>) {
   return parser.command(
     'erase <queue>',
     'Remove matching messages for good, with their dead letters and archive entries',
-    (options) => options.positional('queue', queueName).options(repairOptions),
+    (options) =>
+      options
+        .positional('queue', queueName)
+        .options(repairOptions)
+        .option('match', {
+          choices: ['words', 'parts'] as const,
+          describe: 'Whether --search matches only whole words and addresses, or parts of them too',
+        }),
     async (options) => {
-      const filter = filterOf(options);
-      if (!hasConditions(filter)) {
+      const conditions = filterOf(options);
+      if (!hasConditions(conditions)) {
         throw new CommandError('Select messages with --search, --id or another filter.');
       }
+      const filter = { ...conditions, match: options.match };
       await withDatabases({ queue: options.queue }, async ({ databases, findQueue, actor }) => {
         const queue = await findQueue(options.queue);
         const { messageIds, unsearched, queueNames } = await searchEverywhere(queue, filter);
@@ -73,7 +81,7 @@ export function eraseCommand(parser: Argv<{ json: boolean }>) {
  */
 async function eraseMatches(
   queue: LocatedQueue,
-  filter: MessageFilter,
+  filter: ErasureFilter,
   matches: string[],
   actor: Actor,
   { yes, json }: { yes: boolean; json: boolean },

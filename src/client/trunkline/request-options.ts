@@ -139,7 +139,9 @@ export const requestOptions = {
   cancelMessages: messages,
   eraseMessages: messages,
   eraseMatching: {
-    filter: required(object<EraseMatchingRequest['filter']>({ json, text, group: text })),
+    filter: required(
+      object<EraseMatchingRequest['filter']>({ json, text, group: text, match: text }),
+    ),
     queuePattern: text,
     thisDatabaseOnly: flag,
   },

@@ -14,6 +14,7 @@ const texts = {
   delay_out_of_range: /^Value \S+ for parameter DelaySeconds .* must be >= 0/,
   limit_out_of_range: /\nNull removes the limit/,
   invalid_value: /\n(The value "|This limit \()/,
+  partial_match: /\nSet the filter's member match/,
 } as const;
 
 export type RefusalReason = keyof typeof texts;

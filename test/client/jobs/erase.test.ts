@@ -150,8 +150,8 @@ it('erases from the command line only with a filter and a confirmation', async (
   const erase = (...words: string[]) => run(['erase', job.name, ...words]);
   expect(await erase('--yes')).toMatchObject({ exitCode: 1 });
   expect(await erase('--search', '', '--yes')).toMatchObject({ exitCode: 1 });
-  expect((await erase('--search', 'doom')).errors).toMatch(/^2 messages match.*--yes/s);
-  expect((await erase('--search', 'doom', '--dry-run', '--yes')).output).toBe(
+  expect((await erase('--search', 'doomed')).errors).toMatch(/^2 messages match.*--yes/s);
+  expect((await erase('--search', 'doomed', '--dry-run', '--yes')).output).toBe(
     '2 messages match.\n',
   );
   expect((await erase('--state', 'archived', '--yes')).output).toBe('1 message erased.\n');

@@ -1,6 +1,7 @@
 import { randomInt, randomUUID } from 'node:crypto';
 import { describe, expect, it, vi } from 'vitest';
 import { jobHarness } from '../../client/jobs/job-harness.ts';
+import { commandsFor } from '../../support/command.ts';
 import { useDatabase } from '../../support/database.ts';
 import { type Connection, openParty, openSessionAs } from '../../support/sessions.ts';
 import { createQueue } from '../../support/sql-api-calls.ts';
@@ -125,15 +126,18 @@ it('erases the notice of a job that matches by an error which the notice lacks',
   expect(await rowsWith(pool, marker)).toEqual([]);
 });
 
-it('erases the notices and schedules of a deleted queue', async () => {
-  const [job, { filter, value, marker }] = [await deploy(withHook), newCustomer()];
-  await job.send(value);
-  await failNext(job);
-  await schedule('queue', job.name, job.name, value);
-  await run('delete_queue($1)', job.name);
-  await erase(pool, filter);
-  expect(await rowsWith(pool, marker)).toEqual([]);
-});
+it.each(['any', 'its'])(
+  'erases the notices and schedules of a deleted queue by %s name',
+  async (name) => {
+    const [job, { filter, value, marker }] = [await deploy(withHook), newCustomer()];
+    await job.send(value);
+    await failNext(job);
+    await schedule('queue', job.name, job.name, value);
+    await run('delete_queue($1)', job.name);
+    await erase(pool, filter, name === 'its' ? job.name : undefined);
+    expect(await rowsWith(pool, marker)).toEqual([]);
+  },
+);
 
 it('erases the shared dead letters of a deleted queue whose name matches the pattern', async () => {
   const [marker, neighbor] = [randomUUID(), randomUUID()];
@@ -154,11 +158,128 @@ it('erases the shared dead letters of a deleted queue whose name matches the pat
   expect(await rowsWith(pool, neighbor)).toHaveLength(1);
 });
 
+it('finds the dead letters of a deleted queue that no other queue leads to, and their archive', async () => {
+  const [{ filter, value, marker }, neighbor] = [newCustomer(), randomUUID()];
+  const policy = (deadLetterTargetArn: string) => ({
+    RedrivePolicy: { deadLetterTargetArn, maxReceiveCount: 1 },
+  });
+  await run(`create_queue('last-resort'), trunkline.create_queue('archived')`);
+  await run(`set_archive_retention('archived', 3600)`);
+  await run(`create_queue('first-resort', $1::jsonb)`, policy('last-resort'));
+  for (const [queue, target, body] of [
+    ['shop-moved', 'first-resort', value],
+    ['shop-archived', 'archived', value],
+    ['warehouse', 'last-resort', { ...filter.json, neighbor }],
+  ] as const) {
+    await run('create_queue($1, $2::jsonb)', queue, policy(target));
+    await run('send($1, $2::jsonb)', queue, body);
+    await deadLetterNext(queue);
+    await run('delete_queue($1)', queue);
+  }
+  await deadLetterNext('first-resort');
+  await run(
+    `delete_message('archived', receipt_handle) from trunkline.receive_message('archived')`,
+  );
+  await run(`purge_queue('archived')`);
+
+  expect(await erase(pool, filter, 'shop-*')).toMatchObject([
+    { queue_name: 'archived' },
+    { queue_name: 'last-resort' },
+  ]);
+  expect(await rowsWith(pool, marker)).toEqual([]);
+  expect(await rowsWith(pool, neighbor)).toHaveLength(1);
+  expect(await erase(pool, filter, 'shop-*')).toEqual([]);
+});
+
+describe('A text that is only part of a word', () => {
+  it('erases nothing until match says what is meant', async () => {
+    const [job, domain] = [await deploy(withHook), randomUUID()];
+    const [text, neighbor] = [`ada@${domain}`, `nada@${domain}`];
+    for (const to of [text, neighbor]) {
+      await job.send({ to });
+      await failNext(job);
+      await schedule('queue', job.name, to.replace('@', '-'), { to });
+    }
+    const [everything, neighbors] = [await rowsWith(pool, text), await rowsWith(pool, neighbor)];
+    await expect(trunkline.eraseMatching({ filter: { text, match: undefined } })).rejects.toThrow(
+      /schedule has the text only inside a longer word.*match to "words"/s,
+    );
+    expect(await rowsWith(pool, text)).toEqual(everything);
+    await trunkline.eraseMatching({ filter: { text, match: 'words' } });
+    expect(await rowsWith(pool, text)).toEqual(neighbors);
+    await trunkline.eraseMatching({ filter: { text, match: 'parts' } });
+    expect(await rowsWith(pool, text)).toEqual([]);
+  });
+
+  it('needs --match in the command', async () => {
+    const queue = await createQueue(pool);
+    await run(`send_message_batch($1, '{ada,nada,canada}'::text[])`, queue);
+    const command = (...words: string[]) =>
+      commandsFor(database).run(['erase', queue, '--search', 'ada', '--yes', ...words]);
+    expect(await command()).toMatchObject({
+      exitCode: 1,
+      errors: expect.stringContaining('Set --match to "words"'),
+    });
+    expect((await command('--match', 'words')).output).toBe('1 message erased.\n');
+    expect((await command('--match', 'parts')).output).toBe('2 messages erased.\n');
+  });
+
+  it.each([
+    {
+      text: 'ada@example.com',
+      words: [
+        'Write to ada@example.com.',
+        "to = 'ada@example.com'",
+        'nada@example.com, ada@example.com',
+        '“ada@example.com”',
+        '请联系ada@example.com。',
+        '{"text":"Hello\\nada@example.com"}',
+        '{"to":"\\u003cada\\u0040example.com\\u003e \\u0000\\ud83d"}',
+        JSON.stringify({ inner: JSON.stringify('Hello\nada@example.com') }),
+      ],
+      parts: [
+        'nada@example.com',
+        'reset-ada@example.com',
+        "d'ada@example.com",
+        'éada@example.com',
+        'ada@example.com.au',
+        '{"to":"nada\\u0040example.com"}',
+        '{"to":"\\u00e9ada@example.com"}',
+      ],
+    },
+    { text: 'nada', words: ['CORP\\nada', 'order-nada'], parts: ['["Hello\\nada"]'] },
+    { text: 'Zoë (1', words: ['["Zo\\u00eb (1)"]'], parts: ['["Zo\\u00eb (12)"]'] },
+    { text: '张三', words: ['张三。'], parts: ['张三丰'] },
+  ])('is told from the whole $text, also in an envelope', async ({ text, words, parts }) => {
+    const [queue, topic] = [await createQueue(pool), randomUUID()];
+    await run('create_topic($1), trunkline.subscribe($1, $2)', topic, queue);
+    const store = (bodies: string[]) =>
+      run(
+        'send($1, body) from unnest($3::text[]) as body, trunkline.publish($2, body)',
+        queue,
+        topic,
+        bodies,
+      );
+    await store(words);
+    expect(await erase(pool, { text }, queue)).toMatchObject([
+      { message_count: `${2 * words.length}` },
+    ]);
+    await store(parts);
+    await expect(erase(pool, { text }, queue)).rejects.toMatchObject({ code: 'TQ012' });
+    expect(await erase(pool, { text, match: 'words' }, queue)).toEqual([]);
+    expect(await erase(pool, { text, match: 'parts' }, queue)).toMatchObject([
+      { message_count: `${2 * parts.length}` },
+    ]);
+  });
+});
+
 it.each<[unknown, string | undefined, string]>([
   [null, undefined, 'TQ012'],
   [{}, '*', 'TQ012'],
   [{ text: 'a', group: null }, '*', 'TQ012'],
   [{ text: 'a', state: 'visible' }, '*', 'TQ012'],
+  [{ text: 'a', match: 'word' }, '*', 'TQ012'],
+  [{ match: 'parts' }, '*', 'TQ012'],
   [{ json: {} }, '*', 'TQ012'],
   [{ group: '42' }, undefined, 'TQ012'],
   [{ text: 'a' }, '', 'TQ012'],

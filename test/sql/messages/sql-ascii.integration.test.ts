@@ -43,6 +43,24 @@ describe.each(['SQL_ASCII', 'UTF8'])('Shortened text in a %s database', (encodin
     expect(rows[0].messages).toHaveLength(1);
   });
 
+  it('is erased by whole words, and never skipped for its escapes', async () => {
+    const erase = (text: string) =>
+      client.query(`select message_count::integer from trunkline.erase_matching($1, 'words')`, [
+        { text, match: 'words' },
+      ]);
+    await client.query(`select trunkline.create_queue('words')`);
+    await client.query(`select trunkline.send_message_batch('words', $1::text[])`, [
+      ['José', 'éJos', '"Jos \\u00fc"', '"Zo\\u00eb"'],
+    ]);
+    expect((await erase('Jos')).rows).toEqual([{ message_count: 1 }]);
+    const outcome = await erase('Zoë').then(
+      ({ rowCount }) => rowCount,
+      ({ code }) => code,
+    );
+    await client.query(`select trunkline.delete_queue('words')`);
+    expect(outcome).toBe(encoding === 'UTF8' ? 1 : 'TQ012');
+  });
+
   /** SQL_ASCII counts bytes, and UTF8 counts characters. */
   function shortened(text: string, limit: number): string {
     return encoding === 'UTF8'
