@@ -1,3 +1,4 @@
+import { mapFilter } from '../../core/messages/filter-names.ts';
 import type { EraseMatchingRequest, MessageFilter } from '../../core/messages/message-search.ts';
 import {
   anything,
@@ -82,20 +83,8 @@ const scheduleFields = {
 };
 
 const json = either(record, text);
-
-const filter = object<MessageFilter>({
-  text,
-  json,
-  attribute: text,
-  id: text,
-  group: text,
-  state: text,
-  source: text,
-  reason: text,
-  error: text,
-  since: either(time, text),
-  until: either(time, text),
-});
+const when = either(time, text);
+const filter = object<MessageFilter>({ ...mapFilter(() => text), json, since: when, until: when });
 
 /** The options of each method of `Trunkline`. A test of types compares them with the methods' declarations. */
 export const requestOptions = {

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { type MessageFilter, Trunkline } from '../../../src/client/index.ts';
+import { filterNames } from '../../../src/core/messages/filter-names.ts';
 import { commandsFor } from '../../support/command.ts';
 import { useDatabase } from '../../support/database.ts';
 import { createQueue } from '../../support/sql-api-calls.ts';
@@ -114,6 +115,14 @@ it.each<unknown>([
   await expect(search(await createQueue(pool), json as object)).rejects.toThrow(
     /for parameter json is invalid|json.* must be an object/,
   );
+});
+
+it('is among the same filters in SQL as in the commands and the console', async () => {
+  const refusal = await pool
+    .query(`select trunkline._check_message_filter('{"unknown": "a"}')`)
+    .catch((error) => error.message);
+  const [, list] = refusal.split('The filters are ');
+  expect(list.match(/\b(?!and\b)\w+/g)).toEqual(filterNames);
 });
 
 it('is the option --body-json of the commands', async () => {
