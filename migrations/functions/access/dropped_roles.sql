@@ -54,5 +54,15 @@ begin
     where coalesce(recorded_in, '') <> v_here and exists (select from pg_roles where oid = role_id and rolname = role_name)
     for update skip locked
   );
+
+  -- Grants have no OID or a wrong one after an upgrade or a restore, and on a new node of a cluster.
+  update trunkline.queue_grants
+  set role_id = to_regrole(quote_ident(role_name))
+  where v_here is not null and (role_name, account_id, queue_name_pattern) in (
+    select role_name, account_id, queue_name_pattern
+    from trunkline.queue_grants
+    where coalesce(role_id, 0) <> to_regrole(quote_ident(role_name)) and not trunkline._was_dropped(role_name)
+    for update skip locked
+  );
 end
 $$;

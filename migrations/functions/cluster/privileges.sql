@@ -70,7 +70,8 @@ set intervalstyle = 'iso_8601'
 as $$
   select jsonb_build_object(
     'settings', (select to_jsonb(settings) - '{is_only_row, unlocated_until_id}'::text[] from trunkline.settings),
-    'queue_grants', array(select to_jsonb(given) from trunkline.queue_grants as given order by 1),
+    -- A role has another OID on each node.
+    'queue_grants', array(select to_jsonb(given) - 'role_id' from trunkline.queue_grants as given order by 1),
     'topic_grants', array(select to_jsonb(given) from trunkline.topic_grants as given order by 1),
     'members', array(
       select jsonb_build_array(managed.role_name, member.rolname)

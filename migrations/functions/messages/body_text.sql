@@ -12,6 +12,14 @@ begin
 end
 $$;
 
+-- The encoding of a database never changes, so the planner may evaluate the call.
+create or replace function trunkline._is_sql_ascii()
+returns boolean
+language sql
+immutable
+parallel safe
+return getdatabaseencoding() = 'SQL_ASCII';
+
 -- JSON escapes every character that SQS forbids, except U+FFFE and U+FFFF. A SQL_ASCII database accepts those two in a
 -- body, and could not read their escapes.
 create or replace function trunkline._escape_noncharacters(p_json text)
@@ -19,7 +27,7 @@ returns text
 language sql
 stable
 return case
-  when getdatabaseencoding() = 'SQL_ASCII' then p_json
+  when trunkline._is_sql_ascii() then p_json
   else replace(
     replace(p_json, trunkline._noncharacter('fffe'), E'\\ufffe'), trunkline._noncharacter('ffff'), E'\\uffff'
   )

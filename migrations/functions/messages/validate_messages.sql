@@ -37,12 +37,14 @@ begin atomic
 end;
 
 -- Single sends skip _accept_messages when this and the next function hold. They must accept nothing that it refuses.
-create or replace function trunkline._is_usual_body(p_body text, p_max_bytes integer)
+-- A body that _body_text has made of JSON has no forbidden character.
+create or replace function trunkline._is_usual_body(p_body text, p_max_bytes integer, p_is_json boolean default false)
 returns boolean
 language sql
 immutable
 parallel safe
-return octet_length(p_body) between 1 and p_max_bytes and not trunkline._has_forbidden_characters(p_body);
+return octet_length(p_body) between 1 and p_max_bytes
+  and (p_is_json or not trunkline._has_forbidden_characters(p_body));
 
 -- Every standard queue allows a delay of 15 minutes.
 create or replace function trunkline._are_usual_options(p_delay_seconds bigint, p_group_id text, p_trace_header text)

@@ -32,7 +32,7 @@ begin
     where given.account_id = p_account_id
       and (given.privilege = 'publish' or p_is_indirect and given.privilege = 'publish_indirect')
       and trunkline._matches_grant(p_topic_name, given.topic_name_pattern)
-      and pg_has_role(p_role, to_regrole(quote_ident(given.role_name)), 'usage')
+      and trunkline._holds_grant(p_role, given.role_name)
   );
 end
 $$;
@@ -57,15 +57,8 @@ declare
 begin
   if trunkline._may_send_as(v_role, false, p_schedule.account_id, p_schedule.queue_name, p_schedule.topic_name) then
     return false;
-  -- A caller that cannot execute these functions has come through another role's security definer function.
   elsif trunkline._may_send_as(v_role, true, p_schedule.account_id, p_schedule.queue_name, p_schedule.topic_name)
-    and not exists (
-      select
-      from trunkline._function_privileges() as listed
-      join pg_proc as routine
-        on routine.pronamespace = 'trunkline'::regnamespace and routine.proname = listed.function_name::name
-      where listed.privilege = 'schedule' and has_function_privilege(v_role, routine.oid, 'execute')
-    )
+    and trunkline._is_indirect_caller(v_role, trunkline._function_names('schedule'))
   then
     return true;
   end if;

@@ -1,4 +1,4 @@
--- Validates and sends one message.
+-- Validates and sends one message. p_is_json says that _body_text has made the body of a json or jsonb value.
 --
 -- Wrapping a message in arrays costs more than storing it, so the usual message is checked and stored without them.
 -- Everything else, and with it every error, is left to _send_to_queue.
@@ -11,6 +11,7 @@ create or replace function trunkline._send_message(
   p_group_id text,
   p_deduplication_id text,
   p_trace_header text,
+  p_is_json boolean,
   out message_id uuid,
   out sequence_number text
 )
@@ -19,21 +20,38 @@ set search_path = pg_catalog, pg_temp
 set plan_cache_mode = force_generic_plan
 as $$
 declare
-  v_queue constant trunkline.queues := trunkline._find_queue(p_queue_name, 'send');
-  v_is_usual boolean := not v_queue.has_noisy_groups
-    and trunkline._is_usual_body(p_body, v_queue.maximum_message_size_bytes);
+  v_account_id constant text := trunkline._authorized_account(p_queue_name, 'send');
+  v_found record;
+  v_queue trunkline.queues;
+  v_is_usual boolean;
   v_attributes jsonb;
+  v_precedence smallint;
+  v_is_preferred boolean;
   v_transaction_id xid8;
   v_id bigint;
   v_now timestamptz;
   v_sent record;
 begin
-  if num_nonnulls(p_delay_seconds, p_attributes, p_group_id, p_deduplication_id, p_trace_header) > 0 then
-    if p_attributes is not null then
-      v_attributes := trunkline._json_value(p_attributes);
-      v_is_usual := v_is_usual
-        and trunkline._are_usual_attributes(v_attributes, p_body, v_queue.maximum_message_size_bytes);
-    end if;
+  -- This does the work of _find_queue, which saves a call.
+  select queue into v_found
+  from trunkline.queues as queue
+  where name = p_queue_name and account_id = coalesce(v_account_id, (select settings.account_id from trunkline.settings));
+  if not found then
+    perform trunkline._raise_queue_not_found(p_queue_name, 'send');
+  end if;
+  v_queue := v_found.queue;
+
+  v_is_usual := trunkline._is_usual_body(p_body, v_queue.maximum_message_size_bytes, p_is_json);
+  if p_attributes is not null then
+    -- Calling _json_value would cost more than the conversion.
+    v_attributes := case pg_typeof(p_attributes)
+      when 'jsonb'::regtype then to_jsonb(p_attributes) else trunkline._json_value(p_attributes)
+    end;
+    v_is_usual := v_is_usual
+      and trunkline._are_usual_attributes(v_attributes, p_body, v_queue.maximum_message_size_bytes);
+    v_precedence := trunkline._precedence(v_attributes);
+  end if;
+  if num_nonnulls(p_delay_seconds, p_group_id, p_trace_header) > 0 then
     v_is_usual := v_is_usual and trunkline._are_usual_options(p_delay_seconds, p_group_id, p_trace_header);
   end if;
 
@@ -44,12 +62,16 @@ begin
     v_now := clock_timestamp();
     v_id := nextval('trunkline.messages_id_seq');
     message_id := trunkline._message_id(gen_random_uuid(), v_queue.id, v_id);
+    if v_queue.has_noisy_groups then
+      v_is_preferred := trunkline._is_preferred(p_group_id, trunkline._noisy_groups(v_queue.id));
+    end if;
     insert into trunkline.messages (
-      queue_id, id, visible_at, sent_at, message_id, sender_id, group_id, trace_header, attributes, precedence, slot, body
+      queue_id, id, visible_at, sent_at, message_id, sender_id, group_id, trace_header, attributes, is_preferred,
+      precedence, slot, body
     )
     values (
       v_queue.id, v_id, v_now + make_interval(secs => coalesce(p_delay_seconds, v_queue.delay_seconds)), v_now,
-      message_id, v_queue.account_id, p_group_id, p_trace_header, v_attributes, trunkline._precedence(v_attributes),
+      message_id, v_queue.account_id, p_group_id, p_trace_header, v_attributes, v_is_preferred, v_precedence,
       trunkline._first_slot(v_queue.max_in_flight_per_group), p_body
     );
     return;
@@ -79,5 +101,30 @@ begin
   );
   message_id := v_sent.message_ids[1];
   sequence_number := trunkline._sequence_number(v_sent.sequence_numbers[1]);
+end
+$$;
+
+-- The same for a body of any text. A send that is in progress during the upgrade from 3.0.0 needs this signature.
+create or replace function trunkline._send_message(
+  p_queue_name text,
+  p_body text,
+  p_delay_seconds bigint,
+  p_attributes anycompatible,
+  p_group_id text,
+  p_deduplication_id text,
+  p_trace_header text,
+  out message_id uuid,
+  out sequence_number text
+)
+language plpgsql
+set search_path = pg_catalog, pg_temp
+as $$
+declare
+  v_sent constant record := trunkline._send_message(
+    p_queue_name, p_body, p_delay_seconds, p_attributes, p_group_id, p_deduplication_id, p_trace_header, p_is_json => false
+  );
+begin
+  message_id := v_sent.message_id;
+  sequence_number := v_sent.sequence_number;
 end
 $$;

@@ -17,7 +17,7 @@ begin
     from trunkline._topic_grants()
     where account_id = p_account_id
       and trunkline._matches_grant(p_name, topic_name_pattern)
-      and pg_has_role(v_role, to_regrole(quote_ident(role_name)), 'usage')
+      and trunkline._holds_grant(v_role, role_name)
   );
   if v_held && (case p_privilege
     when 'any' then '{publish,subscribe,manage}'

@@ -1,10 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { useDatabase } from '../../support/database.ts';
+import { openSession } from '../../support/sessions.ts';
 import { temporaryRole } from './temporary-role.ts';
 
 // dropped-roles.integration.test.ts has the cases that migrate.
 
-const { pool } = useDatabase();
+const database = useDatabase();
+const { pool } = database;
 
 async function grantedRole(): Promise<string> {
   const role = await temporaryRole(pool);
@@ -51,6 +53,65 @@ describe('A role that is dropped and created again', () => {
     await replace(role);
     await reap();
     expect(await grantsOf(role)).toEqual([]);
+  });
+});
+
+describe('Before maintenance has run', () => {
+  const calls = [
+    `trunkline.send('old', 'a')`,
+    `trunkline.queue_messages where queue_name = 'old'`,
+    `trunkline.receive_message('old')`,
+    `trunkline.publish('old', 'a')`,
+    `trunkline.create_schedule('s', cron => '0 0 * * *', topic_name => 'old', message_body => 'a')`,
+  ];
+
+  /** Returns a role with grants on `old`, and another that can only lend it the functions. */
+  async function setUp(): Promise<[string, string]> {
+    const [role, group] = [await grantedRole(), await temporaryRole(pool)];
+    await pool.query(`
+      select trunkline.create_queue('old'), trunkline.create_topic('old'), trunkline.send('old', 'secret');
+      select trunkline.grant_queues('${group}', 'news'), trunkline.grant_topics('${group}', 'news')`);
+    return [role, group];
+  }
+
+  async function allowedCalls(role: string): Promise<string[]> {
+    const session = await openSession(database);
+    const allowed = [];
+    for (const call of calls) {
+      await session.query(`begin; set local role ${role}`);
+      try {
+        if ((await session.query(`select from ${call}`)).rowCount) {
+          allowed.push(call);
+        }
+      } catch (error) {
+        expect(error).toMatchObject({ code: '42501' });
+      }
+      await session.query('rollback');
+    }
+    return allowed;
+  }
+
+  it('a new role cannot use the grants of a dropped one with its name', async () => {
+    const [role, group] = await setUp();
+    expect(await allowedCalls(role)).toEqual(calls);
+    await replace(role);
+    await pool.query(`grant ${group} to ${role}`);
+    expect(await allowedCalls(role)).toEqual([]);
+  });
+
+  it('a restored grant follows the name, even if its OID now belongs to another role', async () => {
+    const [role, group] = await setUp();
+    await pool.query(`
+      update trunkline.initialized_roles set role_id = 1, recorded_in = 'elsewhere' where role_name = '${role}';
+      update trunkline.queue_grants set role_id = '${group}'::regrole where role_name = '${role}'`);
+    expect([await allowedCalls(role), await allowedCalls(group)]).toEqual([calls, []]);
+
+    await reap();
+    const { rows } = await pool.query(
+      'select distinct role_id::regrole::text from trunkline.queue_grants where role_name = $1',
+      [role],
+    );
+    expect(rows).toEqual([{ role_id: role }]);
   });
 });
 

@@ -35,8 +35,8 @@ describe('A function that everybody may call', () => {
           or function.prokind = 'f' and function.prosqlbody is null
             and not coalesce('search_path=pg_catalog, pg_temp' = any (function.proconfig), false)
           or function.prokind = 'f' and function.proname not like '\\_%' and not function.prosecdef
-            -- send and the overloads for fractional seconds only call another public function.
-            and function.proname <> 'send' and function.proargtypes[0] is distinct from 'trunkline.queue_name'::regtype
+            -- The overloads for fractional seconds only call another public function.
+            and function.proargtypes[0] is distinct from 'trunkline.queue_name'::regtype
             -- It reads no table.
             and function.proname <> 'seconds_until'
           or function.proname like '\\_report\\_%' and not function.prosecdef

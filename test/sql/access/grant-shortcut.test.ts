@@ -112,7 +112,7 @@ it('allows exactly what _is_granted allows, in the same account', async () => {
       await session.query('begin');
       try {
         if (mayExecuteSend) {
-          // Sends then take the shortcut, and send_indirect has no effect.
+          // Then send_indirect has no effect.
           await session.query(
             'grant execute on function trunkline.send(text, text, float8, anycompatible, text, text, text) to public',
           );
@@ -123,13 +123,19 @@ it('allows exactly what _is_granted allows, in the same account', async () => {
         for (const values of grants) {
           await session.query(
             `insert into trunkline.queue_grants (
-              role_name, account_id, queue_name_pattern, may_send, may_receive, may_peek, may_manage, may_send_indirect
+              role_name, account_id, queue_name_pattern, may_send, may_receive, may_peek, may_manage, may_send_indirect,
+              role_id
             )
-            values ($1, $2, $3, $4, $5, $6, $7, $8)
+            values ($1, $2, $3, $4, $5, $6, $7, $8, to_regrole(quote_ident($1)))
             on conflict do nothing`,
             values,
           );
         }
+        await session.query(
+          `insert into trunkline.initialized_roles (role_name, role_id, recorded_in)
+          select rolname, oid, trunkline._installation_id() from pg_roles where rolname = any ($1)`,
+          [roles],
+        );
         for (const [step, who] of steps) {
           await apply(session, step);
           const answers = await ask(session, who);
