@@ -14,16 +14,19 @@ import {
   bareInsert,
   type Contender,
   fifo,
+  fifoAtCommit,
+  fifoTopic,
   granted,
   graphileWorker,
   hasGraphileWorker,
   outbox,
   pgmq,
+  realMessage,
   standard,
 } from './contenders.ts';
 import { Shop } from './shop.ts';
 
-const ours = [standard, granted, fifo, bareInsert, outbox];
+const ours = [standard, granted, realMessage, fifo, fifoAtCommit, fifoTopic, bareInsert, outbox];
 const manyClients = 16;
 /** PostgreSQL keeps a generic plan from the sixth call on. */
 const warmUpCalls = 10;

@@ -43,40 +43,100 @@ export const outbox: Contender = {
   stored: 'select body from outbox',
 };
 
-function trunkline(name: string, queue: string): Contender {
-  const isFifo = queue.endsWith('.fifo');
-  const attributes = isFifo ? { FifoQueue: 'true' } : {};
-  const ids = ', message_group_id => (id % 10)::text, message_deduplication_id => id::text';
+const fifoIds = 'message_group_id => (id % 10)::text, message_deduplication_id => id::text';
+
+/** `call` stores a message in the queue, and may use the order's `id`. */
+function trunkline(name: string, queue: string, call: string): Contender {
+  const attributes = queue.endsWith('.fifo') ? { FifoQueue: 'true' } : {};
   return {
     name,
     install: (owner) => owner.query('select trunkline.create_queue($1, $2)', [queue, attributes]),
-    statement: (insert) => `${insert}, trunkline.send('${queue}', ${body}${isFifo ? ids : ''})`,
+    statement: (insert) => `${insert}, ${call}`,
     stored: `select body from trunkline.messages
       where queue_id = (select id from trunkline.queues where name = '${queue}')`,
   };
 }
 
-export const standard: Contender = trunkline('Trunkline', 'orders');
-export const fifo: Contender = trunkline('Trunkline, FIFO', 'orders.fifo');
+export const standard: Contender = trunkline(
+  'Trunkline',
+  'orders',
+  `trunkline.send('orders', ${body})`,
+);
 
-const role = `trunkline_bench_${process.pid}_sender`;
+export const fifo: Contender = trunkline(
+  'Trunkline, FIFO',
+  'orders.fifo',
+  `trunkline.send('orders.fifo', ${body}, ${fifoIds})`,
+);
 
-export const granted: Contender = {
-  ...trunkline('Trunkline, with a queue grant', 'granted'),
-  role,
-  async install(owner, _url, closeAtEnd) {
-    await owner.query(`
-      create role ${role};
-      grant ${role} to current_user;
-      grant insert, select on orders to ${role};
-      select trunkline.create_queue('granted');
-      select trunkline.grant_queues('${role}', 'granted', '{send}')`);
-    // A role outlives the database.
-    closeAtEnd(async () => {
-      await owner.query(`drop owned by ${role}; drop role ${role}`);
-    });
-  },
+export const fifoAtCommit: Contender = trunkline(
+  'Trunkline, FIFO, at the commit',
+  'staged.fifo',
+  `trunkline.send_at_commit('staged.fifo', ${body}, ${fifoIds})`,
+);
+
+export const fifoTopic: Contender = {
+  ...trunkline(
+    'Trunkline, a FIFO topic',
+    'subscriber.fifo',
+    `(select message_id from trunkline.publish('placed.fifo', ${body}, ${fifoIds}))`,
+  ),
+  install: (owner) =>
+    owner.query(`
+      select trunkline.create_queue('subscriber.fifo', '{"FifoQueue": "true"}');
+      select trunkline.create_topic('placed.fifo', '{"FifoTopic": "true"}');
+      select trunkline.subscribe('placed.fifo', 'subscriber.fifo', '{"RawMessageDelivery": "true"}')`),
 };
+
+/** Sends as a role that may send only to this queue. */
+function withGrant(name: string, queue: string, call: string): Contender {
+  const role = `trunkline_bench_${process.pid}_${queue}`;
+  return {
+    ...trunkline(name, queue, call),
+    role,
+    async install(owner, _url, closeAtEnd) {
+      await owner.query(`
+        create role ${role};
+        grant ${role} to current_user;
+        grant insert, select on orders to ${role};
+        select trunkline.create_queue('${queue}');
+        select trunkline.grant_queues('${role}', '${queue}', '{send}')`);
+      // A role outlives the database.
+      closeAtEnd(async () => {
+        await owner.query(`drop owned by ${role}; drop role ${role}`);
+      });
+    },
+  };
+}
+
+export const granted: Contender = withGrant(
+  'Trunkline, with a queue grant',
+  'granted',
+  `trunkline.send('granted', ${body})`,
+);
+
+/** They make a body of about 1 kB. */
+const items = Array.from({ length: 15 }, (_, index) => ({
+  sku: `TABLE-${1_000 + index}`,
+  name: 'Folding café table',
+  quantity: 1,
+}));
+
+const messageAttributes = {
+  type: { DataType: 'String', StringValue: 'order.placed' },
+  tenant: { DataType: 'String', StringValue: 'tenant-17' },
+  traceparent: { DataType: 'String', StringValue: `00-${'a'.repeat(32)}-${'b'.repeat(16)}-01` },
+};
+
+export const realMessage: Contender = withGrant(
+  'Trunkline, a real message',
+  'detailed',
+  `trunkline.send(
+    'detailed',
+    jsonb_build_object('order', id, 'items', '${JSON.stringify(items)}'::jsonb),
+    message_attributes => '${JSON.stringify(messageAttributes)}'::jsonb
+  )`,
+);
 
 export function pgmq(statements: string): Contender {
   return {
