@@ -47,7 +47,6 @@ withoutCitus('The routed functions', () => {
       '_may_peek',
       'create_schedule',
       // It only calls send_message.
-      'send',
       'set_subscription_attributes',
       'subscribe',
       'unsubscribe',
