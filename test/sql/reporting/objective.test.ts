@@ -126,6 +126,7 @@ it('never reports a past outage as a success, also once the history is hourly', 
   await send(pool, paused, 'x', { message_group_id: 'acme' });
   await call(pool, 'pause_group', { queue_name: paused, message_group_id: 'acme' });
   await skip(10);
+  await fill(paused, 1);
   await fill(healthy, 5);
   await finish(healthy, 3);
   await handle(healthy, 1, 'dead_letter_message', `, 'Bad'`);
