@@ -133,6 +133,17 @@ it('refuses an incomplete schema and names what is missing', async () => {
   await expect(migrate(url)).rejects.toThrow(/incomplete.*queues_id_seq/);
 });
 
+it.each(['table trunkline.queue_progress', 'type trunkline.outcomes'])(
+  'names a partial restore that has left out the %s',
+  async (object) => {
+    await migrate(url);
+    await pool.query(`drop ${object} cascade`);
+    await expect(migrate(url)).rejects.toThrow(
+      `it has no ${object.split('.')[1]}. This happens after a partial restore`,
+    );
+  },
+);
+
 it('can recognize every migration by an object of its own', async () => {
   const migrations = await readMigrations(thisRelease.migrationsDirectory);
   expect(new Set(migrations.map(firstObjectOf).filter(Boolean)).size).toBe(migrations.length);

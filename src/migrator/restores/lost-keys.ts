@@ -36,7 +36,7 @@ export function keylessTablesQuery(names: string): string {
 }
 
 export function describeLostKeys(tables: readonly string[]): string {
-  return `The schema trunkline is damaged. These tables have lost a key, and may contain rows twice: ${tables.join(', ')}. This happens when \`pg_restore --clean\` restores a backup from before an upgrade, or from before you created a view on the schema. Migrating cannot repair it. If a restore is still running, let it finish. Otherwise, run \`drop schema trunkline cascade\` and restore the backup again, but first read "Going back to an earlier backup" in docs/operations/backup.md.`;
+  return `The schema trunkline is damaged. These tables have lost a key, and may contain rows twice: ${tables.join(', ')}. This happens after a partial restore, and when \`pg_restore --clean\` restores a backup from before an upgrade, or from before you created a view on the schema. Migrating cannot repair it. If a restore is still running, let it finish. Otherwise, run \`drop schema trunkline cascade\` and restore the backup again, but first read "Going back to an earlier backup" in docs/operations/backup.md.`;
 }
 
 /** Returns the damage and its remedy, or undefined if there is none. Needs no privilege. */

@@ -24,11 +24,13 @@ export const objectsQuery = `select typname::text as name from pg_type where typ
     join pg_attribute on attrelid = pg_class.oid
     where relnamespace = to_regnamespace('trunkline')`;
 
+const tablesAndTypes = /(?<=^create (?:table|type|domain) (?:if not exists )?trunkline\.)\w+/gm;
+
 /**
  * Returns the names of the migrations that have run. The catalog decides, because the history may be missing or may
  * have been replicated from another database.
  *
- * @throws {MigrationError} when the schema has the objects of one migration but no trace of an earlier one
+ * @throws {MigrationError} when the schema lacks a table or type of those migrations, or any trace of one of them
  */
 export async function detectMigrations(
   client: ClientBase,
@@ -42,12 +44,15 @@ export async function detectMigrations(
     return object === undefined ? history.includes(migration.name) : objects.has(object);
   };
   const applied = migrations.slice(0, migrations.findLastIndex(hasRun) + 1);
-  const missing = applied.find(
-    (migration) => !hasRun(migration) && !history.includes(migration.name),
-  );
+  const missing = applied
+    .flatMap((migration) => [
+      ...(history.includes(migration.name) ? [] : [firstObjectOf(migration)]),
+      ...(migration.text.match(tablesAndTypes) ?? []),
+    ])
+    .find((name) => name !== undefined && !objects.has(name));
   if (missing !== undefined) {
     throw new MigrationError(
-      `The schema trunkline is incomplete: it has no migration history and no ${firstObjectOf(missing)}. Restore it from a dump of the whole schema.`,
+      `The schema trunkline is incomplete: it has no ${missing}. This happens after a partial restore, as of only some tables. Restore the whole schema, from a dump made with --schema=trunkline.`,
     );
   }
   return applied.map(({ name }) => name);
