@@ -1,6 +1,6 @@
 import { execFile, spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { symlink } from 'node:fs/promises';
+import { cp, symlink, writeFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -36,6 +36,14 @@ export async function extractCommit(commit: string, afterwards?: Afterwards): Pr
   return root;
 }
 
+/** Gives extracted sources the packages that are installed now, and a stand-in for the one that is not. */
+export async function addDependencies(root: string): Promise<void> {
+  await symlink(join(packageDirectory, 'node_modules'), join(root, 'node_modules'));
+  const standIn = join(root, 'src/node_modules/p-timeout');
+  await cp(join(import.meta.dirname, 'p-timeout.mjs'), join(standIn, 'index.mjs'));
+  await writeFile(join(standIn, 'package.json'), JSON.stringify({ exports: './index.mjs' }));
+}
+
 /** Returns the source of `trunkline/migrate`, which was elsewhere before 2.0.0. */
 export function migrateSourceIn(root: string): string {
   const source = join(root, 'src/entries/migrate/index.ts');
@@ -45,7 +53,7 @@ export function migrateSourceIn(root: string): string {
 /** Bundles the server and the library of a commit against the dependencies installed now. */
 export async function buildCommit(commit: string, afterwards?: Afterwards): Promise<ReleasedBuild> {
   const root = await extractCommit(commit, afterwards);
-  await symlink(join(packageDirectory, 'node_modules'), join(root, 'node_modules'));
+  await addDependencies(root);
   const setup = migrateSourceIn(root);
   const input = {
     main: 'src/main.ts',
