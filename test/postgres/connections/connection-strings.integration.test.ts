@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { writeFile } from 'node:fs/promises';
+import { chmod, writeFile } from 'node:fs/promises';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { withDatabase } from '../../../src/postgres/connections/connect.ts';
@@ -82,6 +82,18 @@ describe('As psql does', () => {
     expect(await outcomeOf(text)).toBe('TLS');
     expect(warn).not.toHaveBeenCalled();
     expectPsql(text, 'TLS');
+  });
+
+  it('prefers passfile to PGPASSFILE and an empty PGPASSWORD, unless others can read it', async () => {
+    const path = `${server.directory}/passfile`;
+    await writeFile(path, '*:*:*:tls:hunter2\n', { mode: 0o600 });
+    vi.stubEnv('PGPASSFILE', `${server.directory}/missing`);
+    vi.stubEnv('PGPASSWORD', '');
+    const text = url('tls', 'passfile=DIR/passfile').replace(':hunter2', '');
+    expect(await outcomeOf(text)).toBe('TLS');
+    expectPsql(text, 'TLS');
+    await chmod(path, 0o640);
+    expect(await outcomeOf(text)).toContain('requires a password');
   });
 
   it.each([
