@@ -1,5 +1,6 @@
 #!/usr/bin/env node
-import { hideBin } from 'yargs/helpers';
-import { runCommandLine } from './command-line.ts';
+import { requireNodeVersion } from '../config/node-version.ts';
 
-await runCommandLine(hideBin(process.argv));
+requireNodeVersion();
+const { runCommandLine } = await import('./command-line.ts');
+await runCommandLine(process.argv.slice(2));

@@ -35,6 +35,17 @@ it('starts despite other arguments, and says that it ignores them', async () => 
   expect(await runCommand(compiled, ['serve', '--port', 'none'], {})).toEqual(started);
 });
 
+it.each(['main', 'command'] as const)('refuses an older Node.js in the %s file', async (file) => {
+  const pretend = `Object.defineProperty(process.versions, 'node', { value: '24.1.0' })`;
+  const NODE_OPTIONS = `--import "data:text/javascript,${pretend}"`;
+  const program = { ...compiled, command: compiled[file] };
+  expect(await runCommand(program, [], { ...settings, NODE_OPTIONS })).toEqual({
+    output: '',
+    errors: 'Trunkline needs Node.js 26 or later, but this is 24.1.0.\n',
+    exitCode: 1,
+  });
+});
+
 it('refuses to listen beyond loopback without a key', async () => {
   // The port is taken, so that a server without this check fails too, and exposes nothing.
   const holder = createServer().listen(0, '127.0.0.1');
