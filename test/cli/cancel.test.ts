@@ -38,7 +38,7 @@ it('points to --id only if an unmatched key is a UUID', async () => {
 it('fails for a locked message, and without exactly one key or ID', async () => {
   const queue = await createQueue(pool);
   const { message_id: id } = await send(pool, queue, 'a');
-  for (const words of [[], ['--id'], ['key', '--id', id], ['--id', id, '--id', id]]) {
+  for (const words of [[], ['--id'], ['key', '--id', id]]) {
     expect(await run(['cancel', queue, ...words])).toMatchObject({
       errors: expect.stringContaining('one key, or one message ID'),
       exitCode: 1,

@@ -39,6 +39,7 @@ export async function readStandardInput(): Promise<string> {
 
 /** @throws {CommandError} */
 export function readAttributes(given: readonly string[]): MessageAttributeValues {
+  const names = new Set<string>();
   return Object.fromEntries(
     given.map((text) => {
       const [, name = '', dataType = 'String', value = ''] =
@@ -46,6 +47,10 @@ export function readAttributes(given: readonly string[]): MessageAttributeValues
       if (name === '') {
         throw new CommandError(`--attribute must be name=value or name:type=value, not ${text}`);
       }
+      if (names.has(name)) {
+        throw new CommandError(`The attribute ${name} can be given only once.`);
+      }
+      names.add(name);
       if (dataType.startsWith('Binary') && !isBase64(value)) {
         throw new CommandError(`The value of the attribute ${name} is not valid base64.`);
       }

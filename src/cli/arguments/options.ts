@@ -13,6 +13,23 @@ export function invalidValue(rule: string, value: unknown): CommandError {
   return new CommandError(`${rule} Found "${value}".`);
 }
 
+export function singleString(describe: string) {
+  return { type: 'string', requiresArg: true, describe } as const;
+}
+
+/** For an option that would take an empty value, as of an unset shell variable, for its default. */
+export function nonEmptyString(describe: string) {
+  return {
+    ...singleString(describe),
+    coerce(text: string): string {
+      if (text === '') {
+        throw invalidValue(`Expected a value: ${describe}.`, text);
+      }
+      return text;
+    },
+  } as const;
+}
+
 /** An option whose value is a whole number. The database checks its range. */
 export function wholeNumber(describe: string) {
   return {
@@ -23,7 +40,7 @@ export function wholeNumber(describe: string) {
     describe,
     coerce(text: unknown): number {
       const value = Number(text);
-      if (!Number.isSafeInteger(value)) {
+      if (!Number.isSafeInteger(value) || String(text).trim() === '') {
         throw invalidValue(`Expected a single whole number: ${describe}.`, text);
       }
       return value;

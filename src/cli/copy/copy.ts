@@ -1,5 +1,5 @@
 import type { Argv } from 'yargs';
-import { invalidValue, wholeNumber } from '../arguments/options.ts';
+import { invalidValue, nonEmptyString, wholeNumber } from '../arguments/options.ts';
 import { CommandError } from '../command-error.ts';
 import { host } from '../terminal/host.ts';
 import { clearProgress, remark, report, showProgress } from '../terminal/output.ts';
@@ -7,11 +7,7 @@ import { untilStopped } from '../terminal/stopping.ts';
 import type { Endpoint } from './endpoint.ts';
 import type { CopiedQueue } from './queues.ts';
 
-const profile = {
-  type: 'string',
-  requiresArg: true,
-  describe: 'A profile of the AWS CLI with the credentials',
-} as const;
+const profile = nonEmptyString('A profile of the AWS CLI with the credentials');
 
 /** The command that moves from one SQS endpoint to another. */
 export function copyCommand(parser: Argv<{ json: boolean }>) {

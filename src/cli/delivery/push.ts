@@ -58,9 +58,6 @@ export function pushCommand(parser: Argv<{ json: boolean }>) {
         })
         .example('$0 push emails --url http://127.0.0.1:8000/jobs', ''),
     async ({ queue: queueNames, url, format, concurrency, timeout, backoff, batchSize }) => {
-      if (Array.isArray(format)) {
-        throw new CommandError('--format must be given only once.');
-      }
       const isLambda = format === 'lambda';
       if (batchSize !== undefined && !isLambda) {
         throw new CommandError('--batch-size requires --format lambda.');

@@ -19,7 +19,7 @@ export function cancelCommand(parser: Argv<{ json: boolean }>) {
         .option('id', { type: 'string', describe: 'A message ID, even of a message in flight' }),
     async ({ queue, key, id, json }) => {
       // In `cancel QUEUE ID --id`, the option is empty and the ID takes the place of the key.
-      const [target, ...surplus] = [key, id || undefined].flat().filter((one) => one !== undefined);
+      const [target, ...surplus] = [key, id || undefined].filter((one) => one !== undefined);
       if (target === undefined || surplus.length > 0) {
         throw new CommandError('Pass one key, or one message ID with --id.');
       }

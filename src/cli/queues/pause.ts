@@ -2,24 +2,14 @@ import type { Argv } from 'yargs';
 import { listPausedGroups } from '../../admin/console/messages/message-groups.ts';
 import { parseDuration } from '../../admin/duration.ts';
 import { withRetentionNote } from '../../admin/pause-retention.ts';
-import { invalidValue, queueName } from '../arguments/options.ts';
+import { invalidValue, queueName, singleString } from '../arguments/options.ts';
 import { withDatabases } from '../command-database.ts';
 import { CommandError } from '../command-error.ts';
 import { report } from '../terminal/output.ts';
 
 const maxSeconds = 365 * 86_400;
 
-const groupOption = {
-  type: 'string',
-  requiresArg: true,
-  describe: 'Only this message group',
-  coerce(value: unknown): string {
-    if (typeof value !== 'string') {
-      throw invalidValue('--group takes a single message group.', value);
-    }
-    return value;
-  },
-} as const;
+const groupOption = singleString('Only this message group');
 
 const unchangedRetention = 'Retention keeps running, so its messages still expire.';
 

@@ -1,20 +1,5 @@
 import { readJsonText } from '../../config/input/json.ts';
-import { CommandError } from '../command-error.ts';
-
-/** A string option. Without the check, yargs would turn a repeated one into an array. */
-export function singleString(describe: string) {
-  return {
-    type: 'string',
-    requiresArg: true,
-    describe,
-    coerce(value: unknown): string {
-      if (typeof value !== 'string') {
-        throw new CommandError(`Expected exactly one value: ${describe}`);
-      }
-      return value;
-    },
-  } as const;
-}
+import { singleString } from '../arguments/options.ts';
 
 export const topicName = {
   type: 'string',

@@ -7,10 +7,11 @@ import {
   readAttributes,
   readStandardInput,
 } from '../arguments/message-input.ts';
+import { singleString } from '../arguments/options.ts';
 import { withDatabases } from '../command-database.ts';
 import { reportSend } from '../messages/send-report.ts';
 import { findTopic } from './find-topic.ts';
-import { singleString, topicName } from './options.ts';
+import { topicName } from './options.ts';
 
 export function publishCommand(parser: Argv<{ json: boolean }>): void {
   parser.command(

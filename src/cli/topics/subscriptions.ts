@@ -7,12 +7,12 @@ import {
   readAttributes,
   readStandardInput,
 } from '../arguments/message-input.ts';
-import { queueName } from '../arguments/options.ts';
+import { queueName, singleString } from '../arguments/options.ts';
 import { withDatabases } from '../command-database.ts';
 import { CommandError } from '../command-error.ts';
 import { remark, report } from '../terminal/output.ts';
 import { findTopic } from './find-topic.ts';
-import { filterOptions, readFilterPolicy, singleString, topicName } from './options.ts';
+import { filterOptions, readFilterPolicy, topicName } from './options.ts';
 
 function addressOf(nameOrArn: string, accountId: string): QueueAddress {
   return addressFromArn(nameOrArn) ?? { accountId, name: nameOrArn };

@@ -159,7 +159,7 @@ describe('The command line', () => {
   it.each([
     [['--for', '1h'], '--for needs --group'],
     [['--group', 'a', '--for', '60'], 'with a unit'],
-    [['--group', 'a', '--group', 'b'], 'a single message group'],
+    [['--group', 'a', '--group', 'b'], '--group can be given only once'],
     [['--group', ''], 'group'],
     [['--group', 'a b'], 'MessageGroupId'],
   ])('pauses nothing with %j', async (words, error) => {

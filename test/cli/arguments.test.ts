@@ -22,6 +22,29 @@ it('takes the words after -- as operands, whatever they look like', async () => 
   expect(await runText(['topics', 'create', '--', '-news'])).toContain('-news');
 });
 
+it('takes each argument as it was given', async () => {
+  const queue = await createQueue(pool);
+  for (const body of ['help', '--body="hi"', "--body='hi'", '"hi"']) {
+    await runText(['--json', 'send', queue, body], { input: 'standard input' });
+  }
+  expect(await bodiesOf(queue)).toEqual(['help', '"hi"', "'hi'", '"hi"']);
+  await runText(['discard', queue, '--search=hi', '--DRY-RUN=True', '--yes']);
+  await runText(['discard', queue, '--search="hi"', '--yes']);
+  expect(await bodiesOf(queue)).toEqual(['help', "'hi'"]);
+
+  await runText(['schedules', 'create', 'help', 'help', '--queue', queue, '--cron', '@daily']);
+  expect(await runJson(['schedules', 'list', 'help', '--limit', '5'])).toMatchObject([
+    { scheduleName: 'help', messageBody: 'help' },
+  ]);
+});
+
+it.each(['help', 'topics help', 'send --key a --key b --help'])(
+  'answers `%s` with help',
+  async (words) => {
+    expect(await runText(words.split(' '))).toContain('Options:');
+  },
+);
+
 it.each([
   [['purge', 'QUEUE', '--yes', '--', '--dry-run'], 'Unknown argument: --dry-run\n'],
   [['redrive', 'QUEUE', '--', '--dry-run'], 'Unknown argument: --dry-run\n'],
@@ -30,6 +53,17 @@ it.each([
   [['keys', 'list', '--', 'a'], 'Unknown argument: a\n'],
   [['migrate', '--', '--dry-run'], 'Unknown argument: --dry-run\n'],
   [['discard', 'QUEUE', '--yes', '--search', '--', 'kept'], 'following: search'],
+  [['discard', 'QUEUE', '--yes', '--search=kept', '--dry-run='], 'must be true or false'],
+  [['discard', 'QUEUE', '--yes', '--search=kept', '--no-group'], 'there is no --no-group'],
+  [['discard', 'QUEUE', '--yes', '--search.a', 'kept'], 'Unknown argument: search.a'],
+  [['purge', 'QUEUE', '--yes', '--queue', 'other'], '--queue can be given only once'],
+  [['send', 'QUEUE', 'a', 'help'], 'Unknown argument: help'],
+  [['send', 'QUEUE', 'a', '--delay', ''], 'Expected a single whole number'],
+  [['send', 'QUEUE', 'a', '--delay', '1', '--delay', '1'], '--delay can be given only once'],
+  [['send', 'QUEUE', 'a', '--attribute=b=1', '--attribute=b=2'], 'b can be given only once'],
+  [['send', 'QUEUE', '--json', 'true'], 'Write --json=true'],
+  [['queues', '-'], 'put -- before it'],
+  [['copy', '--from=a', '--to=b', '--to-profile='], 'Expected a value'],
 ])('refuses %j', async (words, error) => {
   const queue = await createQueue(pool);
   await runJson(['send', queue, 'kept']);
