@@ -3,7 +3,6 @@ import { parseDuration } from '../../admin/duration.ts';
 import { mapFilter } from '../../core/messages/filter-names.ts';
 import type { MessageFilter } from '../../core/messages/message-search.ts';
 import { filterStates } from '../../core/messages/message-states.ts';
-import { CommandError } from '../command-error.ts';
 
 const string = { type: 'string', requiresArg: true } as const;
 const { text, json, ...others } = mapFilter((_name, describe) => ({ ...string, describe }));
@@ -19,11 +18,6 @@ export const filterOptions = {
 } as const;
 
 export function filterOf(options: InferredOptionTypes<typeof filterOptions>): MessageFilter {
-  for (const [name, value] of Object.entries(options)) {
-    if (name in filterOptions && Array.isArray(value)) {
-      throw new CommandError(`--${name} can be given only once.`);
-    }
-  }
   const [since, until] = [options.since, options.until].map(toTime);
   const given = { ...options, text: options.search, json: options['body-json'], since, until };
   return mapFilter((name) => given[name]) as MessageFilter;
