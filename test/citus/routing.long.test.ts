@@ -5,6 +5,7 @@ import { Consumer, DatabaseSource, Worker } from '../../src/client/index.ts';
 import { createConsole } from '../../src/entries/console/index.ts';
 import { createMetrics } from '../../src/entries/metrics/index.ts';
 import { applyQueues, migrate } from '../../src/entries/migrate/index.ts';
+import { staging } from '../sql/at-commit/staged-calls.ts';
 import { jsonClient } from '../support/clients.ts';
 import { commandsFor } from '../support/command.ts';
 import { startServerProcess, useCompiledServer } from '../support/compiled-server.ts';
@@ -145,6 +146,20 @@ describe.runIf(citusBin)('A cluster', { timeout: 300_000 }, () => {
         `select body from trunkline.receive_message('open', 10) order by 1`,
       ),
     ).toEqual([{ body: 'kept' }, { body: 'other' }]);
+  });
+
+  it('stores a routed send_at_commit at the commit, so that it holds up no group before', async () => {
+    await createOn('node-2', 'ledger.fifo', { FifoQueue: true });
+    const stage = (body: string) => staging('ledger.fifo', body);
+    const session = await openSession(application());
+    await session.query(
+      `begin; ${stage('2')} savepoint s; ${stage('undone')} rollback to s; ${stage('3')}`,
+    );
+    await query(application(first), stage('1'));
+    await session.query('commit');
+    expect(
+      await query(application(), `select body from trunkline.receive_message('ledger.fifo', 10)`),
+    ).toEqual([{ body: '1' }, { body: '2' }, { body: '3' }]);
   });
 
   it('commits a routed send in two phases, for the sake of ordinary tables, and a local one in one', async () => {
