@@ -147,6 +147,16 @@ withoutCitus('The routed functions', () => {
       );
     });
 
+    it('carry the delay of send, and return its ID', async () => {
+      await column(`select trunkline.create_queue('later')`);
+      const [id] = await column(`select trunkline.send('later', '[1]'::jsonb, 599.5)`);
+      expect(
+        await column(
+          `select message_id || ' ' || (visible_at - sent_at) from trunkline.messages where body = '[1]'`,
+        ),
+      ).toEqual([`${id} 00:10:00`]);
+    });
+
     it('let only the owner name another caller', async () => {
       const create = `set trunkline.caller = 'trunkline_report'; select trunkline.send_message('work', 'a')`;
       await expect((await openSession(database)).query(create)).rejects.toThrow(
