@@ -80,6 +80,7 @@ it('knows every column in which a time could hide', async () => {
     'queues.tags',
     'schedules.attributes',
     'schema_migrations.run_on',
+    'staged_messages.attributes',
     'subscriptions.attributes',
     'topics.attributes',
     'topics.tags',
