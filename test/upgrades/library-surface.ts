@@ -27,6 +27,10 @@ export function describeLibrary(root: string): string[] {
     .join('\n');
   const memberName = /^ {4}(?:(?:readonly|static|get) )*(\w+)[?(<:]/gm;
   function membersOf(name: string): string[] {
+    // An error that declares no constructor inherits one.
+    if (name === 'Error') {
+      return ['constructor'];
+    }
     const declared = `^export (?:declare |abstract )*(?:interface|class) ${name}\\b(.*\\n(?: .*\\n)*)`;
     return matches(declarations, new RegExp(declared, 'gm')).flatMap((body) => [
       ...matches(body, memberName),
