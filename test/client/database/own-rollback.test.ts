@@ -112,6 +112,17 @@ describe('After a rollback', () => {
     await send(client);
     expect([late.status, await countMessages()]).toEqual(['rejected', 1]);
   });
+
+  it('a Trunkline on a client outside a pool refuses only the send that waited', async () => {
+    const client = await new Client({ connectionString: url }).connect();
+    onTestFinished(() => client.end());
+    const own = new Trunkline(client);
+    const request = { queueName, messageBody: '1' };
+    await client.query('begin');
+    const [, late] = await Promise.allSettled([client.query('rollback'), own.sendMessage(request)]);
+    await own.sendMessage(request);
+    expect([late.status, await countMessages()]).toEqual(['rejected', 1]);
+  });
 });
 
 describe('Behind a rollback', () => {
