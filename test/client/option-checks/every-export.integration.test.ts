@@ -1,5 +1,6 @@
 import { EventEmitter } from 'node:events';
 import { readFileSync } from 'node:fs';
+import { createServer } from 'node:http';
 import Fastify from 'fastify';
 import { Pool } from 'pg';
 import { afterAll, describe, expect, inject, it } from 'vitest';
@@ -249,14 +250,13 @@ it.each<[string, Call, object]>([
   expect((await errorOf(call, options)).message).toContain(`${name} must be `);
 });
 
-it('lets a bound stop listen for any event, but refuses a mistaken timeout', async () => {
+it('lets a bound stop listen for any event, but checks its timeoutMs', async () => {
   const stop = after(worker, 'stop');
-  for (const event of ['SIGTERM', 1, null, new Error('No.'), new Event('abort'), { messageId }]) {
+  // A WebSocket closes with a code such as 1006, and a server has options such as requestTimeout.
+  for (const event of ['SIGTERM', 1006, null, new Error('No.'), createServer(), { messageId }]) {
     await expect(stop(event)).resolves.toBeUndefined();
   }
-  for (const mistake of [5_000, { timeout: 5_000 }, { timeoutMs: '5000' }]) {
-    await expect(stop(mistake)).rejects.toThrow('timeoutMs');
-  }
+  await expect(stop({ timeoutMs: '5000' })).rejects.toThrow('timeoutMs must be');
 });
 
 it.each<[string, Call]>([
