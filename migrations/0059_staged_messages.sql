@@ -25,7 +25,7 @@ create unlogged table trunkline.staged_messages (
   autovacuum_vacuum_cost_delay = 0
 );
 
--- A value of messages_id_seq at which that sequence was known not to lag. It is unlogged, so that no copy has it.
+-- A value of messages_id_seq at which that sequence was known not to lag. It is unlogged, so that a logical copy lacks it.
 create unlogged sequence trunkline.checked_message_id;
 
 -- True once FifoThroughputScope has changed, and otherwise null.

@@ -19,6 +19,12 @@ as $$
 declare
   v_noted constant text := current_setting('trunkline.staged', true);
 begin
+  -- PostgreSQL does not let a subscription defer a trigger, so a message that its triggers send is stored at once.
+  if current_setting('session_replication_role') = 'replica' then
+    if exists (select from pg_stat_get_subscription(null) where pid = pg_backend_pid()) then
+      set constraints trunkline.store_at_commit immediate;
+    end if;
+  end if;
   insert into trunkline.staged_messages (
     is_for_topic, account_id, name, delay_seconds, group_id, deduplication_id, trace_header, subject, structure,
     attributes, body

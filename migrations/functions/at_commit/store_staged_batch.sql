@@ -7,18 +7,27 @@ set search_path = pg_catalog, pg_temp
 as $$
 declare
   v_found record;
+  -- An assignment is cheaper than `perform`.
+  v_ignored text;
 begin
   if p_destination_id < 0 then
     select topic into v_found from trunkline.topics as topic where id = p_destination_id;
-    return found and trunkline._publish_staged_batch(v_found.topic, p_tids);
+  else
+    select queue into v_found from trunkline.queues as queue where id = p_destination_id;
   end if;
-  select queue into v_found from trunkline.queues as queue where id = p_destination_id;
-  return found and trunkline._send_staged_batch(v_found.queue, p_tids);
+  if not found then
+    return false;
+  elsif p_destination_id < 0 then
+    v_ignored := trunkline._publish_staged_batch(v_found.topic, p_tids);
+  else
+    v_ignored := trunkline._send_staged_batch(v_found.queue, p_tids);
+  end if;
+  return true;
 end
 $$;
 
 create or replace function trunkline._send_staged_batch(p_queue trunkline.queues, p_tids tid[])
-returns boolean
+returns void
 language plpgsql
 set search_path = pg_catalog, pg_temp
 as $$
@@ -43,23 +52,22 @@ begin
   v_batch := v_taken.batch;
   if not p_queue.is_fifo then
     v_sent := trunkline._send_to_queue(p_queue, v_batch);
-    return true;
+    return;
   elsif cardinality(p_tids) = 1 then
     v_sent := trunkline._try_add_fifo_message(
       p_queue, v_batch.bodies[1], v_batch.attributes[1], v_batch.group_ids[1], v_batch.deduplication_ids[1],
       v_batch.trace_headers[1]
     );
     if v_sent.id is not null then
-      return true;
+      return;
     end if;
   end if;
   v_sent := trunkline._add_fifo_messages(p_queue, v_batch);
-  return true;
 end
 $$;
 
 create or replace function trunkline._publish_staged_batch(p_topic trunkline.topics, p_tids tid[])
-returns boolean
+returns void
 language plpgsql
 set search_path = pg_catalog, pg_temp
 set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
@@ -90,6 +98,5 @@ begin
   if v_notifications is not null then
     perform trunkline._deliver(p_topic, v_notifications, false, null, null, clock_timestamp(), v_ids);
   end if;
-  return true;
 end
 $$;

@@ -43,7 +43,11 @@ begin
     v_tids := v_tids || v_staged.tid;
     v_bytes := v_bytes + v_staged.size_bytes + v_message_overhead_bytes;
   end loop;
-  return v_tids is null or trunkline._store_staged_batch(v_destination_id, v_tids) and v_is_complete and v_destination_id > 0;
+  if v_tids is null then
+    return true;
+  end if;
+  v_is_complete := trunkline._store_staged_batch(v_destination_id, v_tids) and v_is_complete;
+  return v_is_complete and v_destination_id > 0;
 end
 $$;
 
