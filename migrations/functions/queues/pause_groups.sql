@@ -57,7 +57,7 @@ language plpgsql
 set search_path = pg_catalog, pg_temp
 as $$
 declare
-  v_queue trunkline.queues := trunkline._lock_queue_of_group(p_queue_id, p_group_id);
+  v_queue constant trunkline.queues := trunkline._lock_queue_of_group(p_queue_id, p_group_id);
   v_now timestamptz;
   v_paused_at timestamptz;
 begin
@@ -68,11 +68,7 @@ begin
     raise exception 'The queue % is moving to the database %. Try again when it has arrived.', v_queue.name, v_queue.moves_to
       using errcode = 'TQ012';
   end if;
-  if v_queue.has_group_pauses is null then
-    update trunkline.queues set has_group_pauses = true where id = p_queue_id and has_group_pauses is null;
-    -- The update may have waited for a resume that has restored the retention.
-    v_queue := trunkline._require_queue(p_queue_id);
-  end if;
+  update trunkline.queues set has_group_pauses = true where id = p_queue_id and has_group_pauses is null;
   v_now := coalesce(p_now, clock_timestamp());
   -- A tenant whose handlers pause it again and again must not go unnoticed, so such pauses count as one.
   select least(min(paused_at), v_now) into v_paused_at from trunkline.group_pauses

@@ -18,7 +18,7 @@ end
 $$;
 
 -- Does as _has_operator_pause, but also counts a pause of a group that may be about to commit. The caller has locked
--- p_queue. If the result is false, new pauses wait for the caller's commit, and so see the retention that it sets.
+-- p_queue. If the result is false, operators' pauses wait for the caller's commit, and see the retention that it sets.
 create or replace function trunkline._needs_raised_retention(p_queue trunkline.queues, p_now timestamptz)
 returns boolean
 language plpgsql
@@ -27,17 +27,15 @@ as $$
 begin
   if trunkline._has_operator_pause(p_queue, p_now) then
     return true;
-  elsif p_queue.has_group_pauses is null then
-    -- A pause must set this flag, for which it needs the caller's lock.
-    return false;
+  -- An open pause shares this lock. If it rolls back, _reap_group_pauses restores the retention.
+  elsif not pg_try_advisory_xact_lock(hashtext('trunkline pauses'), hashtext(p_queue.account_id || p_queue.name)) then
+    return true;
   end if;
-  -- An open pause holds the row for key share. If it rolls back, _reap_group_pauses restores the retention.
-  perform from trunkline.queues where id = p_queue.id for update skip locked;
-  return not found or trunkline._has_operator_pause(p_queue, p_now);
+  return trunkline._has_operator_pause(p_queue, p_now);
 end
 $$;
 
--- Raises a retention of four days. The caller has read p_queue under a lock, if only for key share.
+-- Raises a retention of four days. p_queue need not be locked.
 create or replace function trunkline._raise_retention(p_queue trunkline.queues, p_now timestamptz)
 returns void
 language plpgsql
@@ -46,7 +44,16 @@ as $$
 declare
   v_queue trunkline.queues;
 begin
-  if p_queue.message_retention_seconds <> 345600 then
+  if p_queue.message_retention_seconds <> 345600 and p_queue.is_retention_raised is null then
+    return;
+  end if;
+  -- A concurrent resume either notices this pause, or has restored the four days by now. A lock on the queue's row
+  -- would do that too, but would hold up other pauses, or handlers and dead letters.
+  perform pg_advisory_xact_lock_shared(hashtext('trunkline pauses'), hashtext(p_queue.account_id || p_queue.name));
+  if current_setting('transaction_isolation') <> 'read committed' then
+    perform trunkline._require_unchanged_queue(p_queue.id);
+  end if;
+  if (trunkline._require_queue(p_queue.id)).message_retention_seconds <> 345600 then
     return;
   end if;
   v_queue := trunkline._require_locked_queue(p_queue.id);

@@ -156,6 +156,42 @@ it.for(['group', 'queue'] as const)(
   },
 );
 
+it('holds up no handler and no dead letter during the last resume', async () => {
+  const [queue_name, source] = [await createQueue(pool), await createQueue(pool)];
+  await trunkline.setQueueAttributes({
+    queueName: source,
+    attributes: { RedrivePolicy: { deadLetterTargetArn: queue_name, maxReceiveCount: 3 } },
+  });
+  await send(pool, source, 'poison');
+  await pauses.group('pause', queue_name);
+  const [resumer, handler] = [await openParty(database), await openParty(database)];
+  await resumer.begin();
+  await call(resumer.client, 'resume_group', { queue_name, message_group_id: 'acme' });
+
+  await handler.begin();
+  await handler.client.query(`set local lock_timeout = '1s'`);
+  await handler.client.query(`select trunkline.pause_group($1, 'busy', 30)`, [queue_name]);
+  await handler.client.query(
+    `select trunkline.dead_letter_message($1, receipt_handle, 'bad') from trunkline.receive_message($1)`,
+    [source],
+  );
+  await handler.commit();
+  await resumer.commit();
+  expect(await daysOf(queue_name)).toBe(4);
+});
+
+it('refuses a pause whose snapshot is older than the last resume', async () => {
+  const queue_name = await createQueue(pool);
+  await pauses.group('pause', queue_name);
+  const { client } = await openParty(database);
+  await client.query('begin isolation level repeatable read; select');
+  await pauses.group('resume', queue_name);
+  await expect(
+    call(client, 'pause_group', { queue_name, message_group_id: 'new' }),
+  ).rejects.toMatchObject({ code: '40001' });
+  await client.query('rollback');
+});
+
 it.for([
   ['commit', tenYears],
   ['rollback', 4],
