@@ -59,11 +59,13 @@ declare
     else $re$\u00c0-\u1fff$re$ || case when p_text ~ $re$[\u3040-\ud7ff]$re$ then $re$\u3040-\ud7ff$re$ else '' end
   end;
   v_joiners constant text := case when strpos(p_text, '@') > 0 then $re$._+\-$re$ end;
+  -- A URL has escapes of its own, and so has JSON inside JSON or inside an error. These stand for no letter of a word.
+  v_escapes constant text := $re$%[0-7][0-9A-Fa-f]|\\[bfnrt]|\\u(?:00[0-3ABab]|[2-9A-Fa-f]..).$re$;
 begin
   return concat(
-    -- JSON inside JSON or inside an error still has its escapes. A lookbehind would take quadratic time.
+    -- A lookbehind would take quadratic time.
     case when p_text ~ format('^[%s]', v_letters) then concat(
-      format($re$(?:^|[^%s%s]|\\[bfnrt]|\\u00[0-3].)$re$, v_letters, v_joiners || ''''), '[' || v_joiners || ''']*'
+      format('(?:^|[^%s%s]|%s)', v_letters, v_joiners || '''', v_escapes), '[' || v_joiners || ''']*'
     ) end,
     regexp_replace(p_text, '[!-/:-@[-`{-~]', $re$\\\&$re$, 'g'),
     case when p_text ~ format('[%s]$', v_letters) then format('(?!%s[%s])', '[' || v_joiners || ']?', v_letters) end

@@ -236,6 +236,7 @@ describe('A text that is only part of a word', () => {
         '{"text":"Hello\\nada@example.com"}',
         '{"to":"\\u003cada\\u0040example.com\\u003e \\u0000\\ud83d"}',
         JSON.stringify({ inner: JSON.stringify('Hello\nada@example.com') }),
+        JSON.stringify({ inner: '"\\u201cada@example.com\\u201d"' }),
       ],
       parts: [
         'nada@example.com',
@@ -249,6 +250,7 @@ describe('A text that is only part of a word', () => {
     },
     { text: 'nada', words: ['CORP\\nada', 'order-nada'], parts: ['["Hello\\nada"]'] },
     { text: 'Zoë (1', words: ['["Zo\\u00eb (1)"]'], parts: ['["Zo\\u00eb (12)"]'] },
+    { text: '42', words: ['/login?next=%2Fusers%2F42'], parts: ['/login?next=%2Fusers%2F142'] },
     { text: '张三', words: ['张三。'], parts: ['张三丰'] },
   ])('is told from the whole $text, also in an envelope', async ({ text, words, parts }) => {
     const [queue, topic] = [await createQueue(pool), randomUUID()];
