@@ -1,8 +1,8 @@
 -- Returns by how many messages a minute a backlog has been falling in its latest samples, or null if it has not.
 --
 -- One fall can be a growing queue's pause between two bursts, so it takes two, unless the fall directly follows the
--- only burst. The first fall may have begun in mid-minute, and is left out if there are later ones. The median ignores
--- a stall, during which no samples are written.
+-- only burst and the consumers were already at work. The first fall may have begun in mid-minute, and is left out if
+-- there are later ones. The median ignores a stall, during which no samples are written.
 create or replace function trunkline._backlog_fall_per_minute(p_queue trunkline.queues, p_now timestamptz)
 returns double precision
 language plpgsql
@@ -15,6 +15,7 @@ declare
   v_falls double precision[] := '{}';
   v_is_falling boolean := true;
   v_arrivals bigint[] := '{}';
+  v_removals bigint[] := '{}';
 begin
   for v_change in
     select
@@ -38,12 +39,15 @@ begin
       v_falls := v_falls || (v_change.removed - v_change.added) / v_change.minutes;
     end if;
     v_arrivals := v_arrivals || v_change.added;
+    v_removals := v_removals || v_change.removed;
   end loop;
 
   if cardinality(v_falls) > 1 then
     return (select percentile_disc(0.5) within group (order by fall desc) from unnest(trim_array(v_falls, 1)) as fall);
   end if;
-  return case when v_arrivals[2] > 0 and cardinality(array_remove(v_arrivals, 0)) = 1 then v_falls[1] end;
+  return case
+    when v_arrivals[2] > 0 and v_removals[2] > 0 and cardinality(array_remove(v_arrivals, 0)) = 1 then v_falls[1]
+  end;
 end
 $$;
 

@@ -45,6 +45,10 @@ it('allows for steady arrivals, and for consumers that start in mid-minute', asy
   expect((await estimatesAfter([101, 0], [5, 6], [5, 25], [5, 25])).slice(2)).toEqual([4, 3]);
 });
 
+it('does not take the first seconds of new consumers for a whole minute', async () => {
+  expect(await estimatesAfter([101, 0], [0, 1], [0, 20])).toEqual([null, null, 4]);
+});
+
 it('is not misled by a stall', async () => {
   const stall = Array<Minute>(2).fill([0, 0]);
   const estimates = await estimatesAfter([200, 20], [0, 20], [0, 20], ...stall, [0, 20], [0, 20]);
