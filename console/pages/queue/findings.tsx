@@ -53,7 +53,7 @@ function NextSteps({ queue, problem }: { queue: QueueDetails; problem: ProblemNa
   return isPeeking && !mayPeek(queue) ? null : (
     <>
       <a href={href}>{label}</a>
-      {problem === 'stuck_group' && queue.stuckGroupId !== null && (
+      {problem === 'stuck_group' && (
         <a href={queueAddress(queue.name, 'groups')}>Show message groups</a>
       )}
     </>

@@ -6,6 +6,7 @@ import { useDatabase } from '../../support/database.ts';
 import { type Connection, openSessionAs } from '../../support/sessions.ts';
 import { call, createQueue, receive, receiveOne, send } from '../../support/sql-api-calls.ts';
 import { temporaryRole } from '../access/temporary-role.ts';
+import { pass } from './passing-time.ts';
 
 const database = useDatabase();
 const { pool } = database;
@@ -109,6 +110,19 @@ it('shows a group between its attempts, and its error only to a role that may pe
 
   await pool.query(`select trunkline.grant_queues($1, $2, '{peek}')`, [role, queue]);
   expect(await firstMessages(queue, reader)).toEqual([shown]);
+});
+
+it('does not blame a backlog on a retry that waits its turn', async () => {
+  const queue = await createQueue(pool, fifo);
+  await addGroups(queue, 'group', 30);
+  await failGroups(queue, 1, 1);
+  await pass(pool, 30);
+  expect(await detailOf(queue)).toBeUndefined();
+  await pool.query(
+    `select trunkline.delete_message($1, receipt_handle) from trunkline.receive_message($1, 25)`,
+    [queue],
+  );
+  expect(await detailOf(queue)).toMatch(/"group1"/);
 });
 
 it('has the same stuck groups in the view, queue_problems and the console', async () => {
