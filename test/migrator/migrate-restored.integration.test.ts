@@ -144,6 +144,15 @@ it.each(['table trunkline.queue_progress', 'type trunkline.outcomes'])(
   },
 );
 
+it('lets a program start without a table that its queues may not need, with a warning', async () => {
+  await migrate(url);
+  await pool.query('drop table trunkline.deduplications cascade');
+  const notices: string[] = [];
+  await migrate(url, (notice) => notices.push(notice));
+  expect(notices).toContainEqual(expect.stringMatching(/^Warning: .* it has no deduplications/));
+  await expect(migrate(url, () => {}, { requiresKeys: true })).rejects.toThrow('partial restore');
+});
+
 it('can recognize every migration by an object of its own', async () => {
   const migrations = await readMigrations(thisRelease.migrationsDirectory);
   expect(new Set(migrations.map(firstObjectOf).filter(Boolean)).size).toBe(migrations.length);

@@ -24,18 +24,25 @@ export const objectsQuery = `select typname::text as name from pg_type where typ
     join pg_attribute on attrelid = pg_class.oid
     where relnamespace = to_regnamespace('trunkline')`;
 
-const tablesAndTypes = /(?<=^create (?:table|type|domain) (?:if not exists )?trunkline\.)\w+/gm;
+const tablesAndTypes =
+  /(?<=^create (?:(?:unlogged )?table|type|domain) (?:if not exists )?trunkline\.)\w+/gm;
+
+function describeMissing(name: string): string {
+  return `The schema trunkline is incomplete: it has no ${name}. This happens after a partial restore. Restore the whole schema, from a dump made with --schema=trunkline.`;
+}
 
 /**
  * Returns the names of the migrations that have run. The catalog decides, because the history may be missing or may
  * have been replicated from another database.
  *
- * @throws {MigrationError} when the schema lacks a table or type of those migrations, or any trace of one of them
+ * @param onDamage is called if the schema lacks a table or type of those migrations
+ * @throws {MigrationError} when the schema has the objects of one migration but no trace of an earlier one
  */
 export async function detectMigrations(
   client: ClientBase,
   migrations: readonly Script[],
   history: readonly string[],
+  onDamage: (description: string) => void,
 ): Promise<string[]> {
   const { rows } = await client.query<{ name: string }>(objectsQuery);
   const objects = new Set(rows.map(({ name }) => name));
@@ -44,16 +51,14 @@ export async function detectMigrations(
     return object === undefined ? history.includes(migration.name) : objects.has(object);
   };
   const applied = migrations.slice(0, migrations.findLastIndex(hasRun) + 1);
-  const missing = applied
-    .flatMap((migration) => [
-      ...(history.includes(migration.name) ? [] : [firstObjectOf(migration)]),
-      ...(migration.text.match(tablesAndTypes) ?? []),
-    ])
-    .find((name) => name !== undefined && !objects.has(name));
+  const untraced = applied.find((one) => !hasRun(one) && !history.includes(one.name));
+  if (untraced !== undefined) {
+    throw new MigrationError(describeMissing(firstObjectOf(untraced) ?? untraced.name));
+  }
+  const created = applied.flatMap(({ text }) => text.match(tablesAndTypes) ?? []);
+  const missing = created.find((name) => !objects.has(name));
   if (missing !== undefined) {
-    throw new MigrationError(
-      `The schema trunkline is incomplete: it has no ${missing}. This happens after a partial restore, as of only some tables. Restore the whole schema, from a dump made with --schema=trunkline.`,
-    );
+    onDamage(describeMissing(missing));
   }
   return applied.map(({ name }) => name);
 }
