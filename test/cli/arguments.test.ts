@@ -38,6 +38,18 @@ it('takes each argument as it was given', async () => {
   ]);
 });
 
+it('takes `--json true` where the word cannot be a body', async () => {
+  const queue = await createQueue(pool);
+  await runText(['send', queue, 'a', '--json', 'false']);
+  expect(JSON.parse(await runText(['peek', queue, '--json', 'true']))).toHaveLength(1);
+});
+
+it('takes an attribute twice with the same value', async () => {
+  const queue = await createQueue(pool);
+  await runText(['send', queue, 'a', '--attribute=b=1', '--attribute=b=1']);
+  expect(await bodiesOf(queue)).toEqual(['a']);
+});
+
 it.each(['help', 'topics help', 'send --key a --key b --help'])(
   'answers `%s` with help',
   async (words) => {
@@ -60,10 +72,10 @@ it.each([
   [['send', 'QUEUE', 'a', 'help'], 'Unknown argument: help'],
   [['send', 'QUEUE', 'a', '--delay', ''], 'Expected a single whole number'],
   [['send', 'QUEUE', 'a', '--delay', '1', '--delay', '1'], '--delay can be given only once'],
-  [['send', 'QUEUE', 'a', '--attribute=b=1', '--attribute=b=2'], 'b can be given only once'],
+  [['send', 'QUEUE', 'a', '--attribute=b=1', '--attribute=b=2'], 'b has two values'],
   [['send', 'QUEUE', '--json', 'true'], 'Write --json=true'],
   [['queues', '-'], 'put -- before it'],
-  [['copy', '--from=a', '--to=b', '--to-profile='], 'Expected a value'],
+  [['copy', '--from=a', '--to=b', '--to-profile='], 'profile cannot be empty'],
 ])('refuses %j', async (words, error) => {
   const queue = await createQueue(pool);
   await runJson(['send', queue, 'kept']);

@@ -35,6 +35,15 @@ it('starts despite other arguments, and says that it ignores them', async () => 
   expect(await runCommand(compiled, ['serve', '--port', 'none'], {})).toEqual(started);
 });
 
+it('takes an empty --port as unset, like an empty PORT', async () => {
+  const { output } = await runCommand(compiled, ['serve', '--port', ''], {
+    ...settings,
+    TRUNKLINE_WORKERS: 'none',
+  });
+  expect(output).toContain('TRUNKLINE_WORKERS');
+  expect(output).not.toContain('PORT');
+});
+
 it.each(['main', 'command'] as const)('refuses an older Node.js in the %s file', async (file) => {
   const pretend = `Object.defineProperty(process.versions, 'node', { value: '24.1.0' })`;
   const NODE_OPTIONS = `--import "data:text/javascript,${pretend}"`;

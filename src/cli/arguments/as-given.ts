@@ -62,6 +62,11 @@ function readBoolean(name: string, value: string, parsed: Parsed): void {
   }
 }
 
+/** In `send q --json true`, the last word may as well be the body. */
+function lacksBody(parsed: Parsed, declared: Declared): boolean {
+  return ['body', 'message'].some((name) => name in declared.key && parsed[name] === undefined);
+}
+
 function checkOption(
   word: string,
   next: string | undefined,
@@ -77,8 +82,11 @@ function checkOption(
   if (declared.boolean.includes(name)) {
     if (inline !== undefined) {
       readBoolean(name, inline, parsed);
-    } else if (name === 'json' && (next === 'true' || next === 'false')) {
-      // The word may as well be the body of a message.
+    } else if (
+      name === 'json' &&
+      /^(true|false)$/.test(next ?? '') &&
+      lacksBody(parsed, declared)
+    ) {
       throw new CommandError(`Write --json=${next}, or put --json after the operand ${next}.`);
     }
   } else if (negation) {

@@ -41,14 +41,14 @@ export async function readStandardInput(): Promise<string> {
 export function readAttributes(given: readonly string[]): MessageAttributeValues {
   const names = new Set<string>();
   return Object.fromEntries(
-    given.map((text) => {
+    [...new Set(given)].map((text) => {
       const [, name = '', dataType = 'String', value = ''] =
         /^([^:=]+)(?::([^=]+))?=(.*)$/s.exec(text) ?? [];
       if (name === '') {
         throw new CommandError(`--attribute must be name=value or name:type=value, not ${text}`);
       }
       if (names.has(name)) {
-        throw new CommandError(`The attribute ${name} can be given only once.`);
+        throw new CommandError(`The attribute ${name} has two values.`);
       }
       names.add(name);
       if (dataType.startsWith('Binary') && !isBase64(value)) {

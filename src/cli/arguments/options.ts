@@ -17,19 +17,6 @@ export function singleString(describe: string) {
   return { type: 'string', requiresArg: true, describe } as const;
 }
 
-/** For an option that would take an empty value, as of an unset shell variable, for its default. */
-export function nonEmptyString(describe: string) {
-  return {
-    ...singleString(describe),
-    coerce(text: string): string {
-      if (text === '') {
-        throw invalidValue(`Expected a value: ${describe}.`, text);
-      }
-      return text;
-    },
-  } as const;
-}
-
 /** An option whose value is a whole number. The database checks its range. */
 export function wholeNumber(describe: string) {
   return {

@@ -1,5 +1,5 @@
 import type { Argv } from 'yargs';
-import { invalidValue, nonEmptyString, wholeNumber } from '../arguments/options.ts';
+import { invalidValue, singleString, wholeNumber } from '../arguments/options.ts';
 import { CommandError } from '../command-error.ts';
 import { host } from '../terminal/host.ts';
 import { clearProgress, remark, report, showProgress } from '../terminal/output.ts';
@@ -7,7 +7,7 @@ import { untilStopped } from '../terminal/stopping.ts';
 import type { Endpoint } from './endpoint.ts';
 import type { CopiedQueue } from './queues.ts';
 
-const profile = nonEmptyString('A profile of the AWS CLI with the credentials');
+const profile = singleString('A profile of the AWS CLI with the credentials');
 
 /** The command that moves from one SQS endpoint to another. */
 export function copyCommand(parser: Argv<{ json: boolean }>) {
@@ -42,6 +42,10 @@ export function copyCommand(parser: Argv<{ json: boolean }>) {
         })
         .example('$0 copy --from http://elasticmq:9324 --to http://127.0.0.1:9324', ''),
     async ({ queues: pattern, moveMessages, json, timeout = 30, ...sides }) => {
+      // The SDK would use the default profile, which may be of another account.
+      if (sides.fromProfile === '' || sides.toProfile === '') {
+        throw new CommandError('The name of a profile cannot be empty.');
+      }
       if (timeout < 2 || timeout > 3_600) {
         throw invalidValue('--timeout must be from 2 to 3600 seconds.', timeout);
       }
