@@ -125,19 +125,24 @@ begin
     end if;
   end if;
 
-  -- A message that was overdue at the end is in the next sample, or was deleted or expired before it.
-  if v_next.oldest_due_age - (v_next.sampled_at - p_until) > p_within
-    or not v_has_stood and (v_next.outcomes).expired > 0
+  if v_next.oldest_due_age - (v_next.sampled_at - p_until) > p_within then
+    return null;
+  end if;
+  -- If maintenance missed the end of the period, an overdue message can have left before the next sample. A delete can
+  -- be as early as the start of its minute or hour.
+  if not v_has_stood and (
+    (v_next.outcomes).dead_lettered + (v_next.outcomes).expired > 0
     or exists (
       select
-      from trunkline.timing_statistics as stored, unnest(stored.buckets, stored.latency) as part (bucket, latency)
+      from trunkline.timing_statistics as stored,
+        date_trunc(case when stored.is_hourly then 'hour' else 'minute' end, stored.recorded_at, 'UTC') as started_at,
+        unnest(stored.buckets, stored.latency) as part (bucket, latency)
       where stored.account_id = p_account_id and stored.queue_name = p_queue_name
         and stored.recorded_at >= p_until and stored.recorded_at < v_next.sampled_at + interval '1 minute'
-        and date_trunc(case when stored.is_hourly then 'hour' else 'minute' end, stored.recorded_at, 'UTC') >= p_until
-        and part.latency > 0
-        and trunkline._middle_of_bucket(part.bucket) - (stored.recorded_at - p_until) > p_within
+        and started_at >= p_until and part.latency > 0
+        and trunkline._middle_of_bucket(part.bucket) - (started_at - p_until) > p_within
     )
-  then
+  ) then
     return null;
   end if;
   return 0;

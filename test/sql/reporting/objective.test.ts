@@ -169,6 +169,37 @@ it('never reports a past outage as a success, also once the history is hourly', 
   await expectOutages(3 * 1_440 + 120);
 });
 
+it('notices an outage that stopped maintenance and ended soon after the period', async () => {
+  const [recovered, failing] = [await createQueue(pool), await withDeadLetters()];
+  await fill(recovered, 2);
+  await finish(recovered, 2);
+  await sample();
+  await fill(recovered, 1);
+  await fill(failing, 1);
+  await skip(20);
+  await finish(recovered, 1);
+  await handle(failing, 1, 'dead_letter_message', `, 'Too late'`);
+  await sample();
+  await skip(40);
+  await fill(recovered, 1);
+  await finish(recovered, 1);
+  await sample();
+  // The outage now lasts from 23:45 until 00:05, and the last sample is from 00:45.
+  const { rows } = await pool.query(
+    `select date_trunc('day', now(), 'UTC') - interval '4 days' as until,
+      extract(epoch from now() - date_trunc('day', now(), 'UTC'))::float8 / 60 as minutes`,
+  );
+  const [{ until, minutes }] = rows;
+  await skip(4 * 1_440 + minutes - 45);
+  const untilMidnight = (queue_name: string) =>
+    call(pool, 'queue_objective', { queue_name, since: '-infinity', until, within: '5 minutes' });
+  for (const limit of [0, 5_000]) {
+    await pool.query('select trunkline._reap_statistics($1), trunkline._reap_timings($1)', [limit]);
+    expect(await untilMidnight(recovered)).toMatchObject([{ on_time: '2', overdue: null }]);
+    expect(await untilMidnight(failing)).toMatchObject([{ overdue: null }]);
+  }
+});
+
 it('has no share for a period with deletes from before 3.0.0', async () => {
   const queue = await createQueue(pool);
   await fill(queue, 2);
