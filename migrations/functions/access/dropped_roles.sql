@@ -45,13 +45,18 @@ begin
   )
   delete from trunkline.queue_grants where role_name in (select role_name from dropped);
 
-  -- After a restore or pg_upgrade, the rows that are still true become this installation's.
+  -- After a restore or pg_upgrade, a row becomes this installation's if its role has kept its OID or its privileges.
   update trunkline.initialized_roles
-  set recorded_in = v_here
+  set recorded_in = v_here, role_id = to_regrole(quote_ident(role_name))
   where role_name in (
     select role_name
     from trunkline.initialized_roles
-    where coalesce(recorded_in, '') <> v_here and exists (select from pg_roles where oid = role_id and rolname = role_name)
+    where coalesce(recorded_in, '') <> v_here and (
+      to_regrole(quote_ident(role_name)) = role_id
+      or to_regrole(quote_ident(role_name)) in (
+        select grantee from pg_namespace, aclexplode(nspacl) where nspname = 'trunkline'
+      )
+    )
     for update skip locked
   );
 

@@ -46,9 +46,15 @@ describe('A role that is dropped and created again', () => {
     expect([await grantsOf(role), await grantsOf(bystander)]).toEqual([expected, all]);
   });
 
-  it('loses the old grants to maintenance, also in a restored database', async () => {
+  it.each([
+    ['the same OID', 'role_id'],
+    ['another OID', '1'],
+  ])('loses the old grants to maintenance, also after a restore with %s', async (_, id) => {
     const role = await grantedRole();
-    await pool.query(`update trunkline.initialized_roles set recorded_in = 'elsewhere'`);
+    await pool.query(
+      `update trunkline.initialized_roles set recorded_in = 'elsewhere', role_id = ${id} where role_name = $1`,
+      [role],
+    );
     await reap();
     await replace(role);
     await reap();
@@ -97,6 +103,26 @@ describe('Before maintenance has run', () => {
     await replace(role);
     await pool.query(`grant ${group} to ${role}`);
     expect(await allowedCalls(role)).toEqual([]);
+  });
+
+  it("a new role's security definer function cannot read the messages of a dropped one", async () => {
+    const [role, group] = await setUp();
+    const read = async () => {
+      await pool.query(`
+        create or replace function public.bodies() returns setof text language sql security definer
+          as 'select body from trunkline.queue_messages limit 1';
+        alter function public.bodies owner to ${role}`);
+      return (await pool.query('select public.bodies()')).rows;
+    };
+    expect(await read()).toEqual([{ bodies: 'secret' }]);
+    await replace(role);
+    await pool.query(`grant ${group} to ${role}`);
+    expect(await read()).toEqual([]);
+
+    await pool.query(
+      `update trunkline.initialized_roles set recorded_in = 'elsewhere' where role_name = '${role}'`,
+    );
+    expect(await read(), 'A restored role can have another OID.').toEqual([{ bodies: 'secret' }]);
   });
 
   it('a restored grant follows the name, even if its OID now belongs to another role', async () => {
