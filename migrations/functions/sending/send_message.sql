@@ -104,7 +104,7 @@ begin
 end
 $$;
 
--- The same for a body of any text. A send that is in progress during the upgrade from 3.0.0 needs this signature.
+-- Only a send that is in progress during the upgrade from 3.0.0 calls this. Delete it in the release after 3.1.0.
 create or replace function trunkline._send_message(
   p_queue_name text,
   p_body text,
