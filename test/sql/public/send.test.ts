@@ -56,6 +56,26 @@ describe.each(['text', 'json', 'jsonb'])('send with a body of %s', (type) => {
     );
     await expect(sendTo(granted)).rejects.toMatchObject({ code: '42501' });
   });
+
+  it("works in another role's security definer function once it has been revoked", async () => {
+    const [role, queue] = [await temporaryRole(pool), await createQueue(pool)];
+    await pool.query(`
+      select trunkline.grant_queues('${role}', '${queue}', '{send}');
+      revoke execute on function trunkline.send(text, ${type}, float8, anycompatible, text, text, text) from ${role};
+      create function public.send_${type}() returns uuid language sql security definer
+        as $$ select trunkline.send('${queue}', '1'::${type}) $$`);
+    const session = await openSessionAs(database, role);
+    await session.query(`select public.send_${type}()`);
+    await pool.query(
+      `revoke execute on function trunkline.send_message(text, ${type}, bigint, anycompatible, text, text, text) from ${role}`,
+    );
+    await session.query(`select public.send_${type}()`);
+    const { rowCount } = await pool.query(
+      'select from trunkline.queue_messages where queue_name = $1',
+      [queue],
+    );
+    expect(rowCount).toBe(2);
+  });
 });
 
 describe('The transactions guide', () => {
