@@ -235,6 +235,46 @@ describe.runIf(citusBin)('A cluster', { timeout: 300_000 }, () => {
     await query(owner(), `select trunkline.revoke_queues('readers')`);
   });
 
+  it('authorizes a routed send by the roles of its home, and not for the namesake of a dropped role', async () => {
+    const createRole = () => query(owner(), `create role clerk login password 'secret'`);
+    const outcomes = (call: string) =>
+      Promise.all(
+        nodes.map((node) =>
+          query(node.url('app', 'clerk'), `select ${call}`).then(
+            () => 'ok',
+            ({ code }) => code,
+          ),
+        ),
+      );
+    const [allowed, denied] = ['ok', '42501'].map((outcome) => Array(3).fill(outcome));
+    await createOn('node-1', 'clerks');
+    await createRole();
+    await query(
+      owner(),
+      'create role clerks',
+      `select trunkline.grant_queues('clerks', 'none')`,
+      `select trunkline.grant_queues('clerk', 'clerks', '{send_indirect}')`,
+      `create function public.announce() returns uuid language sql security definer
+        as $$ select trunkline.send('clerks', 'a') $$`,
+    );
+    expect(await outcomes('public.announce()')).toEqual(allowed);
+    expect(await outcomes(`trunkline.send('clerks', 'a')`)).toEqual(denied);
+    await query(owner(), `select trunkline.grant_queues('clerk', 'clerks', '{send}')`);
+    expect(await outcomes(`trunkline.send('clerks', 'a')`)).toEqual(allowed);
+
+    for (const node of nodes) {
+      await query(
+        administrator(node),
+        'set citus.enable_ddl_propagation = off',
+        'drop owned by clerk',
+      );
+    }
+    await query(owner(), 'drop role clerk');
+    await createRole();
+    await query(owner(), 'grant clerks to clerk');
+    expect(await outcomes(`trunkline.send('clerks', 'a')`)).toEqual(denied);
+  });
+
   it("keeps a superuser's refresh of a materialized view to its owner's queues", async () => {
     await query(owner(), `create role analyst login password 'secret'`);
     await query(owner(), `select trunkline.grant_queues('analyst', 'shown-*', '{peek}')`);
