@@ -9,7 +9,7 @@ import type { Script } from '../sql/schema-files.ts';
 
 /** Returns the tables to which the migrations give a primary key. The user's own tables need none. */
 export function keyedTablesOf(migrations: readonly Script[]): string[] {
-  const keyed = /(?<=^(?:create|alter) table trunkline\.)\w+(?=[^;]*primary key)/gm;
+  const keyed = /(?<=^(?:create|create unlogged|alter) table trunkline\.)\w+(?=[^;]*primary key)/gm;
   return migrations.flatMap(({ text }) => text.replace(/--.*/g, '').match(keyed) ?? []);
 }
 

@@ -66,6 +66,7 @@ const states: Record<string, string[]> = {
 const changes = [
   send('new'),
   `send(:queue, 'new'::text, message_group_id => 'group')`,
+  `send_at_commit(:queue, 'new'::text, message_group_id => 'group')`,
   `send_message_batch(:queue, array['new'], null, null, array['other'])`,
   `send_keyed_message(:queue, 'key', 'new'::text, 'replace', 0)`,
   `send_keyed_job(:queue, 'key', '{}'::text, 'replace', 0)`,
