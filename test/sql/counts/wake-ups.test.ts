@@ -152,7 +152,7 @@ it('writes a count delta with every change that makes a message due', async () =
       if (scene === undefined) {
         continue;
       }
-      await client.query('begin');
+      await client.query('begin; set constraints trunkline.store_at_commit immediate');
       const before = await look(scene);
       await client.query('savepoint change');
       for (const change of changes) {
