@@ -27,6 +27,9 @@ as $$
 begin
   if trunkline._has_operator_pause(p_queue, p_now) then
     return true;
+  elsif p_queue.has_group_pauses is null then
+    -- A pause must set this flag, for which it needs the caller's lock.
+    return false;
   -- An open pause shares this lock. If it rolls back, _reap_group_pauses restores the retention.
   elsif not pg_try_advisory_xact_lock(hashtext('trunkline pauses'), hashtext(p_queue.account_id || p_queue.name)) then
     return true;
@@ -44,16 +47,17 @@ as $$
 declare
   v_queue trunkline.queues;
 begin
-  if p_queue.message_retention_seconds <> 345600 and p_queue.is_retention_raised is null then
-    return;
-  end if;
-  -- A concurrent resume either notices this pause, or has restored the four days by now. A lock on the queue's row
-  -- would do that too, but would hold up other pauses, or handlers and dead letters.
-  perform pg_advisory_xact_lock_shared(hashtext('trunkline pauses'), hashtext(p_queue.account_id || p_queue.name));
-  if current_setting('transaction_isolation') <> 'read committed' then
-    perform trunkline._require_unchanged_queue(p_queue.id);
-  end if;
-  if (trunkline._require_queue(p_queue.id)).message_retention_seconds <> 345600 then
+  -- A concurrent resume either notices this pause, or has restored the four days by now. The row lock below ensures that
+  -- too, and spares the lock table when many queues are paused at once. But it would hold up the pauses of other groups.
+  if p_queue.is_retention_raised and p_queue.has_group_pauses then
+    perform pg_advisory_xact_lock_shared(hashtext('trunkline pauses'), hashtext(p_queue.account_id || p_queue.name));
+    if current_setting('transaction_isolation') <> 'read committed' then
+      perform trunkline._require_unchanged_queue(p_queue.id);
+    end if;
+    if (trunkline._require_queue(p_queue.id)).message_retention_seconds <> 345600 then
+      return;
+    end if;
+  elsif p_queue.message_retention_seconds <> 345600 and p_queue.is_retention_raised is null then
     return;
   end if;
   v_queue := trunkline._require_locked_queue(p_queue.id);

@@ -180,6 +180,28 @@ it('holds up no handler and no dead letter during the last resume', async () => 
   expect(await daysOf(queue_name)).toBe(4);
 });
 
+// PostgreSQL's lock table is small, and one statement can pause or resume every queue.
+it.for([
+  ['pause_queue($1)', false],
+  ['pause_queue($1)', true],
+  ['resume_queue($1)', true],
+  [`pause_group($1, 'acme')`, false],
+] as const)('takes no advisory lock for %s (already paused: %s)', async ([change, isPaused]) => {
+  const queue = await createQueue(pool);
+  if (isPaused) {
+    await pauses.queue('pause', queue);
+  }
+  const open = await openParty(database);
+  await open.begin();
+  await open.client.query(`select trunkline.${change}`, [queue]);
+  const { rows } = await open.client.query(
+    `select from pg_locks where locktype = 'advisory' and pid = pg_backend_pid()`,
+  );
+  await open.commit();
+  expect(rows).toEqual([]);
+  expect(await daysOf(queue)).toBe(change.startsWith('pause') ? tenYears : 4);
+});
+
 it('refuses a pause whose snapshot is older than the last resume', async () => {
   const queue_name = await createQueue(pool);
   await pauses.group('pause', queue_name);
