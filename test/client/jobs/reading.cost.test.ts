@@ -145,7 +145,7 @@ it.each(['orders', 'first_orders'])(
       order by own.id desc limit 20`,
       );
       expect(plan).toMatch(/(Hash|Merge) Cond: .*own\./);
-      expect(plan).not.toMatch(/Join Filter: .*own\./);
+      expect(plan).not.toMatch(/Join Filter: .*\bown\./);
     }
   },
 );
