@@ -96,8 +96,8 @@ describe.runIf(citusBin)("A cluster's nodes", { timeout: 400_000 }, () => {
 
     const release = await makeRelease({ version: '99.0.0' }, async (files) => {
       await files.replace('functions/public/send_message.sql', [
-        'message_body, delay',
-        'upper(message_body), delay',
+        '_require_text_body(message_body)',
+        '_require_text_body(upper(message_body))',
       ]);
       await files.replace('views/queue_backlog.sql', [
         'as oldest_message_age',

@@ -76,8 +76,8 @@ describe.runIf(citusBin)('A cluster in operation', { timeout: 400_000 }, () => {
     const url = coordinator.url('passed', 'trunkline_owner');
     const release = await makeRelease({ version: '99.0.0' }, (files) =>
       files.replace('functions/public/send_message.sql', [
-        'message_body, delay',
-        'upper(message_body), delay',
+        '_require_text_body(message_body)',
+        '_require_text_body(upper(message_body))',
       ]),
     );
     await migrate(url, { log }, { release });
