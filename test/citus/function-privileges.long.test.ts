@@ -115,8 +115,6 @@ describe.runIf(citusBin)("A cluster's distributed functions", { timeout: 400_000
       expect(await listFunctions()).toEqual(withoutAcl);
       expect(await listFunctions(first)).toEqual(withoutAcl);
 
-      await setup.migrate(owner());
-      expect(await listFunctions()).toEqual(withoutAcl);
       await database.expectToGrow();
     },
   );

@@ -25,6 +25,7 @@ async function setUpWithNothingToConvert(): Promise<{ primary: Database; replica
     update trunkline.messages set dead_letter_source_arn = null;
     update trunkline.settings set has_app_role = false;
     delete from trunkline.count_deltas;
+    delete from trunkline.queue_grants;
     -- Every upgrade rewrites this table, which has gained a column. An unlogged table is not published.
     alter table trunkline.initialized_roles set unlogged`,
   );
