@@ -57,8 +57,12 @@ describe.skipIf(!hasBrowser)('The console shows only what has happened', () => {
     await answer.waitFor({ state: 'detached' });
     // The button is now disabled, and its form has the focus instead.
     await page.locator('form:focus').getByLabel('Who may do what').waitFor();
-    await press(page, 'Ask');
-    expect(await answer.textContent()).toMatch(/^Allowed, because no request needs a signature/);
+    // The saved policy may arrive after the question, and then removes its answer.
+    const ask = async () => {
+      await press(page, 'Ask');
+      return await answer.textContent({ timeout: 3_000 }).catch(() => '');
+    };
+    await expect.poll(ask).toMatch(/^Allowed, because no request needs a signature/);
     await page.getByLabel('Action').selectOption('PurgeQueue');
     await answer.waitFor({ state: 'detached' });
   });
