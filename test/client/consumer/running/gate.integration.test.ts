@@ -494,6 +494,26 @@ describe.each([
     },
   );
 
+  it('does not hold up other queues for the last attempts of a batch that was interrupted twice', async () => {
+    const [queueName, other] = [await openWithAttempts(3, type), await openWithAttempts(3, type)];
+    await sendToGroups(queueName, numbered(4), 4);
+    await interruptTwice(queueName);
+    const started = Promise.withResolvers<void>();
+    const hasOtherRun = Promise.withResolvers<void>();
+    startConsumer({
+      source: new DatabaseSource(trunkline, queueName),
+      batchHandler: async () => {
+        started.resolve();
+        await hasOtherRun.promise;
+      },
+    });
+    await started.promise;
+    await sendToGroups(other, ['a'], 1);
+    startConsumer({ source: new DatabaseSource(trunkline, other), handler: async () => {} });
+    await untilEmpty(other).finally(hasOtherRun.resolve);
+    await untilEmpty(queueName);
+  });
+
   it('splits an interrupted batch if its last attempt makes the receive fail', async () => {
     const queueName = await openWithAttempts(2, type);
     await sendToGroups(queueName, numbered(4), 4);
