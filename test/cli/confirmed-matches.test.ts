@@ -91,6 +91,40 @@ it('replays only the entries that it counted', async () => {
   expect(await bodiesIn(queue)).toEqual(['m3']);
 });
 
+it.each([
+  ['been received', `received_at = now(), visible_at = now() + interval '1 hour'`],
+  ['become due', 'visible_at = now()'],
+])('leaves only the new match of a range, if that has %s since', async (_, change) => {
+  const queue = await createQueue(pool);
+  await fill(queue, 600);
+  const update = (columns: string) =>
+    pool.query(
+      `update trunkline.messages set ${columns}
+      where queue_id = (select id from trunkline.queues where name = $1) and body in ('m2', 'other')`,
+      [queue],
+    );
+  await update(`body = 'other'`);
+  const { output } = await agreeAfter(['discard', queue, '--search', 'm'], () =>
+    update(`body = 'm2', ${change}`),
+  );
+  expect(output).toContain('599 messages discarded. Left 1 message ');
+  expect(await bodiesIn(queue)).toEqual(['m2']);
+});
+
+it('replays all of a large count, but no entry that has been archived among them since', async () => {
+  const queue = await createQueue(pool);
+  await pool.query('select trunkline.set_archive_retention($1, 3600)', [queue]);
+  await fill(queue, 1);
+  await send(pool, queue, 'late');
+  await fill(queue, 599);
+  await run(['discard', queue, '--search', 'm', '--yes']);
+  const { output } = await agreeAfter(['replay', queue, '--state', 'archived'], () =>
+    run(['discard', queue, '--search', 'late', '--yes']),
+  );
+  expect(output).toContain('600 messages replayed. Left 1 message ');
+  expect(await bodiesIn(queue)).not.toContain('late');
+});
+
 it('erases no new match in place of one that has vanished', async () => {
   const queue = await createQueue(pool);
   await fill(queue, 2);

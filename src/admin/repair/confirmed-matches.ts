@@ -29,15 +29,18 @@ export function addMatches(ranges: readonly MatchRange[], ids: readonly string[]
 }
 
 /**
- * Selects the present matches that a confirmation covers. A range that has more than were counted is left whole,
- * because nothing says which of them are new.
+ * Selects the present matches that a confirmation covers. Unless every ID of a range was counted, a match that has
+ * changed may be new, and is left. If the others are still more than were counted, the range is left whole, because
+ * nothing says which of them are new.
  *
  * @param ids in ascending order
+ * @param changed those that have changed since the count
  * @returns those IDs, and what the confirmation still allows behind `ids`
  */
 export function takeConfirmed(
   ranges: readonly MatchRange[],
   ids: readonly string[],
+  changed: ReadonlySet<string>,
 ): { taken: Set<string>; remaining: MatchRange[] } {
   const numbers = ids.map(BigInt);
   const taken: string[] = [];
@@ -50,8 +53,11 @@ export function takeConfirmed(
     return index;
   };
   for (const range of ranges) {
-    const last = BigInt(range.last);
-    const within = ids.slice(advanceTo(BigInt(range.first)), advanceTo(last + 1n));
+    const [first, last] = [BigInt(range.first), BigInt(range.last)];
+    const isExact = Number(last - first) + 1 === range.count;
+    const within = ids
+      .slice(advanceTo(first), advanceTo(last + 1n))
+      .filter((id) => isExact || !changed.has(id));
     if (within.length <= range.count) {
       taken.push(...within);
     }

@@ -6,7 +6,8 @@ import { type Actor, actingFor } from '../../postgres/stores/actor.ts';
 import { onQueue } from '../../postgres/stores/named-queue.ts';
 import { searchMessageIds } from '../../postgres/stores/search-messages.ts';
 import { invalidParameter } from '../../sqs/errors.ts';
-import { type MatchRange, takeConfirmed } from './confirmed-matches.ts';
+import { type Confirmation, findConfirmed } from './confirmation.ts';
+import type { MatchRange } from './confirmed-matches.ts';
 import type { RepairCounts } from './repair-counts.ts';
 
 interface ReplayRequest {
@@ -14,7 +15,7 @@ interface ReplayRequest {
   cursor: string;
   isDryRun: boolean;
   to?: string | undefined;
-  limit: MatchRange[] | undefined;
+  limit: Confirmation | undefined;
 }
 
 /**
@@ -33,7 +34,7 @@ export async function replayMatches(
     cursor,
     limit: isDryRun ? 5_000 : 1_000,
   }).next();
-  const confirmed = limit && takeConfirmed(limit, step.ids);
+  const confirmed = limit && (await findConfirmed(queue, filter, limit, step.ids));
   const chosen: string[] = confirmed ? [...confirmed.taken] : step.ids;
   if (!isDryRun && chosen.length > 0) {
     const [result] = await retryWhileBusy<string[], { sent: number } | undefined>([chosen], {

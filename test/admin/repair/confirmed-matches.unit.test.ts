@@ -21,11 +21,15 @@ function count(ids: string[]): MatchRange[] {
 }
 
 /** Its steps end elsewhere than those of the count, and inside ranges. */
-function act(confirmed: MatchRange[], ids: string[]): string[] {
+function act(confirmed: MatchRange[], ids: string[], changed: string[] = []): string[] {
   const all: string[] = [];
   let ranges = confirmed;
   for (let index = 0; index < ids.length; index += 777) {
-    const { taken, remaining } = takeConfirmed(ranges, ids.slice(index, index + 777));
+    const { taken, remaining } = takeConfirmed(
+      ranges,
+      ids.slice(index, index + 777),
+      new Set(changed),
+    );
     all.push(...taken);
     ranges = remaining;
   }
@@ -64,4 +68,9 @@ it('leaves only the range in which a match is new', () => {
   const ids = idsWhere(2_000, (index) => index % 2 === 0);
   const grown = idsWhere(2_000, (index) => index % 2 === 0 || index === 1);
   expect(act(count(ids), grown)).toEqual(ids.slice(2));
+});
+
+it('leaves a match that has changed, unless every ID of its range was counted', () => {
+  const ids = idsWhere(600, (index) => index !== 1);
+  expect(act(count(ids), ids, ids)).toEqual(ids.slice(2));
 });
