@@ -1,11 +1,11 @@
 import { createInterface } from 'node:readline/promises';
+import { haveLossesChanged, secondQuestion } from '../../admin/changed-losses.ts';
 import { escapeControls, escapeControlsInLines } from '../../config/terminal-text.ts';
 import { CommandError } from '../command-error.ts';
 import { host } from './host.ts';
 
 /**
- * Asks about a change that takes whatever is there. If that is no longer what the user has seen, it asks again, but
- * only once, because the counts of a busy queue never stand still.
+ * Asks about a change that takes whatever is there. If that is no longer what the user has seen, it asks once more.
  *
  * @param losses the first count, if the caller has it
  * @throws {CommandError} when the user does not agree, or cannot be asked
@@ -18,11 +18,8 @@ export async function confirmLosses(
   const shown = losses ?? (await countLosses());
   await confirm(question, shown);
   const current = await countLosses();
-  if (current.some((loss) => !shown.includes(loss))) {
-    await confirm(question, [
-      'This has changed since the count. Your next answer covers whatever is there by then.',
-      ...current,
-    ]);
+  if (haveLossesChanged(shown, current)) {
+    await confirm(question, [secondQuestion, ...current]);
   }
 }
 

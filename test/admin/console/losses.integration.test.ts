@@ -54,6 +54,43 @@ describe.skipIf(!hasBrowser)('A confirmation in the console', () => {
     await expect.poll(() => page.getByText('Check the spelling').count()).toBe(0);
   });
 
+  it.each([
+    ['Purge', 'Purge', 'is empty.'],
+    ['Delete the queue', 'Delete', 'is deleted.'],
+  ])('counts again on %s, and asks only once more on a busy queue', async (opener, verb, done) => {
+    const name = `busy-${verb}`;
+    await createQueue(pool, name);
+    const page = await browser.open(`${await consoleUrl(database)}queues/${name}/settings`);
+    await press(page, opener);
+    expect(await readLosses(page)).toEqual(['0 messages will be deleted.']);
+    // From the first submit on, a message arrives before every count.
+    await page.route(/losses\?/, async (route) => {
+      if (await page.evaluate('window.isSubmitted')) {
+        await pool.query('select trunkline.send(name, $2) from trunkline.queues where name = $1', [
+          name,
+          'late',
+        ]);
+      }
+      await route.continue();
+    });
+    await page.evaluate(`addEventListener('submit', () => { window.isSubmitted = true; }, true)`);
+    const submit = page.getByRole('button', { name: `${verb} ${name}` });
+    await submit.press('Enter');
+    await page.getByText('This has changed since the count.').waitFor();
+    expect(await readLosses(page)).toEqual([expect.stringMatching(/^[1-9]\d* messages? will be/)]);
+    await expectNoBarriers(page);
+
+    // Neither a second Enter nor the second click of a double click is an answer.
+    await page.evaluate('window.isSubmitted = false');
+    await page.keyboard.press('Enter');
+    await submit.dispatchEvent('click', { detail: 2 });
+    expect(await page.evaluate('window.isSubmitted')).toBe(false);
+
+    await submit.click();
+    await page.getByText(`${name} ${done}`).waitFor();
+    await page.unrouteAll({ behavior: 'ignoreErrors' });
+  });
+
   it('comes before a lower retention, even on Enter', async () => {
     const page = await open('reports');
     const retention = page.getByLabel('Retention, seconds');
