@@ -102,6 +102,8 @@ export function useRepeated<Answer>(
     }
     const stopping = new AbortController();
     const { signal } = stopping;
+    // An answer that is on its way may be older than the change, and the next round begins only after a frame.
+    addEventListener(changed, () => stopping.abort(), { signal });
     let timer: ReturnType<typeof setTimeout> | undefined;
     let isFirst = true;
     let isDown = false;

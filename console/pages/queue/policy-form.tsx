@@ -27,6 +27,15 @@ function indent(policy: string): string {
   return policy === '' ? '' : JSON.stringify(JSON.parse(policy), null, 2);
 }
 
+/** Returns a text that is the same for a policy as it was typed, and as the form shows it after a save. */
+function ignoreLayout(policy: string): string {
+  try {
+    return indent(policy);
+  } catch {
+    return policy;
+  }
+}
+
 /**
  * SQS says only that a policy is invalid. The browser knows where its JSON breaks.
  * @throws {ApiError}
@@ -115,7 +124,7 @@ function Explanation({ queueName, policy, isEdited }: ExplanationProps) {
   const [answered, setAnswered] = useState<PolicyAnswer & { question: string }>();
   const { run, isRunning, error } = useTask();
   // An answer is shown only beside its own question, even if it arrives late.
-  const question = JSON.stringify([key, action, policy, isEdited]);
+  const question = JSON.stringify([key, action, ignoreLayout(policy), isEdited]);
   const answer = answered?.question === question ? answered : undefined;
   const ask = async (): Promise<void> => {
     setAnswered(undefined);

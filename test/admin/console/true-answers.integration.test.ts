@@ -53,16 +53,36 @@ describe.skipIf(!hasBrowser)('The console shows only what has happened', () => {
       /^With your unsaved edits: Allowed, because no request needs a signature/,
     );
 
+    // One refresh began before the save and ends with it. The next ones end after the question.
+    await page.evaluate(`new Promise((isHeld) => {
+      const send = fetch;
+      window.fetch = async (url, options) => {
+        const response = await send(url, options);
+        if (url.endsWith('queues/guarded')) {
+          window.fetch = send;
+          await new Promise((end) => isHeld(addEventListener('trunkline:changed', end)));
+        }
+        return response;
+      };
+    })`);
+    const asked = Promise.withResolvers<void>();
+    await page.route(/SetQueueAttributes/, async (save) => {
+      await page.route(/queues\/guarded$/, (read) => asked.promise.then(() => read.continue()));
+      await save.continue();
+    });
     await press(page, 'Save policy');
     await answer.waitFor({ state: 'detached' });
     // The button is now disabled, and its form has the focus instead.
     await page.locator('form:focus').getByLabel('Who may do what').waitFor();
-    // The saved policy may arrive after the question, and then removes its answer.
-    const ask = async () => {
-      await press(page, 'Ask');
-      return await answer.textContent({ timeout: 3_000 }).catch(() => '');
-    };
-    await expect.poll(ask).toMatch(/^Allowed, because no request needs a signature/);
+    await press(page, 'Ask');
+    await answer.waitFor();
+    const field = page.getByLabel('Who may do what');
+    expect(await field.inputValue()).toContain('Deny');
+    asked.resolve();
+    await expect.poll(() => field.inputValue()).toContain('"Effect": "Deny"');
+    expect(await answer.allTextContents()).toEqual([
+      expect.stringMatching(/^Allowed, because no request needs a signature/),
+    ]);
     await page.getByLabel('Action').selectOption('PurgeQueue');
     await answer.waitFor({ state: 'detached' });
   });
