@@ -1,10 +1,13 @@
 import { useRef, useState } from 'preact/hooks';
+import { useDraft } from './drafts.ts';
 import { type Destruction, readLosses } from './losses.tsx';
 import { type SaveQuestion, useSaveQuestion } from './save-question.tsx';
 
 export type Values<Name extends string> = Record<Name, string>;
 
 export interface EditedForm<Name extends string, Stored> {
+  /** The name under which unsaved edits outlast the form. */
+  draftName?: string;
   /** What the server last said. */
   stored: Stored;
   /** Asks the server again. */
@@ -36,6 +39,7 @@ export interface Edits<Name extends string, Stored> {
 
 /** The state of a form that follows the server in the fields that the user has not touched, and saves only the others. */
 export function useEdits<Name extends string, Stored>({
+  draftName,
   stored,
   read,
   toValues,
@@ -50,7 +54,7 @@ export function useEdits<Name extends string, Stored>({
   shownStored.current = stored;
   const present = newer?.than === stored ? newer.values : toValues(stored);
   const setPresent = (values: Values<Name>) => setNewer({ than: shownStored.current, values });
-  const [edits, setEdits] = useState<{ name: Name; seen: string; typed: string }[]>([]);
+  const [edits, setEdits] = useDraft<{ name: Name; seen: string; typed: string }[]>(draftName, []);
   const { ask, dialog } = useSaveQuestion();
 
   const values = { ...present, ...Object.fromEntries(edits.map((one) => [one.name, one.typed])) };
@@ -109,7 +113,7 @@ export function useEdits<Name extends string, Stored>({
       onInput: (event) => set(name, event.currentTarget.value),
     }),
     hasChanges: changed.length > 0,
-    undo: () => setEdits([]),
+    undo: () => setEdits(() => []),
     save,
     dialog,
   };

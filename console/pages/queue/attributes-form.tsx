@@ -11,7 +11,7 @@ import { useCan } from '../../session.ts';
 import { readRedrivePolicy } from './dead-letters.tsx';
 import { defaultMaxReceiveCount, explainRedrivePolicy, toRedrivePolicy } from './redrive-policy.ts';
 import { RetentionWarning } from './retention-warning.tsx';
-import { readAgain, SettingsForm } from './settings-form.tsx';
+import { nameDraft, readAgain, SettingsForm } from './settings-form.tsx';
 import type { TabProps } from './tab.ts';
 
 const durations: Record<string, string> = {
@@ -49,6 +49,7 @@ const countLabel = 'Receives before a message moves there';
 export function AttributesForm({ queue }: TabProps) {
   const canChange = useCan(queue)('SetQueueAttributes');
   const edits = useEdits({
+    draftName: nameDraft(queue, 'attributes'),
     stored: queue,
     read: () => readAgain(queue),
     toValues,

@@ -5,7 +5,7 @@ import { useEdits } from '../../parts/edits.ts';
 import { Choice, Field } from '../../parts/field.tsx';
 import { say } from '../../parts/notices.tsx';
 import { useCan } from '../../session.ts';
-import { readAgain, SettingsForm } from './settings-form.tsx';
+import { nameDraft, readAgain, SettingsForm } from './settings-form.tsx';
 import type { TabProps } from './tab.ts';
 
 const unitSeconds = { second: 1, minute: 60, hour: 3600 };
@@ -97,6 +97,7 @@ const labels = {
 export function LimitsForm({ queue }: TabProps) {
   const canChange = useCan(queue)('SetQueueAttributes');
   const edits = useEdits({
+    draftName: nameDraft(queue, 'limits'),
     stored: queue,
     read: () => readAgain(queue),
     toValues,

@@ -7,7 +7,7 @@ import { say } from '../../parts/notices.tsx';
 import { Failure } from '../../parts/states.tsx';
 import { useTask } from '../../parts/task.ts';
 import { useCan } from '../../session.ts';
-import { readAgain, SettingsForm } from './settings-form.tsx';
+import { nameDraft, readAgain, SettingsForm } from './settings-form.tsx';
 import type { TabProps } from './tab.ts';
 
 /** A policy to begin with: one user of the account may send. */
@@ -51,6 +51,7 @@ function requireJson(policy: string): void {
 export function PolicyForm({ queue }: TabProps) {
   const canChange = useCan(queue)('SetQueueAttributes');
   const edits = useEdits({
+    draftName: nameDraft(queue, 'policy'),
     stored: queue,
     read: () => readAgain(queue),
     toValues: ({ attributes }) => ({ Policy: indent(attributes['Policy'] ?? '') }),

@@ -9,6 +9,11 @@ export function readAgain({ name }: QueueDetails): Promise<QueueDetails> {
   return call('GET', `queues/${encodeURIComponent(name)}`);
 }
 
+/** A new queue of the same name does not get the drafts of its predecessor. */
+export function nameDraft({ name, attributes }: QueueDetails, form: string): string {
+  return `${name} ${attributes['CreatedTimestamp']} ${form}`;
+}
+
 interface SettingsFormProps<Name extends string> {
   edits: Edits<Name, QueueDetails>;
   /** What the button says. */
@@ -49,6 +54,7 @@ export function SettingsForm<Name extends string>({
               </button>
             )}
             {moreButtons}
+            {edits.hasChanges && <span class="muted">Not saved yet</span>}
           </div>
         )}
       </form>

@@ -1,18 +1,26 @@
 import { useMemo } from 'preact/hooks';
 import { act } from '../../api.ts';
+import { useDraft } from '../../parts/drafts.ts';
 import { Field } from '../../parts/field.tsx';
 import { useSaveQuestion } from '../../parts/save-question.tsx';
 import { Failure } from '../../parts/states.tsx';
 import { useTask } from '../../parts/task.ts';
 import { useCan } from '../../session.ts';
-import { readAgain } from './settings-form.tsx';
+import { nameDraft, readAgain } from './settings-form.tsx';
 import type { TabProps } from './tab.ts';
 
 const finishWithin = 'trunkline:finish-within';
+const blank = { key: '', value: '' };
 
 export function TagsForm({ queue }: TabProps) {
   const { run, isRunning, error } = useTask();
   const { ask, dialog } = useSaveQuestion();
+  const [typed, setTyped] = useDraft(nameDraft(queue, 'tag'), blank);
+  const field = (name: keyof typeof blank) => ({
+    value: typed[name],
+    onInput: ({ currentTarget }: { currentTarget: { value: string } }) =>
+      setTyped((before) => ({ ...before, [name]: currentTarget.value })),
+  });
   const can = useCan(queue);
   const QueueUrl = queue.url;
   const tags = Object.entries(queue.tags);
@@ -42,15 +50,14 @@ export function TagsForm({ queue }: TabProps) {
         await act('UntagQueue', { QueueUrl, TagKeys: [key] });
       }
     });
-  const add = (form: HTMLFormElement) =>
+  const add = () =>
     run(async () => {
-      const fields = new FormData(form);
-      const key = String(fields.get('key')).trim();
-      const yours = String(fields.get('value')).trim();
+      const key = typed.key.trim();
+      const yours = typed.value.trim();
       if (await mayLose(key, yours, false)) {
         await act('TagQueue', { QueueUrl, Tags: { [key]: yours } });
         known.set(key, yours);
-        form.reset();
+        setTyped(() => blank);
       }
     });
   return (
@@ -85,14 +92,14 @@ export function TagsForm({ queue }: TabProps) {
           class="row"
           onSubmit={(event) => {
             event.preventDefault();
-            void add(event.currentTarget);
+            void add();
           }}
         >
-          <Field label="Key" name="key" list="known-tags" required />
+          <Field label="Key" list="known-tags" required {...field('key')} />
           <datalist id="known-tags">
             <option value={finishWithin} />
           </datalist>
-          <Field label="Value" name="value" />
+          <Field label="Value" {...field('value')} />
           <button type="submit" disabled={isRunning}>
             Add tag
           </button>

@@ -119,6 +119,46 @@ describe.skipIf(!hasBrowser)('A form, while another user makes changes', () => {
     });
   });
 
+  it('keeps edits while the user looks at other pages, for their own queue only', async () => {
+    await createQueue(pool, 'drafted');
+    const page = await openSettings('drafted');
+    const follow = (name: string) => page.getByRole('link', { name, exact: true }).first().click();
+    const typed = {
+      'Delay of new messages, seconds': '5m',
+      'Messages in flight, at most': '5',
+      Key: 'team',
+      Value: 'shop',
+      'Who may do what with this queue': '{"Statement":',
+    };
+    const field = (label: string) => page.getByLabel(label, { exact: true });
+    const readFields = () => Promise.all(Object.keys(typed).map((one) => field(one).inputValue()));
+    for (const [label, value] of Object.entries(typed)) {
+      await field(label).fill(value);
+    }
+    await follow('Events');
+    await field('Key').waitFor({ state: 'detached' });
+    await setElsewhere('drafted', { DelaySeconds: 7 });
+    await follow('Settings');
+    expect(await readFields()).toEqual(Object.values(typed));
+    expect(await page.getByText('Not saved yet').count()).toBe(3);
+    await press(page, 'Save attributes');
+    await expectConflict(page, '7', '300 (5 min)');
+    await press(page, 'Save anyway');
+    await press(page, 'Add tag');
+    await expectValue(field('Key'), '');
+    await expectValue(field('Delay of new messages, seconds'), '300');
+
+    for (const [name, values] of Object.entries({
+      'dead-b': ['0', '', '', '', ''],
+      drafted: ['300', '5', '', '', '{"Statement":'],
+    })) {
+      await follow('Queues');
+      await follow(name);
+      await follow('Settings');
+      expect(await readFields()).toEqual(values);
+    }
+  });
+
   it('shows nothing of a deleted queue in its successor', async () => {
     await createQueue(pool, 'again', { VisibilityTimeout: 99, ...deadLettersTo('dead-a') });
     await pool.query(`update trunkline.queues set created_at = '2020-01-01' where name = 'again'`);
