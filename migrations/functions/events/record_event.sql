@@ -35,7 +35,7 @@ begin
     return;
   end if;
   -- Any role can change the setting, so it only counts for one that could also write to the table.
-  if pg_has_role(v_caller, current_user, 'usage') then
+  if pg_has_role(v_caller, current_user, 'usage') or has_table_privilege(v_caller, 'trunkline.event_log', 'insert') then
     v_acting := nullif(current_setting('trunkline.acting_for', true), '');
   end if;
   insert into trunkline.event_log as event (

@@ -112,10 +112,10 @@ it("works with the manual's grants, and records the user's name", async () => {
     'select action, actor from trunkline.queue_events where login_role = $1',
     [role],
   );
-  // A send is no event. The functions for schedules accept a name only from the schema's owner.
+  // A send is no event.
   expect(rows).toHaveLength(changes.length - 1);
   for (const { action, actor } of rows) {
-    expect(actor, action).toBe(action.endsWith('_schedule') ? role : admin.name);
+    expect(actor, action).toBe(admin.name);
   }
 });
 
