@@ -7,11 +7,13 @@ export interface TenantChange {
   name: string;
   queueNames: readonly string[];
   seconds?: number | undefined;
+  /** The databases whose queues are not among these, because they could not be listed. */
+  missingDatabases: readonly string[];
 }
 
 /** Changes a tenant in any number of queues. If a request fails, its queues and the remaining ones count as failed. */
 export async function changeTenant(
-  { action, queueNames, ...fields }: TenantChange,
+  { action, queueNames, name, seconds }: TenantChange,
   onProgress: (count: number) => void,
 ): Promise<TenantOutcome> {
   const total: TenantOutcome = { done: [], failed: [], retentionNotes: [] };
@@ -24,7 +26,8 @@ export async function changeTenant(
         retentionNotes,
         longerPauses = [],
       } = await call<TenantOutcome>('POST', `tenants/${action}`, {
-        ...fields,
+        name,
+        seconds,
         queueNames: queueNames.slice(start, start + maxQueuesPerChange),
       });
       total.done.push(...done);

@@ -25,7 +25,7 @@ export function useTenantTask(): TenantTask {
     async run(change) {
       const outcome = await changeTenant(change, (handled) => setState({ ...change, handled }));
       setState({ ...change, outcome });
-      if (outcome.failed.length === 0) {
+      if (outcome.failed.length === 0 && change.missingDatabases.length === 0) {
         const verb = change.action === 'pause' ? 'Paused' : 'Resumed';
         const result = `${verb} ${change.name} in ${plural(outcome.done.length, 'queue')}.`;
         say([result, ...describeLongerPauses(outcome)].join(' '));
@@ -64,7 +64,7 @@ function Progress({ task: { state, run } }: { task: TenantTask }) {
   if (state === undefined) {
     return null;
   }
-  const { action, name, seconds, queueNames, handled, outcome } = state;
+  const { action, name, seconds, queueNames, missingDatabases, handled, outcome } = state;
   if (outcome === undefined) {
     return (
       <p class="notice" role="status">
@@ -75,12 +75,21 @@ function Progress({ task: { state, run } }: { task: TenantTask }) {
   }
   const { done, failed } = outcome;
   const namesOf = (some: typeof failed): string[] => some.map(({ queueName }) => queueName).sort();
-  return failed.length === 0 ? null : (
+  return failed.length === 0 && missingDatabases.length === 0 ? null : (
     <div class="notice problem tenant-failures" role="alert">
       <p>
-        <b>{name}</b> was {action}d in {plural(done.length, 'queue')}, but not in{' '}
-        {formatCount(failed.length)}.
+        <b>{name}</b> was {action}d in {plural(done.length, 'queue')}
+        {failed.length > 0 && `, but not in ${formatCount(failed.length)}`}.
       </p>
+      {missingDatabases.map((database) => (
+        <p key={database}>
+          The database <b>{database}</b> could not be reached, so its queues were left out. When it
+          is back, {action} the tenant again.
+        </p>
+      ))}
+      {describeLongerPauses(outcome).map((note) => (
+        <p key={note}>{note}</p>
+      ))}
       {[...new Set(failed.map(({ code }) => code))].map((code) => {
         const alike = failed.filter((one) => one.code === code);
         return (
@@ -89,12 +98,16 @@ function Progress({ task: { state, run } }: { task: TenantTask }) {
           </p>
         );
       })}
-      <button
-        type="button"
-        onClick={() => void run({ action, name, seconds, queueNames: namesOf(failed) })}
-      >
-        Try these again
-      </button>
+      {failed.length > 0 && (
+        <button
+          type="button"
+          onClick={() =>
+            void run({ action, name, seconds, missingDatabases, queueNames: namesOf(failed) })
+          }
+        >
+          Try these again
+        </button>
+      )}
     </div>
   );
 }

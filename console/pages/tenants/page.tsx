@@ -53,7 +53,7 @@ export function TenantsPage() {
       </div>
       {failure && <Failure error={failure} />}
       {pausable.data && pausable.data.queues.length > 0 && (
-        <PauseForm queues={pausable.data.queues} task={task} />
+        <PauseForm list={pausable.data} task={task} />
       )}
       <Outcome task={task} />
       <Backlogs />

@@ -9,6 +9,7 @@ import { useFilters } from '../../addresses.ts';
 import { call } from '../../api.ts';
 import { formatDuration, formatNames, plural } from '../../format.ts';
 import { Choice, Field } from '../../parts/field.tsx';
+import { missingFrom } from '../../parts/partial.tsx';
 import { Failure } from '../../parts/states.tsx';
 import { useTask } from '../../parts/task.ts';
 import { pauseDurations } from '../queue/group-pauses.tsx';
@@ -20,7 +21,8 @@ export function describeRetention(queue: Pick<TenantQueue, 'name' | 'retentionSe
   return `${queue.name} (${formatDuration(queue.retentionSeconds)})`;
 }
 
-export function PauseForm({ queues, task }: { queues: readonly TenantQueue[]; task: TenantTask }) {
+export function PauseForm({ list, task }: { list: TenantQueues; task: TenantTask }) {
+  const { queues } = list;
   const { queue: linked } = useFilters().filters;
   const jobs = queues.filter(({ isJob }) => isJob);
   const [text, setText] = useState('');
@@ -44,13 +46,15 @@ export function PauseForm({ queues, task }: { queues: readonly TenantQueue[]; ta
   );
   const pause = async (): Promise<void> => {
     // A job may have been deployed since the list was read.
-    const current =
-      scope === 'jobs' ? (await call<TenantQueues>('GET', 'tenants/queues')).queues : queues;
-    const queueNames = current
+    const current = scope === 'jobs' ? await call<TenantQueues>('GET', 'tenants/queues') : list;
+    const queueNames = current.queues
       .filter(isWanted)
       .filter(canHaveGroup)
       .map((queue) => queue.name);
-    await task.run({ action: 'pause', name, queueNames, seconds });
+    // A chosen queue leaves the list when its database goes down.
+    const hasAllChosen = scope === 'chosen' && wanted.length === chosen.size;
+    const missingDatabases = hasAllChosen ? [] : missingFrom(current);
+    await task.run({ action: 'pause', name, queueNames, seconds, missingDatabases });
   };
   return (
     <form

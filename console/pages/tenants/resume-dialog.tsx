@@ -7,6 +7,7 @@ import { withQuery } from '../../api.ts';
 import { plural } from '../../format.ts';
 import { useLive } from '../../live.ts';
 import { FormDialog } from '../../parts/dialog.tsx';
+import { missingFrom } from '../../parts/partial.tsx';
 import { Failure, Loading } from '../../parts/states.tsx';
 import type { TenantTask } from './outcome.tsx';
 import { QueueChoice } from './queue-choice.tsx';
@@ -35,7 +36,7 @@ export function ResumeDialog({ tenant: { name }, task, onClose }: ResumeDialogPr
       onClose={onClose}
       onSubmit={async () => {
         onClose();
-        await task.run({ action: 'resume', name, queueNames });
+        await task.run({ action: 'resume', name, queueNames, missingDatabases: missingFrom(data) });
       }}
     >
       <p>Its messages will be delivered again immediately.</p>

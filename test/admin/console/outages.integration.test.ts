@@ -5,6 +5,7 @@ import { DatabaseSet } from '../../../src/engine/routing/database-set.ts';
 import { AccessKeyStore } from '../../../src/postgres/stores/access-key-store.ts';
 import { encryptionKey, rootKey, TestKeys } from '../../access/access-keys.ts';
 import { basicAuthorization } from '../../access/requests.ts';
+import { jobHarness } from '../../client/jobs/job-harness.ts';
 import { hasBrowser, useBrowser } from '../../support/browser.ts';
 import { runCli } from '../../support/command.ts';
 import { useDatabase } from '../../support/database.ts';
@@ -16,6 +17,7 @@ import { callerOf, openAdminPort } from './console-port.ts';
 const databases = { main: useDatabase(), shop: useDatabase() };
 const proxies = { main: useDatabaseProxy(databases.main), shop: useDatabaseProxy(databases.shop) };
 const browser = useBrowser();
+const harnesses = { main: jobHarness(databases.main), shop: jobHarness(databases.shop) };
 const messageIds = { main: '', shop: '' };
 
 type Name = keyof typeof databases;
@@ -106,6 +108,32 @@ describe.runIf(hasBrowser)('every page', () => {
     await page.getByText(`${name}-topic`).first().waitFor();
     await page.getByRole('alert').waitFor({ state: 'detached' });
   });
+});
+
+it.runIf(hasBrowser)('names the database that a change of a tenant has left out', async () => {
+  const jobs = [await harnesses.main.deploy(), await harnesses.shop.deploy()];
+  const page = await browser.open(`${await open()}/console/tenants`);
+  const press = (name: string) => page.getByRole('button', { name, exact: true }).click();
+  const expectResult = (text: string) =>
+    expect
+      .poll(() => page.locator('.tenant-failures p').allTextContents())
+      .toEqual([text, expect.stringContaining('The database shop could not be reached')]);
+  await page.getByLabel('Tenant', { exact: true }).fill('acme');
+  await page.getByLabel('Pause it in').selectOption('Chosen queues');
+  for (const { name } of jobs) {
+    await page.getByRole('checkbox', { name, exact: true }).check();
+  }
+  await jobs[1]?.pauseGroup('acme');
+  startOutage('shop', 'down');
+  await press('Pause in 1 queue');
+  await expectResult('acme was paused in 1 queue.');
+  await press('Resume acme');
+  await press('Resume in 1 queue');
+  await expectResult('acme was resumed in 1 queue.');
+  await page.getByLabel('Pause it in').selectOption('All jobs');
+  await press('Pause in 1 job');
+  await expectResult('acme was paused in 1 queue.');
+  expect(await page.getByText(/^(Paused|Resumed) acme/).count()).toBe(0);
 });
 
 it('names the missing database in the response of every route that reads several', async () => {
