@@ -6,6 +6,7 @@ import {
   rootKey,
   TestKeys,
 } from '../../access/access-keys.ts';
+import { jobHarness } from '../../client/jobs/job-harness.ts';
 import { useDatabase } from '../../support/database.ts';
 import { openSession } from '../../support/sessions.ts';
 import { type Answer, openConsole } from './console-port.ts';
@@ -88,6 +89,32 @@ it('creates a schedule, but never replaces one', async () => {
     expect([400, 404], JSON.stringify(changes)).toContain(status);
   }
   expect(namesIn(await call('schedules?prefix=bad'))).toEqual([]);
+});
+
+it('refuses a body that is not JSON for a job', async () => {
+  const job = await jobHarness(database).deploy();
+  await job.schedule('acme', { value: 'report', cron: '@daily' });
+  const name = `job:${job.name}:acme`;
+  const call = await openConsole(database);
+  const store = (action: string, body: object) => call(`schedules/${action}`, { body });
+  for (const { status, body } of [
+    await store('update', { name, messageBody: '{customer: 42}' }),
+    await store('update', { name: 'nightly', queueName: job.name }),
+    await store('create', { name: 'new', queueName: job.name, cron: '@daily', messageBody: 'a' }),
+  ]) {
+    expect([status, body.message]).toEqual([
+      400,
+      expect.stringContaining(`The body must be JSON, because ${job.name} is a job.`),
+    ]);
+  }
+  for (const changes of [
+    { messageBody: '{"customer": 42}' },
+    { queueName: 'mail', messageBody: 'text' },
+    { queueName: job.name, messageBody: 'null' },
+    { topicName: 'events', messageBody: 'text' },
+  ]) {
+    expect((await store('update', { name, ...changes })).status).toBe(200);
+  }
 });
 
 it('says why an action failed', async () => {

@@ -7,6 +7,7 @@ import type { Databases } from '../../../engine/routing/databases.ts';
 import { SqsError } from '../../../sqs/errors.ts';
 import { homeForSchedule, otherDatabaseProblem } from '../../schedules/schedule-homes.ts';
 import { type ConsoleApp, type ConsoleRouteOptions, consoleActor } from '../console-app.ts';
+import { requireJsonForJob } from './job-bodies.ts';
 import { createSchedule, nameIsTaken, readFields, updateSchedule } from './schedule-edits.ts';
 import { authorizeTask } from './schedule-permissions.ts';
 import {
@@ -135,6 +136,7 @@ export function addScheduleRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): 
         throw needsOneTarget();
       }
       await authorizeTask(databases, access, 'create', target);
+      await requireJsonForJob(databases, key.accountId, request.body);
       const home = await homeForSchedule(
         databases,
         key.accountId,
@@ -172,6 +174,12 @@ export function addScheduleRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): 
           throw new SqsError('InvalidParameterValue', otherDatabaseProblem);
         }
         await makeReachable(databases, home, accountId, target);
+      }
+      const { queueName, topicName, messageBody } = request.body;
+      // A change of only the timing stays possible, whatever the stored body is.
+      if (topicName === undefined && (queueName ?? messageBody) !== undefined) {
+        const fields = { ...(await readFields(home, schedule)), ...request.body };
+        await requireJsonForJob(databases, schedule.accountId, fields);
       }
       const stored = await updateSchedule(
         home,
