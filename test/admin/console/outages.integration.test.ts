@@ -1,9 +1,16 @@
 import { randomUUID } from 'node:crypto';
 import { beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { ForwardedQueues } from '../../../src/admin/console/databases/forwarded-queues.ts';
 import { readConfig } from '../../../src/config/config.ts';
+import {
+  forwardMessagesService,
+  queuesToForward,
+} from '../../../src/engine/maintenance/forward-messages.ts';
+import { createQueueDatabase } from '../../../src/engine/queue-database.ts';
 import { DatabaseSet } from '../../../src/engine/routing/database-set.ts';
 import { AccessKeyStore } from '../../../src/postgres/stores/access-key-store.ts';
-import { encryptionKey, rootKey, TestKeys } from '../../access/access-keys.ts';
+import { defaults } from '../../../src/sqs/defaults.ts';
+import { encryptionKey, policyOf, rootKey, TestKeys } from '../../access/access-keys.ts';
 import { basicAuthorization } from '../../access/requests.ts';
 import { jobHarness } from '../../client/jobs/job-harness.ts';
 import { hasBrowser, useBrowser } from '../../support/browser.ts';
@@ -174,6 +181,96 @@ it('names the missing database in the response of every route that reads several
     const { body } = await call(route);
     expect([body.isComplete, body.unavailableDatabases], route).toEqual([true, undefined]);
   }
+});
+
+describe('a schedule that sends to another database', () => {
+  async function createSchedule(queueName: string): Promise<void> {
+    await runCli(['queues', 'forward', queueName, '--from', 'main'], environment());
+    await databases.main.pool.query(
+      `select trunkline.create_schedule($1, queue_name => $1, cron => '@yearly', message_body => '{}')`,
+      [queueName],
+    );
+  }
+
+  function statementsOf(name: Name) {
+    const { pool } = databases[name];
+    const pools = { requests: pool, polling: pool, maintenance: pool };
+    const settings = { name, takesNewQueues: true, queuePatterns: [] };
+    return createQueueDatabase(settings, pools, { ...defaults, warn() {} }).statements;
+  }
+
+  async function forward(): Promise<void> {
+    const source = statementsOf('main');
+    const service = forwardMessagesService({
+      source,
+      findQueues: queuesToForward(source),
+      sourceName: 'main',
+      target: statementsOf('shop'),
+      targetName: 'shop',
+      onMessages() {},
+    });
+    await service.runOnce();
+    // The second run settles the transfer.
+    await service.runOnce();
+  }
+
+  it('shows what has become of its runs', async () => {
+    const job = await harnesses.shop.deploy({ attempts: 1 });
+    const call = callerOf(await open());
+    await createSchedule(job.name);
+    const read = async () => (await call(`schedules?prefix=${job.name}`)).body.schedules[0];
+    const run = () => call('schedules/send', { body: { name: job.name } });
+    await run();
+    expect(await read()).toMatchObject({ database: 'main', lastRunPhase: 'queued' });
+    await forward();
+    expect(await read()).toMatchObject({ lastRunPhase: 'queued', failedRunMessageId: null });
+    await harnesses.shop.failNext(job, 'No report');
+    const failed = await read();
+    expect(failed).toMatchObject({ lastRunPhase: 'dead_lettered', hasEarlierFailure: false });
+
+    const end = startOutage('shop', 'down');
+    expect(await read()).toMatchObject({ name: job.name, lastRunPhase: null });
+    end();
+    await expect.poll(read).toEqual(failed);
+    await run();
+    expect(await read()).toMatchObject({
+      lastRunPhase: 'queued',
+      hasEarlierFailure: true,
+      failedRunMessageId: failed.lastRunMessageId,
+    });
+    await forward();
+    await databases.shop.pool.query(
+      'select trunkline.delete_message($1, receipt_handle) from trunkline.receive_message($1)',
+      [job.name],
+    );
+    expect(await read()).toMatchObject({ lastRunPhase: 'done', failedRunMessageId: null });
+    const refused = await call('schedules/update', { body: { name: job.name, messageBody: 'a' } });
+    expect(refused.body.message).toContain('must be JSON');
+  });
+
+  it('stays in the list of a key while that is down, unless its queue denies the key', async () => {
+    const Policy = JSON.stringify({
+      Statement: { Effect: 'Deny', Principal: '*', Action: 'sqs:*', Resource: '*' },
+    });
+    await databases.shop.pool.query(
+      `select trunkline.create_queue('far-open'), trunkline.create_queue('far-secret', $1::jsonb)`,
+      [{ Policy }],
+    );
+    await createSchedule('far-open');
+    await createSchedule('far-secret');
+    const key = await new TestKeys(databases.main).issue(policyOf({ Action: '*', Resource: '*' }));
+    onTestFinished(async () => {
+      await databases.main.pool.query('delete from trunkline.access_keys');
+    });
+    const refresh = vi.spyOn(ForwardedQueues.prototype, 'refresh');
+    onTestFinished(() => refresh.mockRestore());
+    const access = { rootKey, encryptionKeys: [encryptionKey], isOpenWithoutKeys: false } as const;
+    const call = callerOf(await open({ access }));
+    await expect.poll(() => refresh).toHaveResolved();
+    startOutage('shop', 'down');
+    const { body } = await call('schedules?prefix=far-', { headers: basicAuthorization(key) });
+    expect(body).toMatchObject({ schedules: [{ name: 'far-open' }], isComplete: false });
+  });
 });
 
 it('names a database that responds, but whose statement times out', async () => {

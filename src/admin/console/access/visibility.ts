@@ -2,6 +2,7 @@ import type { Access, Resource } from '../../../access/access.ts';
 import type { Databases } from '../../../engine/routing/databases.ts';
 import type { Target, Viewer } from '../../viewer.ts';
 import { isAllowed } from '../console-app.ts';
+import type { ForwardedQueues } from '../databases/forwarded-queues.ts';
 import { forEachInSlices } from '../slices.ts';
 
 export async function keepAllowed<Item>(
@@ -42,11 +43,13 @@ export interface KeyViewer extends Viewer {
  * Finds out which queues and topics an access key may view, with one statement per database.
  *
  * @param targets the only ones that will be asked about; all of the key's account by default
+ * @param forwarded stands in for the databases that are down
  */
 export async function readViewer(
   databases: Databases,
   access: Access,
   targets?: readonly Target[],
+  forwarded?: ForwardedQueues,
 ): Promise<KeyViewer> {
   const { accountId, accessKeyId } = access;
   const lists = await databases.queryAll(({ statements }) =>
@@ -77,9 +80,16 @@ export async function readViewer(
   const found = new Map(
     lists.reverse().flatMap((rows) => rows.map((row) => [keyOfTarget(row), row])),
   );
-  const allowed = new Set((await keepAllowed([...found.values()], mayView)).map(keyOfTarget));
   // A name that no database has is judged without a policy or tags, unless a database that is down might have it.
   const isComplete = lists.length === databases.all.length;
+  for (const { queueName: name } of isComplete ? [] : (targets ?? [])) {
+    const queue = name !== null && !found.has(name) && forwarded?.recall({ accountId, name });
+    if (queue) {
+      const { policy = null, tags } = queue;
+      found.set(queue.name, { queueName: queue.name, topicName: null, policy, tags });
+    }
+  }
+  const allowed = new Set((await keepAllowed([...found.values()], mayView)).map(keyOfTarget));
   return {
     accountId,
     accessKeyId,

@@ -76,8 +76,7 @@ export function addScheduleRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): 
       },
     },
     async (request): Promise<ScheduleList> => {
-      const { engine } = await database();
-      return await listSchedules(engine.databases, accessOf(request), request.query);
+      return await listSchedules(await database(), accessOf(request), request.query);
     },
   );
 

@@ -1,4 +1,5 @@
 import type { Databases } from '../../../engine/routing/databases.ts';
+import { followRuns, type Runs } from './follow-runs.ts';
 import type { Schedule } from './schedule-shapes.ts';
 
 export type LastRun = Pick<
@@ -28,33 +29,45 @@ export async function readLastRuns<
     if (own.length === 0) {
       return [];
     }
-    const rows = await statements.run<Omit<LastRun, 'hasEarlierFailure'> & { name: string }>(
-      `select name, found.*
-      from unnest($2::text[]) as name
+    const rows = await statements.run<Runs & { name: string }>(
+      `select wanted.name, found.*
+      from unnest($2::text[]) as wanted (name)
       cross join lateral (
         select
+          queue_name as "queueName",
           last_run_phase as "lastRunPhase",
-          last_run_message_id as "lastRunMessageId",
-          failed_run_message_id as "failedRunMessageId"
+          failed_run_message_id as "failedRunMessageId",
+          (
+            select array_remove(earlier_message_ids || previous_message_id || last_message_id, null)::text[]
+            from trunkline.schedules
+            where account_id = $1 and name = wanted.name
+            limit 1
+          ) as "messageIds"
         from trunkline.schedule_overview
-        where account_id = $1 and schedule_name = name
+        where account_id = $1 and schedule_name = wanted.name
         limit 1
-      ) as found`,
+      ) as found
+      where "lastRunPhase" is not null`,
       [accountId, own.map(({ name }) => name)],
     );
-    const runs = new Map(
-      rows.map(({ name, ...run }): [string, LastRun] => [
-        name,
-        {
-          ...run,
-          hasEarlierFailure: ![null, run.lastRunMessageId].includes(run.failedRunMessageId),
-        },
-      ]),
-    );
-    return own.map((schedule): [Listed, LastRun] => [
-      schedule,
-      runs.get(schedule.name) ?? noLastRun,
-    ]);
+    const byName = new Map(rows.map((row) => [row.name, row]));
+    return own.flatMap((schedule) => {
+      const runs = byName.get(schedule.name);
+      return runs ? [{ schedule, runs }] : [];
+    });
   });
-  return new Map(lists.flat());
+  const found = lists.flat();
+  const outcomeOf = await followRuns(
+    databases,
+    accountId,
+    found.map(({ runs }) => runs),
+  );
+  return new Map(
+    found.map(({ schedule, runs }): [Listed, LastRun] => {
+      const { lastRunPhase, failedRunMessageId } = outcomeOf(runs);
+      const lastRunMessageId = runs.messageIds.at(-1) ?? null;
+      const hasEarlierFailure = ![null, lastRunMessageId].includes(failedRunMessageId);
+      return [schedule, { lastRunPhase, lastRunMessageId, failedRunMessageId, hasEarlierFailure }];
+    }),
+  );
 }

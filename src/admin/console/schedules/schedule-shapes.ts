@@ -29,7 +29,7 @@ const schedule = Type.Object({
   status: Type.Enum(['active', 'paused', 'failing']),
   nextRunAt: time,
   lastRunAt: nullableTime,
-  /** As in `schedule_overview`. Null for a topic, and before the first run. */
+  /** As in `schedule_overview`. Null for a topic, before the first run, and if a database that is down may have it. */
   lastRunPhase: Type.Union([
     Type.Enum(['queued', 'running', 'retrying', 'done', 'dead_lettered', 'canceled', 'unknown']),
     Type.Null(),

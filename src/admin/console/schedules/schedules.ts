@@ -9,6 +9,7 @@ import { SqsError } from '../../../sqs/errors.ts';
 import type { Target } from '../../viewer.ts';
 import { type KeyViewer, keepAllowed, keyOfTarget, readViewer } from '../access/visibility.ts';
 import { isAllowed } from '../console-app.ts';
+import type { ConsoleDatabase } from '../databases/console-database.ts';
 import { forEachInSlices } from '../slices.ts';
 import { allowedTasks } from './schedule-permissions.ts';
 import { type LastRun, noLastRun, readLastRuns } from './schedule-runs.ts';
@@ -92,7 +93,7 @@ export function listStatement(
 
 /** Lists the schedules whose targets the caller may view, with a fixed number of statements. */
 export async function listSchedules(
-  databases: Databases,
+  { engine: { databases }, forwardedQueues }: ConsoleDatabase,
   access: Access,
   { kind, prefix, search, offset, limit }: ScheduleQuery,
 ): Promise<ScheduleList> {
@@ -102,7 +103,7 @@ export async function listSchedules(
     readSchedules(databases, { kind, range, search, limit: end + 1, targets });
   let viewer: KeyViewer | undefined;
   const keepViewable = async <Item extends Target>(items: Item[]): Promise<Item[]> => {
-    viewer = await readViewer(databases, access, items);
+    viewer = await readViewer(databases, access, items, forwardedQueues);
     return await keepAllowed(items, viewer.mayView);
   };
 
