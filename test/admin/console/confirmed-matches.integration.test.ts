@@ -1,9 +1,9 @@
-import type { Page } from 'playwright-core';
+import type { Page, Route } from 'playwright-core';
 import { describe, expect, it } from 'vitest';
 import { hasBrowser, useBrowser } from '../../support/browser.ts';
 import { useDatabase } from '../../support/database.ts';
 import { letTimePass } from '../../support/sql-api-calls.ts';
-import { failMessages, strandDeadLetters } from '../losses.ts';
+import { createEntangledQueue, failMessages, strandDeadLetters } from '../losses.ts';
 import { consoleUrl, createQueue } from './pages.ts';
 
 const database = useDatabase();
@@ -88,6 +88,55 @@ describe.skipIf(!hasBrowser)('An action in the console', () => {
     await pool.query(`select trunkline.delete_queue('brief')`);
     release();
     await page.getByText('Purge brief failed:').waitFor();
+  });
+
+  it('says that a replay or a send without an answer may have worked, and where to check', async () => {
+    await createEntangledQueue(pool, 'lost');
+    const page = await open('lost/archive?text=done');
+    const dialog = page.getByRole('dialog');
+    const failure = dialog.getByRole('alert');
+    const loseAnswer = (path: string, end: (route: Route) => Promise<void>) =>
+      page.route(
+        `**/${path}`,
+        async (route) => {
+          await route.fetch();
+          await end(route);
+        },
+        { times: 1 },
+      );
+
+    // A count is safe to repeat.
+    await loseAnswer('messages/replay', (route) => route.abort());
+    await button(page, 'Replay all matches').click();
+    expect(await failure.textContent()).not.toContain('may have worked');
+    await button(page, 'Cancel').click();
+
+    await button(page, 'Replay all matches').click();
+    await button(page, 'Replay 3 messages').waitFor();
+    await loseAnswer('messages/replay', (route) => route.abort());
+    await button(page, 'Replay 3 messages').click();
+    await button(page, 'Replay 3 messages anyway').waitFor();
+    expect(await failure.textContent()).toContain(
+      "The request may have worked. Before you repeat it, check the queue's Events tab.",
+    );
+    expect(await sizeOf('lost')).toBe(5);
+    await button(page, 'Cancel').click();
+    await page.getByRole('status').getByText('may have worked').waitFor();
+    await page.getByRole('link', { name: 'Events' }).click();
+    await page.getByRole('table').getByText('Replayed messages').waitFor();
+
+    await button(page, 'Send a message').click();
+    await dialog.getByLabel('Body').fill('x');
+    await loseAnswer('actions/SendMessage', (route) => route.fulfill({ status: 504 }));
+    await button(page, 'Send').click();
+    await failure.getByText("check the queue's Messages tab").waitFor();
+
+    // A refusal is an answer.
+    await dialog.getByLabel('Message group').fill('no spaces');
+    await button(page, 'Send anyway').click();
+    await failure.getByText('MessageGroupId').waitFor();
+    expect(await failure.textContent()).not.toContain('may have worked');
+    expect(await sizeOf('lost')).toBe(6);
   });
 
   it('shows both values before it removes a tag that has changed', async () => {
