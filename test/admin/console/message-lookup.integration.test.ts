@@ -1,3 +1,4 @@
+import type { Page } from 'playwright-core';
 import { expect, it } from 'vitest';
 import {
   encryptionKey,
@@ -15,6 +16,12 @@ import { consoleUrl, createQueue, expectNoBarriers } from './pages.ts';
 const database = useDatabase();
 const { pool } = database;
 const browser = useBrowser();
+
+async function find(page: Page, text: string): Promise<void> {
+  await page.getByRole('button', { name: 'Find a queue or message' }).click();
+  await page.getByRole('dialog').getByRole('combobox').fill(text);
+  await page.keyboard.press('Enter');
+}
 
 it.runIf(hasBrowser)('finds a dead letter by its ID, and shows its attempts', async () => {
   await createQueue(pool, 'failed');
@@ -59,6 +66,19 @@ it.runIf(hasBrowser)('says that a message which waits for its retry is retrying'
   await page.getByRole('button', { name: 'Find a queue or message' }).click();
   await page.getByRole('combobox').fill(id);
   await page.getByText('The message is retrying in push.').waitFor();
+});
+
+it.runIf(hasBrowser)('opens the queue with the exact name before busier ones', async () => {
+  await pool.query(`
+    select trunkline.create_queue('post'), trunkline.create_queue('Post');
+    select trunkline.create_queue('post-' || n) from generate_series(1, 12) as n;
+    select trunkline.send_message('post-' || n, 'a') from generate_series(1, 12) as n;
+    select trunkline.send_message('Post', 'a')`);
+  const url = await consoleUrl(database);
+  const page = await browser.open(url);
+  await find(page, 'post');
+  await page.waitForURL(/queues\//);
+  expect(page.url()).toBe(`${url}queues/post`);
 });
 
 it('finds a message only for a key that may receive from its queue', async () => {

@@ -32,6 +32,7 @@ import {
   sortQueues,
   sortValues,
   sumQueues,
+  withExactFirst,
 } from './queue-selection.ts';
 
 const maxListed = 1_000;
@@ -61,6 +62,10 @@ export function addQueueRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): voi
             description: "Include the empty, healthy queues of jobs' `onFailed`.",
             default: true,
           }),
+          exactFirst: Type.Boolean({
+            description: 'Begin with the queue whose whole name is `search`.',
+            default: false,
+          }),
           reversed: Type.Boolean({ default: false }),
           offset: Type.Integer({ default: 0, minimum: 0 }),
           limit: Type.Integer({ default: maxListed, minimum: 1, maximum: maxListed }),
@@ -69,7 +74,7 @@ export function addQueueRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): voi
       },
     },
     async (request): Promise<QueueList> => {
-      const { search, show, sort, idleHooks, reversed, offset, limit } = request.query;
+      const { search, show, sort, idleHooks, exactFirst, reversed, offset, limit } = request.query;
       const access = accessOf(request);
       const opened = await database();
       const figures = await opened.listFigures(access.accountId, search);
@@ -115,7 +120,8 @@ export function addQueueRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): voi
       );
       const take = (summaries: QueueSummary[], from: number, count: number): QueueStats[] =>
         summaries.slice(from, from + count).flatMap((summary) => sources.get(summary) ?? []);
-      const page = take(sortQueues(matching, sort, reversed), offset, limit);
+      const sorted = sortQueues(matching, sort, reversed);
+      const page = take(exactFirst ? withExactFirst(sorted, search) : sorted, offset, limit);
       const urgent = take(
         sortQueues(
           matching.filter(({ problems }) => problems.length > 0),

@@ -132,6 +132,13 @@ export function sortQueues(
   );
 }
 
+/** A search ignores case, but names that differ only in case are different queues. */
+export function withExactFirst(queues: readonly QueueSummary[], search: string): QueueSummary[] {
+  const rank = ({ name }: QueueSummary): number =>
+    Number(name === search) + Number(name.toLowerCase() === search.toLowerCase());
+  return queues.toSorted((a, b) => rank(b) - rank(a));
+}
+
 export function sumQueues(queues: readonly QueueSummary[]): QueueList['totals'] {
   const sum = (
     figure: 'visible' | 'inFlight' | 'retrying' | 'inPerMinute' | 'outPerMinute',
