@@ -1,9 +1,17 @@
-import type { KeyedMessages, Message, Messages, QueueList } from '../src/admin/console/shapes.ts';
+import { sortQueues } from '../src/admin/console/queues/queue-selection.ts';
+import type {
+  KeyedMessages,
+  Message,
+  Messages,
+  QueueList,
+  QueueSummary,
+} from '../src/admin/console/shapes.ts';
 import { ApiError, call, withQuery } from './api.ts';
 import type { CutList } from './parts/cut-short.tsx';
 import { sourceOf } from './phases.ts';
 
-export const maxQueues = 100;
+/** A search stops after this many queues, until it is continued. */
+const firstQueues = 100;
 /** One step of a search reads no more than this, and none starts beyond it. */
 export const maxExamined = 20_000;
 const maxCandidates = 500;
@@ -16,21 +24,27 @@ export interface Place {
   tab: 'messages' | 'archive';
 }
 
+/** A place with older messages or more matches, and the filter with which its list finds them. */
+export interface UnfinishedPlace extends Place {
+  filter: Record<string, string>;
+}
+
 export interface SearchProgress {
   matches: (Place & { message: Message })[];
   examined: number;
-  /** These have older messages, or more matches. */
-  unfinished: Place[];
+  unfinished: UnfinishedPlace[];
   /** The same, for the whole text as a key. */
-  unfinishedByKey: Place[];
-  /** Queues beyond the limit, and those that refused the search. */
+  unfinishedByKey: UnfinishedPlace[];
+  /** The queues that refused the search. */
   skipped: string[];
-  /** Also counts the queues that the list does not name. */
-  skippedCount: number;
+  /** The queues that the search has not reached yet. */
+  remaining: string[];
   /** The unfinished jobs that have the text as their key. */
   keyed: CutList<unknown>;
   /** Why failed and finished jobs could not be searched by key. */
   keyProblem?: string;
+  /** Why a JSON object could be searched for only as text. */
+  jsonProblem?: string;
   isDone: boolean;
 }
 
@@ -40,7 +54,7 @@ export const noProgress: SearchProgress = {
   unfinished: [],
   unfinishedByKey: [],
   skipped: [],
-  skippedCount: 0,
+  remaining: [],
   keyed: { rows: [], hasMore: false },
   isDone: false,
 };
@@ -56,6 +70,14 @@ function wordsOf(query: string): string[] {
 export function rarestWord(query: string): string {
   const longestFirst = wordsOf(query).sort((a, b) => b.length - a.length);
   return longestFirst.find((word) => /\d/.test(word)) ?? longestFirst[0] ?? '';
+}
+
+export function isJsonObject(query: string): boolean {
+  try {
+    return query.trimStart().startsWith('{') && Boolean(JSON.parse(query));
+  } catch {
+    return false;
+  }
 }
 
 /** UUIDs and other generated IDs, which contain short numbers by chance. */
@@ -113,8 +135,7 @@ async function readStep(
       signal,
     );
   } catch (error) {
-    // The queue itself is searched first, and has accepted the text.
-    if (tab === 'archive' && error instanceof ApiError && error.code === 'InvalidParameterValue') {
+    if (error instanceof ApiError && error.message.endsWith(' has no archive.')) {
       return undefined;
     }
     throw error;
@@ -155,55 +176,120 @@ async function searchKey(
   }
 }
 
-/** Adds the matches in one place. A step ends early if many messages contain the text, as with a short number. */
-async function searchPlace(
+/**
+ * Adds the matches of a filter in one place, and returns how many messages it has read. A step ends early if many
+ * messages pass the filter, as with a short number.
+ */
+async function searchFilter(
+  place: UnfinishedPlace,
+  progress: SearchProgress,
+  signal: AbortSignal,
+  isMatch: (message: Message) => boolean = () => true,
+): Promise<number> {
+  const { name, tab, filter } = place;
+  const found: Message[] = [];
+  let examined = 0;
+  let cursor: string | null = 'start';
+  while (cursor && examined < maxExamined && found.length <= maxMatchesPerPlace) {
+    const step = await readStep(place, { ...filter, cursor }, signal);
+    found.push(...(step?.messages.filter(isMatch) ?? []));
+    examined += step?.examined ?? 0;
+    cursor = step?.cursor ?? null;
+  }
+  addMatches(progress, { name, tab }, found.slice(0, maxMatchesPerPlace));
+  const isListed = progress.unfinished.some((one) => one.name === name && one.tab === tab);
+  if ((cursor || found.length > maxMatchesPerPlace) && !isListed) {
+    progress.unfinished.push(place);
+  }
+  return examined;
+}
+
+/** Searches one place for the query, and returns how many messages it has read. */
+async function searchContents(
   place: Place,
   query: string,
   progress: SearchProgress,
   signal: AbortSignal,
-): Promise<void> {
-  const found: Message[] = [];
-  const examinedBefore = progress.examined;
-  const untilExamined = examinedBefore + maxExamined;
-  let cursor: string | null = 'start';
-  while (cursor && progress.examined < untilExamined && found.length <= maxMatchesPerPlace) {
-    const step = await readStep(place, { text: rarestWord(query), cursor }, signal);
-    found.push(...(step?.messages.filter((one) => hasWords(one, place.name, query)) ?? []));
-    progress.examined += step?.examined ?? 0;
-    cursor = step?.cursor ?? null;
-  }
-  addMatches(progress, place, found.slice(0, maxMatchesPerPlace));
-  if (cursor || found.length > maxMatchesPerPlace) {
-    progress.unfinished.push(place);
-  }
-  const isEmpty = progress.examined === examinedBefore;
-  if (!isEmpty && mayBeKey(query) && !progress.keyProblem) {
-    if (await searchKey(place, query, progress, signal)) {
-      progress.unfinishedByKey.push(place);
+): Promise<number> {
+  const search = (filter: Record<string, string>, isMatch?: (message: Message) => boolean) =>
+    searchFilter({ ...place, filter }, progress, signal, isMatch);
+  if (isJsonObject(query)) {
+    try {
+      const examined = await search({ json: query });
+      // An error can quote the object. Taken word by word, {"id": 42} would also find {"id":142}.
+      return examined === 0 ? 0 : Math.max(examined, await search({ text: query }));
+    } catch (error) {
+      if (!(error instanceof ApiError && error.code === 'InvalidParameterValue')) {
+        throw error;
+      }
+      progress.jsonProblem = error.message;
     }
   }
+  return await search({ text: rarestWord(query) }, (one) => hasWords(one, place.name, query));
+}
+
+async function searchQueue(
+  name: string,
+  query: string,
+  progress: SearchProgress,
+  signal: AbortSignal,
+): Promise<void> {
+  for (const tab of ['messages', 'archive'] as const) {
+    const place = { name, tab };
+    const examined = await searchContents(place, query, progress, signal);
+    progress.examined += examined;
+    if (examined > 0 && mayBeKey(query) && !progress.keyProblem) {
+      if (await searchKey(place, query, progress, signal)) {
+        progress.unfinishedByKey.push({ ...place, filter: { key: query } });
+      }
+    }
+  }
+}
+
+/** Returns the names of all queues, the fullest first. */
+async function listQueueNames(signal: AbortSignal): Promise<string[]> {
+  const queues: QueueSummary[] = [];
+  let page: QueueList;
+  do {
+    // In any other order, a queue could change pages between two requests.
+    const path = withQuery('queues', { sort: 'name', offset: queues.length });
+    page = await call<QueueList>('GET', path, undefined, signal);
+    queues.push(...page.queues);
+  } while (page.hasMore);
+  return sortQueues(queues, 'messages', false).map(({ name }) => name);
+}
+
+/** Each queue adds to a copy, so that a search can continue from the last one that it has finished. */
+function copyOf(progress: SearchProgress): SearchProgress {
+  const { matches, unfinished, unfinishedByKey } = progress;
+  return {
+    ...progress,
+    matches: [...matches],
+    unfinished: [...unfinished],
+    unfinishedByKey: [...unfinishedByKey],
+  };
 }
 
 /**
  * Searches the newest messages of each queue and archive, one request at a time, and yields after each queue.
  *
+ * @param earlier where a search has stopped. It then continues through all the remaining queues.
  * @throws {ApiError} if the queues cannot be listed, the text is invalid or the server does not respond
  */
 export async function* searchEverywhere(
   query: string,
   signal: AbortSignal,
+  earlier?: SearchProgress,
 ): AsyncGenerator<SearchProgress> {
-  const { queues, totals } = await call<QueueList>('GET', 'queues', undefined, signal);
-  const names = queues.map(({ name }) => name);
-  const progress = structuredClone(noProgress);
-  if (mayBeKey(query)) {
+  let progress = earlier ?? { ...copyOf(noProgress), remaining: await listQueueNames(signal) };
+  if (earlier === undefined && mayBeKey(query)) {
     await lookUpKey(query, progress, signal);
-    yield { ...progress };
   }
-  for (const name of names.slice(0, maxQueues)) {
+  yield progress;
+  for (const name of progress.remaining.slice(0, earlier ? undefined : firstQueues)) {
+    progress = { ...copyOf(progress), remaining: progress.remaining.slice(1) };
     try {
-      await searchPlace({ name, tab: 'messages' }, query, progress, signal);
-      await searchPlace({ name, tab: 'archive' }, query, progress, signal);
+      await searchQueue(name, query, progress, signal);
     } catch (error) {
       if (
         !(error instanceof ApiError) ||
@@ -211,15 +297,9 @@ export async function* searchEverywhere(
       ) {
         throw error;
       }
-      progress.skipped.push(name);
-      progress.skippedCount += 1;
+      progress.skipped = [...progress.skipped, name];
     }
-    yield { ...progress };
+    yield progress;
   }
-  yield {
-    ...progress,
-    skipped: [...progress.skipped, ...names.slice(maxQueues)],
-    skippedCount: progress.skippedCount + Math.max(totals.queues - maxQueues, 0),
-    isDone: true,
-  };
+  yield { ...progress, isDone: true };
 }

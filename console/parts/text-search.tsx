@@ -5,13 +5,13 @@ import { formatCount, formatTime, plural } from '../format.ts';
 import { findKept, keep } from '../live.ts';
 import { phaseOf, sourceOf } from '../phases.ts';
 import {
+  isJsonObject,
   maxExamined,
-  maxQueues,
   noProgress,
-  type Place,
   rarestWord,
   type SearchProgress,
   searchEverywhere,
+  type UnfinishedPlace,
 } from '../search-everywhere.ts';
 import { CutShort } from './cut-short.tsx';
 import { Key, Preview, State } from './message-summary.tsx';
@@ -25,11 +25,14 @@ interface Search {
   progress: SearchProgress | undefined;
   error: ApiError | undefined;
   start(): void;
+  /** Searches the queues that remain. */
+  resume(): void;
 }
 
 interface Run {
   query: string;
   kept?: SearchProgress | undefined;
+  earlier?: SearchProgress | undefined;
 }
 
 /**
@@ -52,9 +55,9 @@ export function useTextSearch(text: string, isStarted = false): Search {
     }
     const stopping = new AbortController();
     const search = async (): Promise<void> => {
-      let progress = noProgress;
+      let progress = current.earlier ?? noProgress;
       try {
-        for await (progress of searchEverywhere(query, stopping.signal)) {
+        for await (progress of searchEverywhere(query, stopping.signal, current.earlier)) {
           stopping.signal.throwIfAborted();
           setResult({ progress });
         }
@@ -73,11 +76,13 @@ export function useTextSearch(text: string, isStarted = false): Search {
       setResult(undefined);
     };
   }, [current]);
+  const progress = current && (current.kept ?? result?.progress ?? current.earlier ?? noProgress);
   return {
     query,
-    progress: current && (current.kept ?? result?.progress ?? noProgress),
+    progress,
     error: current && result?.error,
     start: () => setRun({ query }),
+    resume: () => setRun({ query, earlier: progress && { ...progress, isDone: false } }),
   };
 }
 
@@ -89,7 +94,7 @@ export function TextSearch({
   search: Search;
   onOpen?(event: MouseEvent): void;
 }) {
-  const { query, progress, error, start } = search;
+  const { query, progress, error, start, resume } = search;
   if (progress === undefined) {
     return query === '' ? null : (
       <div class="lookup">
@@ -99,8 +104,8 @@ export function TextSearch({
       </div>
     );
   }
-  const { matches, examined, unfinished, skipped, skippedCount, isDone } = progress;
-  const { unfinishedByKey, keyProblem } = progress;
+  const { matches, examined, unfinished, skipped, remaining, isDone } = progress;
+  const { unfinishedByKey, keyProblem, jsonProblem } = progress;
   const text = rarestWord(query);
   const status = isDone ? 'Searched' : error ? 'Stopped after' : 'Searching:';
   const sentLast = matches.toSorted((a, b) => b.message.sentAt.localeCompare(a.message.sentAt));
@@ -110,18 +115,17 @@ export function TextSearch({
       <p aria-live="polite" aria-busy={!isDone && !error}>
         {status} {plural(examined, 'message')}, found {formatCount(matches.length)}.
       </p>
-      <Places label="There may be more in:" places={unfinished} filter={{ text }} onOpen={onOpen} />
-      <Places
-        label="If it is a key, search further in:"
-        places={unfinishedByKey}
-        filter={{ key: query }}
-        onOpen={onOpen}
-      />
+      <Places label="There may be more in:" places={unfinished} onOpen={onOpen} />
+      <Places label="If it is a key, search further in:" places={unfinishedByKey} onOpen={onOpen} />
       {keyProblem && <p>Only unfinished jobs were searched by key. {keyProblem}</p>}
-      {skippedCount > 0 && (
-        <p>
-          Not searched: {skipped.slice(0, maxNamed).join(', ')}
-          {skippedCount > maxNamed && ` and ${plural(skippedCount - maxNamed, 'other queue')}`}.
+      {jsonProblem && <p>The object was searched for as text instead. {jsonProblem}</p>}
+      {skipped.length > 0 && <p>Not searched: {nameQueues(skipped)}.</p>}
+      {remaining.length > 0 && (isDone || error) && (
+        <p class="row">
+          <span>Not searched yet: {nameQueues(remaining)}.</span>
+          <button type="button" onClick={resume}>
+            Continue search
+          </button>
         </p>
       )}
       <ul>
@@ -141,28 +145,35 @@ export function TextSearch({
       </ul>
       <CutShort list={progress.keyed} of="unfinished jobs with this key" />
       <p class="hint">
-        This reads about the newest {formatCount(maxExamined)} messages in each queue and archive,
-        for up to {maxQueues} queues. Every word must occur
-        {/\p{L}/u.test(text) && `, and “${text}” in exactly this case`}, unless the whole text is a
-        job's key. A finished message is kept only if its queue has an archive.
+        This reads about the newest {formatCount(maxExamined)} messages in each queue and archive.{' '}
+        {isJsonObject(query) && !jsonProblem
+          ? 'A body must contain the object, or the message must have exactly this text'
+          : `Every word must occur${/\p{L}/u.test(text) ? `, and “${text}” in exactly this case` : ''}`}
+        , unless the whole text is a job's key. A finished message is kept only if its queue has an
+        archive.
       </p>
     </section>
   );
 }
 
+function nameQueues(names: readonly string[]): string {
+  const others = names.length - maxNamed;
+  const rest = others > 0 ? ` and ${plural(others, 'other queue')}` : '';
+  return names.slice(0, maxNamed).join(', ') + rest;
+}
+
 interface PlacesProps {
   label: string;
-  places: readonly Place[];
-  filter: Record<string, string>;
+  places: readonly UnfinishedPlace[];
   onOpen: ((event: MouseEvent) => void) | undefined;
 }
 
 /** Links to the lists in which a search can be continued. */
-function Places({ label, places, filter, onOpen }: PlacesProps) {
+function Places({ label, places, onOpen }: PlacesProps) {
   return places.length === 0 ? null : (
     <p class="row">
       {label}
-      {places.map(({ name, tab }) => (
+      {places.map(({ name, tab, filter }) => (
         <a
           key={`${name} ${tab}`}
           href={queueAddress(name, tab, { ...filter, newest: 'yes' })}

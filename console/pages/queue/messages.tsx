@@ -7,6 +7,7 @@ import { SearchProgress } from '../../parts/search.tsx';
 import { useRowKeys, useShortcut } from '../../parts/shortcuts.tsx';
 import { Empty, Failure, Loading } from '../../parts/states.tsx';
 import { filterOf, useSteps } from '../../search.ts';
+import { isJsonObject } from '../../search-everywhere.ts';
 import { useCan } from '../../session.ts';
 import { MatchingActions, ReplayButton } from './matching-actions.tsx';
 import { SelectionBar } from './message-actions.tsx';
@@ -28,6 +29,7 @@ export function MessagesTab({ queue, archive }: TabProps & { archive?: ArchiveSt
   const can = useCan(queue);
   const { id, message: openId, limit = String(firstLimit) } = filters;
   const conditions = filterOf(filters);
+  const { text, json } = conditions;
   const scope = archive && 'archived';
   const filter = { ...conditions, state: conditions['state'] ?? scope };
   // In the archive, recent messages matter most.
@@ -116,6 +118,21 @@ export function MessagesTab({ queue, archive }: TabProps & { archive?: ArchiveSt
           total={archive?.messageCount ?? queue.visible + queue.inFlight + queue.delayed}
           found={messages.length}
         />
+      )}
+      {text && json === undefined && isJsonObject(text) && (
+        <p class="notice">
+          A search for text finds this object only as it is typed.{' '}
+          <a
+            href={queueAddress(queue.name, archive ? 'archive' : 'messages', {
+              ...filters,
+              text: undefined,
+              json: text,
+            })}
+          >
+            Search by JSON
+          </a>{' '}
+          to find every body that contains it.
+        </p>
       )}
       {status === 'done' && messages.length === 0 && (
         <Empty

@@ -1,7 +1,7 @@
 import type { QueueDetails } from '../../../src/admin/console/shapes.ts';
 import { queueAddress } from '../../addresses.ts';
 import { CutShort, cut } from '../../parts/cut-short.tsx';
-import { rarestWord } from '../../search-everywhere.ts';
+import { isJsonObject, rarestWord } from '../../search-everywhere.ts';
 import { failurePlaces } from './failure-places.ts';
 
 const maxSources = 10;
@@ -21,7 +21,7 @@ export function OtherSearches({ queue, conditions, isArchive }: OtherSearchesPro
   const links: [label: string, href: string][] = [];
   // The finder takes each word by itself, so it can find what this search does not.
   const word = rarestWord(text ?? '');
-  if (text && word !== text) {
+  if (text && word !== text && !isJsonObject(text)) {
     links.push([`Search for “${word}”`, here({ text: word })]);
   }
   if (text && key === undefined) {

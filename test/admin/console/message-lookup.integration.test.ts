@@ -81,6 +81,54 @@ it.runIf(hasBrowser)('opens the queue with the exact name before busier ones', a
   expect(page.url()).toBe(`${url}queues/post`);
 });
 
+it.runIf(hasBrowser)('searches for a JSON object by the filter json too', async () => {
+  await createQueue(pool, 'bills');
+  await pool.query(`
+    select trunkline.send_message('bills', '{"customer":42,"bill":' || n || '}') from generate_series(1, 11) as n;
+    select trunkline.send_message('bills', body)
+    from unnest(array['{"customer":142}', 'Sent {"customer": 42}', '{"paid":null}']) as body`);
+  const url = await consoleUrl(database);
+  const page = await browser.open(url);
+  const results = page.getByRole('region', { name: 'Matching messages' });
+  await find(page, '{"customer": 42}');
+  expect(await results.getByText(/^Searched/).textContent()).toContain('found 11.');
+  await results.getByText('There may be more in').getByRole('link', { name: 'bills' }).click();
+  await page.getByText('Searched 14 messages, found 11.').waitFor();
+
+  await page.goto(`${url}queues/bills/messages?text={"customer": 42}`);
+  await page.getByText('Searched 14 messages, found 1.').waitFor();
+  await page.getByRole('link', { name: 'Search by JSON' }).click();
+  await page.getByText('Searched 14 messages, found 11.').waitFor();
+
+  await find(page, '{"paid": null}');
+  await results.getByText(/^Searched .* found 1\./).waitFor();
+  await results.getByText('Must have no null').waitFor();
+});
+
+it.runIf(hasBrowser)('continues a search in the other queues, also after an outage', async () => {
+  await pool.query(`
+    select trunkline.create_queue('idle-' || n) from generate_series(1, 100) as n;
+    select trunkline.create_queue('shipped'), trunkline.set_archive_retention('shipped', 3600);
+    select trunkline.send_message('shipped', 'parcel 4711');
+    select trunkline.delete_message('shipped', receipt_handle) from trunkline.receive_message('shipped')`);
+  const page = await browser.open(await consoleUrl(database));
+  const results = page.getByRole('region', { name: 'Matching messages' });
+  // Hundreds of requests for empty queues would take a busy machine too long.
+  await page.evaluate(`{
+    const send = fetch;
+    window.fetch = async (url, options) =>
+      url.includes('/idle-') ? Response.json({ messages: [], examined: 0, cursor: null }) : send(url, options);
+  }`);
+  await find(page, 'parcel 4711');
+  await results.getByText(/^Searched .* found 0\./).waitFor();
+  await page.route('**/queues/shipped/messages?*', (route) => route.abort(), { times: 1 });
+  await results.getByRole('button', { name: 'Continue search' }).click();
+  await results.getByText('Not searched yet: shipped.').waitFor();
+  await results.getByRole('button', { name: 'Continue search' }).click();
+  await results.getByText(/^Searched .* found 1\./).waitFor();
+  expect(await results.getByText(/Not searched|Continue search/).count()).toBe(0);
+});
+
 it('finds a message only for a key that may receive from its queue', async () => {
   await createQueue(pool, 'orders');
   const { message_id: id } = await send(pool, 'orders', 'secret');
