@@ -6,6 +6,8 @@ export class SqsError extends Error {
   readonly errorName: ErrorName;
   /** The text for the Query protocol, where AWS words it differently. */
   readonly queryMessage: string;
+  /** What a refused value should have been. Only the console shows it, because SQS clients expect AWS's text. */
+  declare readonly expectation?: string;
 
   constructor(errorName: ErrorName, message: string, queryMessage: string = message) {
     super(message);

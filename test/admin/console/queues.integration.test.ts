@@ -43,6 +43,23 @@ it('shows queues with their figures, attributes and tags', async () => {
   expect((await call(`queues/${dead}`)).body.sourceQueues).toEqual(['orders']);
 });
 
+it('names the range of an attribute whose value it refuses', async () => {
+  const call = await openConsole(database);
+  const QueueUrl = `http://127.0.0.1:9324/000000000000/${await createQueue(pool)}`;
+  for (const [Attributes, range] of [
+    [{ VisibilityTimeout: '46800' }, 'seconds from 0 to 43200'],
+    [{ VisibilityTimeout: '86400' }, 'seconds from 0 to 43200'],
+    [{ ReceiveMessageWaitTimeSeconds: '60' }, 'seconds from 0 to 20'],
+    [{ MaximumMessageSize: '1' }, 'bytes from 1024 to'],
+  ] as const) {
+    const { body } = await call('actions/SetQueueAttributes', { body: { QueueUrl, Attributes } });
+    expect(body).toEqual({
+      code: 'InvalidAttributeValue',
+      message: expect.stringContaining(range),
+    });
+  }
+});
+
 it('shows the history of a queue, with rates', async () => {
   const call = await openConsole(database);
   const name = await createQueue(pool);
