@@ -156,6 +156,47 @@ describe.skipIf(!hasBrowser)('The console shows only what has happened', () => {
   });
 });
 
+describe.skipIf(!hasBrowser)('The tables of the console', () => {
+  it('keep Unsubscribe in view beside a filter policy', async () => {
+    await createQueue(pool, 'order-confirmations');
+    await call(pool, 'create_topic', { topic_name: 'orders' });
+    await pool.query(`select trunkline.subscribe('orders', 'order-confirmations', $1)`, [
+      {
+        FilterPolicyScope: 'MessageBody',
+        FilterPolicy: '{"type":["order.created","order.paid"],"region":["eu-west","eu-north"]}',
+      },
+    ]);
+    const page = await browser.open(`${await consoleUrl(database)}topics?topic=orders`);
+    await page.getByRole('button', { name: 'Unsubscribe' }).waitFor();
+    const area = page.getByRole('region', { name: 'Subscriptions' }).locator('.scroll');
+    expect(await area.evaluate((one) => one.scrollWidth - one.clientWidth)).toBe(0);
+  });
+
+  it('break no word beside a long name, even with large text', async () => {
+    await createQueue(pool, 'notifications');
+    const name = 'reminder_of_unpaid_invoices_'.repeat(5);
+    await pool.query(
+      `select trunkline.create_schedule(
+        $1, queue_name => 'notifications', message_body => 'a', cron => '@monthly', time_zone => 'Europe/Amsterdam'
+      )`,
+      [name],
+    );
+    onTestFinished(async () => {
+      await pool.query('select trunkline.delete_schedule($1)', [name]);
+    });
+    const page = await browser.open(`${await consoleUrl(database)}schedules`);
+    await page.evaluate(`document.documentElement.style.fontSize = '150%'`);
+    for (const word of ['Repeats', 'notifications', '@monthly', 'Europe/Amsterdam']) {
+      const lines = await page.getByText(word, { exact: true }).evaluate((element) => {
+        const range = element.ownerDocument.createRange();
+        range.selectNodeContents(element);
+        return range.getClientRects().length;
+      });
+      expect(lines, word).toBe(1);
+    }
+  });
+});
+
 describe.skipIf(!hasBrowser)('Roles and sessions of the console', () => {
   it('keeps the sessions of two consoles on one host', async () => {
     const access = { rootKey, encryptionKeys: undefined, isOpenWithoutKeys: false };
