@@ -1,13 +1,14 @@
 import { useEffect, useState } from 'preact/hooks';
 import { useRoute } from 'preact-iso';
 import type { FollowedMessage, QueueDetails } from '../../src/admin/console/shapes.ts';
-import { queueAddress, root } from '../addresses.ts';
+import { queueAddress, root, useFilters } from '../addresses.ts';
 import { withQuery } from '../api.ts';
 import { useLive } from '../live.ts';
 import { describeLocation } from '../parts/message-lookup.tsx';
 import { Empty, Failure, Loading } from '../parts/states.tsx';
 import { useTitle } from '../parts/title.ts';
 import { sourceOf } from '../phases.ts';
+import { linkToNewest } from './queue/matching-actions.tsx';
 import { MessageDetails } from './queue/message-details.tsx';
 import { WaitNotice } from './queue/wait-notice.tsx';
 
@@ -19,6 +20,8 @@ const endedPauseMs = 15_000;
 /** Shows one job or message, and follows it through retries, dead-letter queues and the archive. */
 export function MessagePage() {
   const { name = '', messageId = '' } = useRoute().params;
+  const { filters, setFilters } = useFilters();
+  const { movedTo } = filters;
   const [hasEnded, setHasEnded] = useState(false);
   const { data, error } = useLive<FollowedMessage>(
     withQuery(`messages/${encodeURIComponent(messageId)}/details`, { queue: name }),
@@ -34,6 +37,12 @@ export function MessagePage() {
   );
   const jobName = (stored && sourceOf(stored.message)) ?? holder;
   const failure = error ?? queue.error;
+  // Only a move to the dead-letter queue keeps the ID. The address remembers any other, so that Back shows it too.
+  const noteMove = (to: string): void => {
+    if (to !== queue.data?.deadLetterQueue && location.pathname.endsWith(messageId)) {
+      setFilters({ movedTo: to });
+    }
+  };
   useTitle(`${jobName} ${messageId.slice(0, 8)}`);
   return (
     <>
@@ -53,9 +62,17 @@ export function MessagePage() {
       </div>
       {failure && <Failure error={failure} />}
       {data?.stored === null ? (
-        <Empty title="The message cannot be shown">
+        <Empty
+          title={movedTo ? `The message was moved to ${movedTo}` : 'The message cannot be shown'}
+        >
           <code>{messageId}</code>
-          <p>{describeLocation(data)}</p>
+          {movedTo ? (
+            <p>
+              It has a new ID there. <a href={linkToNewest(movedTo).href}>Show in {movedTo}</a>
+            </p>
+          ) : (
+            <p>{describeLocation(data)}</p>
+          )}
         </Empty>
       ) : (
         <Loading data={queue.data} error={failure} />
@@ -67,6 +84,7 @@ export function MessagePage() {
           queue={queue.data}
           message={stored.message}
           totals={stored}
+          onMoved={noteMove}
         />
       )}
     </>

@@ -67,6 +67,24 @@ describe.runIf(hasBrowser)('Moving messages in the console', () => {
     expect(await bodiesOf('moved.fifo')).toEqual(['G2', 'G3']);
   });
 
+  it('says on the page of a message where it was moved', async () => {
+    await createQueue(pool, 'here');
+    await createQueue(pool, 'there');
+    const { messageId } = await trunkline.sendMessage({ queueName: 'here', messageBody: 'lost' });
+    const page = await browser.open(
+      `${await consoleUrl(database)}queues/here/messages/${messageId}`,
+    );
+    await press(page, 'Move');
+    await page.getByLabel('To the queue').fill('there');
+    await press(page, 'Move 1 message');
+    const outcome = page.getByRole('main').getByText('The message was moved to there');
+    await outcome.waitFor();
+    await page.getByRole('main').getByRole('link', { name: 'Show in there' }).click();
+    await page.getByRole('link', { name: 'lost' }).waitFor();
+    await page.goBack();
+    await outcome.waitFor();
+  });
+
   it('finds escaped text, and leads to the archive in which a discard has left it', async () => {
     await createWithFailures('names', ['{"order":5007,"name":"M\\u00fcller"}']);
     await pool.query(`select trunkline.set_archive_retention('names', 3600)`);
