@@ -10,6 +10,7 @@ import { useTitle } from '../parts/title.ts';
 import { sourceOf } from '../phases.ts';
 import { linkToNewest } from './queue/matching-actions.tsx';
 import { MessageDetails } from './queue/message-details.tsx';
+import { SupersededNotice } from './queue/superseded-notice.tsx';
 import { WaitNotice } from './queue/wait-notice.tsx';
 
 const pauseMs = 2000;
@@ -77,6 +78,7 @@ export function MessagePage() {
       ) : (
         <Loading data={queue.data} error={failure} />
       )}
+      {stored && queue.data && <SupersededNotice queue={queue.data} stored={stored} />}
       {stored && queue.data && <WaitNotice queue={queue.data} stored={stored} />}
       {stored && queue.data && (
         <MessageDetails

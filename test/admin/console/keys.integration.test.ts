@@ -21,11 +21,11 @@ async function deployWithKey() {
   await job.send('done', { key });
   const { receiptHandle } = await start(job);
   await trunkline.deleteMessage({ queueName: job, receiptHandle });
-  await job.send('failed', { key });
+  const failedId = await job.send('failed', { key });
   await failNext(job);
   await job.send('waiting', { key, delaySeconds: 600 });
   await job.send('other', { key: `${key}0` });
-  return { job, name: job.name, key, query: encodeURIComponent(key) };
+  return { job, name: job.name, key, query: encodeURIComponent(key), failedId };
 }
 
 /** Reports a running job as a worker with a concurrency of 10 would, without waiting for its next sample. */
@@ -78,6 +78,28 @@ it('continues a search for a key where its previous step has ended', async () =>
     expect([valuesOf(first), valuesOf(second)]).toEqual([expected.slice(0, 2), expected.slice(2)]);
     expect([first.body.examined + second.body.examined, second.body.cursor]).toEqual([6, null]);
   }
+});
+
+it('names the newer job of a superseded one, and of no other', async () => {
+  const job = await deploy({ attempts: 1 });
+  const call = await openConsole(database);
+  const newerOf = async (id: string) => (await call(`messages/${id}/details`)).body.stored.newerJob;
+  const failed = await job.send('failed', { key: 'k' });
+  await failNext(job);
+  expect(await newerOf(failed)).toBeNull();
+
+  const running = await job.send('running', { key: 'k' });
+  const { receiptHandle } = await start(job);
+  const newest = await job.send('newest', { key: 'k' });
+  const newer = { queueName: job.name, messageId: newest };
+  expect(await Promise.all([failed, running, newest].map(newerOf))).toEqual([newer, newer, null]);
+  await pool.query(`select trunkline.fail_message($1, $2, 'Late')`, [job.name, receiptHandle]);
+  expect(await newerOf(running)).toEqual(newer);
+
+  // A retry gives the oldest job the highest row ID, which does not make it newer.
+  await failNext(job);
+  expect(await job.retry(failed)).toBe(true);
+  expect(await newerOf(newest)).toBeNull();
 });
 
 it('matches no key in a bulk action or a download', async () => {
@@ -162,6 +184,17 @@ describe.skipIf(!hasBrowser)('The console in a browser', () => {
     expect(await bulkActions.count()).toBe(0);
   });
 
+  it('says that a failed job is superseded, and links to the newer one', async () => {
+    const { failedId } = await deployWithKey();
+    const page = await browser.open(
+      `${await consoleUrl(database)}queues/failed-jobs/messages/${failedId}`,
+    );
+    await page.getByText('Retry skips this one').waitFor();
+    await page.getByRole('link', { name: 'Show the newer job' }).click();
+    await page.getByRole('article').getByText('"waiting"').waitFor();
+    expect(await page.getByText('newer job').count()).toBe(0);
+  });
+
   it('shows the key of a running job, and the lower of its limits', async () => {
     const low = await deploy({ limits: { maxInFlight: 2 } });
     const high = await deploy({ limits: { maxInFlight: 50 } });
@@ -177,7 +210,7 @@ describe.skipIf(!hasBrowser)('The console in a browser', () => {
 
 // Last, because the console asks everybody to sign in once an access key exists.
 it('reveals keys only to those who may receive', async () => {
-  const { name, query } = await deployWithKey();
+  const { name, query, failedId } = await deployWithKey();
   await reportRunning(await deploy(), 'secret');
   const call = await openConsole(database, {
     access: { rootKey, encryptionKeys: [encryptionKey], isOpenWithoutKeys: false },
@@ -197,4 +230,11 @@ it('reveals keys only to those who may receive', async () => {
     'secret',
   ]);
   expect(await ask('sqs:GetQueueAttributes')).toEqual([[], 403, null]);
+
+  const key = await new TestKeys(database).issue(
+    policyOf({ Action: '*', Resource: 'arn:aws:sqs:*:*:failed-jobs' }),
+  );
+  const headers = { authorization: `Basic ${btoa(`${key.accessKeyId}:${key.secretAccessKey}`)}` };
+  const details = await call(`messages/${failedId}/details`, { headers });
+  expect(details.body.stored.newerJob).toBeNull();
 });

@@ -5,6 +5,7 @@ import type { FollowedMessage } from '../shapes.ts';
 import { locateMessage } from './locate-message.ts';
 import { listPausedGroups } from './message-groups.ts';
 import { hasArchive, readMessages } from './messages.ts';
+import { findNewerJob } from './newer-job.ts';
 
 interface Place {
   queueName: string;
@@ -51,7 +52,8 @@ export async function followMessage(
       messageGroupId && !isArchived
         ? (await listPausedGroups(statements, queue, messageGroupId)).groups
         : [];
-    return totals ? { queueName, message, ...totals, groupPause } : null;
+    const newerJob = await findNewerJob(database, access, queue, message);
+    return totals ? { queueName, message, ...totals, groupPause, newerJob } : null;
   };
 
   for (let tries = 1; ; tries += 1) {
