@@ -69,7 +69,7 @@ describe.runIf(citusBin)('A cluster in operation', { timeout: 400_000 }, () => {
       }
     }
     await query(administrator(), 'grant create on database passed to trunkline_owner');
-    const handOver = await example('owner to');
+    const handOver = await readFile('deploy/citus/change-owner.sql', 'utf8');
     for (const node of [coordinator, ...workers]) {
       await query(administrator(node), storePassword('trunkline_owner'), handOver);
     }
