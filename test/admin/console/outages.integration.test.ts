@@ -248,6 +248,22 @@ describe('a schedule that sends to another database', () => {
     expect(refused.body.message).toContain('must be JSON');
   });
 
+  it('shows a run that has failed into a dead-letter queue there', async () => {
+    const { pool } = databases.main;
+    await databases.shop.pool.query(`select trunkline.create_queue('dead-there')`);
+    await runCli(['queues', 'forward', 'dead-there', '--from', 'main'], environment());
+    await pool.query(`
+      select trunkline.create_queue('near', '{"RedrivePolicy": {"deadLetterTargetArn": "dead-there", "maxReceiveCount": 1}}');
+      select trunkline.create_schedule('near', 'near', message_body => 'x', cron => '@yearly');
+      select trunkline.send_schedule_now('near')`);
+    await pool.query(
+      `select trunkline.fail_message('near', receipt_handle, 'No report') from trunkline.receive_message('near')`,
+    );
+    await forward();
+    const { body } = await callerOf(await open())('schedules?prefix=near');
+    expect(body.schedules).toMatchObject([{ lastRunPhase: 'dead_lettered' }]);
+  });
+
   it('stays in the list of a key while that is down, unless its queue denies the key', async () => {
     const Policy = JSON.stringify({
       Statement: { Effect: 'Deny', Principal: '*', Action: 'sqs:*', Resource: '*' },

@@ -211,6 +211,19 @@ describe.skipIf(!hasBrowser)('Roles and sessions of the console', () => {
     }
   });
 
+  it('shows no unsaved edits to the next user', async () => {
+    await createQueue(pool, 'shared');
+    let name = 'Ann';
+    const { url } = await startApplication(database.url, () => ({ name, mayChange: true }));
+    const page = await browser.open(`${url}/queues/shared/settings`);
+    const field = page.getByLabel('Who may do what');
+    await field.fill('a draft');
+    name = 'Bob';
+    await page.evaluate(`document.dispatchEvent(new Event('visibilitychange'))`);
+    await page.getByText('Bob').waitFor({ state: 'attached' });
+    expect(await field.inputValue()).toBe('');
+  });
+
   it("edits the application's schedule with the manual's grants, and keeps its owner", async () => {
     const [application, role] = ['app', 'console'].map(
       (name) => `${name}_${randomBytes(4).toString('hex')}`,
