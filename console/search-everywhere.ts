@@ -88,8 +88,8 @@ function withoutEscapes(text: string): string {
   return text.replace(/\\(u[\da-fA-F]{4}|["\\/bfnrt])/g, (escaped) => JSON.parse(`"${escaped}"`));
 }
 
-/** Every word must occur. A number must be whole, so that 123 does not find 1230. */
-function hasWords(message: Message, queueName: string, query: string): boolean {
+/** Returns all that a search reads of a message, in lowercase. */
+function textOf(message: Message, queueName: string): string {
   const { body, lastError, messageGroupId, messageKey } = message;
   // An envelope escapes its message once more.
   const spellings = [body, withoutEscapes(body), withoutEscapes(withoutEscapes(body))];
@@ -100,12 +100,21 @@ function hasWords(message: Message, queueName: string, query: string): boolean {
     messageGroupId,
     messageKey,
   ];
-  const text = parts.join(' ').toLowerCase();
+  return parts.join(' ').toLowerCase();
+}
+
+/** Every word must occur. A number must be whole, so that 123 does not find 1230. */
+function hasWords(text: string, query: string): boolean {
   return wordsOf(query.toLowerCase()).every((word) =>
     /^\d+$/.test(word)
       ? new RegExp(`(?<!\\d)${word}(?!\\d)`).test(text.replace(generatedId, ' '))
       : text.includes(word),
   );
+}
+
+/** Taken word by word, {"id": 42} would also find {"id":142}. */
+function hasObject(text: string, query: string): boolean {
+  return text.replace(/\s/g, '').includes(query.toLowerCase().replace(/\s/g, ''));
 }
 
 const mayBeKey = (query: string): boolean => [...query].length <= maxKeyLength;
@@ -211,13 +220,15 @@ async function searchContents(
   progress: SearchProgress,
   signal: AbortSignal,
 ): Promise<number> {
-  const search = (filter: Record<string, string>, isMatch?: (message: Message) => boolean) =>
-    searchFilter({ ...place, filter }, progress, signal, isMatch);
+  const searchText = (isMatch: typeof hasWords) =>
+    searchFilter({ ...place, filter: { text: rarestWord(query) } }, progress, signal, (message) =>
+      isMatch(textOf(message, place.name), query),
+    );
   if (isJsonObject(query)) {
     try {
-      const examined = await search({ json: query });
-      // An error can quote the object. Taken word by word, {"id": 42} would also find {"id":142}.
-      return examined === 0 ? 0 : Math.max(examined, await search({ text: query }));
+      const examined = await searchFilter({ ...place, filter: { json: query } }, progress, signal);
+      // That filter misses an object that is nested in a body, or quoted in an error.
+      return examined === 0 ? 0 : Math.max(examined, await searchText(hasObject));
     } catch (error) {
       if (!(error instanceof ApiError && error.code === 'InvalidParameterValue')) {
         throw error;
@@ -225,7 +236,7 @@ async function searchContents(
       progress.jsonProblem = error.message;
     }
   }
-  return await search({ text: rarestWord(query) }, (one) => hasWords(one, place.name, query));
+  return await searchText(hasWords);
 }
 
 async function searchQueue(

@@ -86,19 +86,19 @@ it.runIf(hasBrowser)('searches for a JSON object by the filter json too', async 
   await pool.query(`
     select trunkline.send_message('bills', '{"customer":42,"bill":' || n || '}') from generate_series(1, 11) as n;
     select trunkline.send_message('bills', body)
-    from unnest(array['{"customer":142}', 'Sent {"customer": 42}', '{"paid":null}']) as body`);
+    from unnest(array['{"customer":142}', 'Sent {"customer": 42}', '{"paid":null}', '{"to":{"customer":42}}']) as body`);
   const url = await consoleUrl(database);
   const page = await browser.open(url);
   const results = page.getByRole('region', { name: 'Matching messages' });
   await find(page, '{"customer": 42}');
-  expect(await results.getByText(/^Searched/).textContent()).toContain('found 11.');
+  expect(await results.getByText(/^Searched/).textContent()).toContain('found 12.');
   await results.getByText('There may be more in').getByRole('link', { name: 'bills' }).click();
-  await page.getByText('Searched 14 messages, found 11.').waitFor();
+  await page.getByText('Searched 15 messages, found 11.').waitFor();
 
   await page.goto(`${url}queues/bills/messages?text={"customer": 42}`);
-  await page.getByText('Searched 14 messages, found 1.').waitFor();
+  await page.getByText('Searched 15 messages, found 1.').waitFor();
   await page.getByRole('link', { name: 'Search by JSON' }).click();
-  await page.getByText('Searched 14 messages, found 11.').waitFor();
+  await page.getByText('Searched 15 messages, found 11.').waitFor();
 
   await find(page, '{"paid": null}');
   await results.getByText(/^Searched .* found 1\./).waitFor();
