@@ -162,6 +162,27 @@ describe.runIf(citusBin)('A cluster', { timeout: 300_000 }, () => {
     ).toEqual([{ body: '1' }, { body: '2' }, { body: '3' }]);
   });
 
+  it("takes the nodes in order at such a commit, and waits under the session's lock_timeout", async () => {
+    await createOn('node-1', 'debits.fifo', { FifoQueue: true });
+    await createOn('node-2', 'credits.fifo', { FifoQueue: true });
+    const transfer = `begin; ${staging('credits.fifo', 'late')} ${staging('debits.fifo', 'late')} commit`;
+    const gate = await openSession(application(first));
+    await gate.query(`begin; ${staging('debits.fifo', 'held')} set constraints all immediate`);
+    await expect(query(application(), `set lock_timeout = '1s'`, transfer)).rejects.toMatchObject({
+      code: '55P03',
+    });
+
+    const waiting = query(application(), transfer);
+    await expect
+      .poll(() => count(application(first), 'pg_locks where not granted'), { timeout: 60_000 })
+      .toBe(1);
+    await query(application(second), staging('credits.fifo', 'early'));
+    await Promise.all([gate.query('rollback'), waiting]);
+    expect(
+      await query(application(), `select body from trunkline.receive_message('credits.fifo', 10)`),
+    ).toEqual([{ body: 'early' }, { body: 'late' }]);
+  });
+
   it('commits a routed send in two phases, for the sake of ordinary tables, and a local one in one', async () => {
     expect(await countPrepares(application(), send('two'))).toBe(1);
     expect(await countPrepares(application(first), send('old'))).toBe(1);

@@ -76,6 +76,25 @@ return case
   then ('{' || substr(current_setting('trunkline.staged', true), 2) || '}')::tid[]
 end;
 
+-- The stand-ins for other nodes of a cluster have destination IDs beyond this bound: those for earlier nodes below every
+-- topic, and those for later nodes above every queue. Inlined.
+create or replace function trunkline._max_local_destination()
+returns bigint
+language sql
+immutable
+return 1::bigint << 61;
+
+create or replace function trunkline._node_destination(p_node integer)
+returns bigint
+language plpgsql
+stable
+set search_path = pg_catalog, pg_temp
+as $$
+begin
+  return p_node + trunkline._max_local_destination() * case when p_node < trunkline._this_node() then -2 else 2 end;
+end
+$$;
+
 -- Returns the transaction's staged rows from p_first_id on, or else those of p_tids. The destination of a topic has a
 -- negative ID, and one that has been deleted has none. Inlined into the calling statement.
 create or replace function trunkline._staged_messages(p_first_id bigint, p_tids tid[])
@@ -86,6 +105,7 @@ begin atomic
   select
     staged.ctid,
     case
+      when staged.account_id = '' then trunkline._node_destination(staged.name::integer)
       when staged.is_for_topic then (select id from trunkline.topics where account_id = staged.account_id and name = staged.name)
       else (select id from trunkline.queues where account_id = staged.account_id and name = staged.name)
     end,

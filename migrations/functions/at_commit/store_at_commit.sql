@@ -45,9 +45,19 @@ as $$
 begin
   -- Rows exist only while the trigger is deferred.
   if exists (select from trunkline.staged_messages where transaction_id = pg_current_xact_id_if_assigned()) then
-    set constraints trunkline.store_at_commit immediate;
-    set constraints trunkline.store_at_commit deferred;
+    perform trunkline._fire_store_at_commit();
   end if;
+end
+$$;
+
+create or replace function trunkline._fire_store_at_commit()
+returns void
+language plpgsql
+set search_path = pg_catalog, pg_temp
+as $$
+begin
+  set constraints trunkline.store_at_commit immediate;
+  set constraints trunkline.store_at_commit deferred;
 end
 $$;
 

@@ -10,7 +10,10 @@ declare
   -- An assignment is cheaper than `perform`.
   v_ignored text;
 begin
-  if p_destination_id < 0 then
+  if abs(p_destination_id) > trunkline._max_local_destination() then
+    v_ignored := trunkline._store_on_node(p_tids);
+    return true;
+  elsif p_destination_id < 0 then
     select topic into v_found from trunkline.topics as topic where id = p_destination_id;
   else
     select queue into v_found from trunkline.queues as queue where id = p_destination_id;

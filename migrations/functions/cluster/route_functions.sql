@@ -15,6 +15,7 @@ as $$
     when proname ~ '^(grant|revoke)_' then 'trunkline._call_every_node(%s, true)'
     when proname = 'delete_queue' then 'trunkline._delete_in_cluster(%s)'
     when proname = 'list_dead_letter_source_queues' then 'trunkline._list_sources_in_cluster(%s)'
+    when proname ~ '_at_commit$' then 'trunkline._stage_on_node(v_route[1], %s)'
     when proname = 'receive_message' then 'trunkline._receive_on_node(v_route, %s)'
     when proname = '_receive_messages_for_consumer' then 'trunkline._exchange_on_node(v_route, %s, $2)'
     when pronargs > 1 and proargnames[2] ~ 'handles?$' then format(
