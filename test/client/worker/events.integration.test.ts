@@ -1,9 +1,4 @@
-import { context, propagation, trace } from '@opentelemetry/api';
-import {
-  InMemorySpanExporter,
-  NodeTracerProvider,
-  SimpleSpanProcessor,
-} from '@opentelemetry/sdk-trace-node';
+import { trace } from '@opentelemetry/api';
 import { expect, expectTypeOf, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
 import {
@@ -19,6 +14,7 @@ import { openTelemetry } from '../../../src/client/opentelemetry.ts';
 import { gate } from '../../support/consuming.ts';
 import { useDatabase } from '../../support/database.ts';
 import { useDatabaseProxy } from '../../support/database-proxy.ts';
+import { startTracing, stopTracing } from '../../support/opentelemetry.ts';
 import { openSession } from '../../support/sessions.ts';
 import { createTestPool } from '../../support/test-pool.ts';
 import { jobHarness } from '../jobs/job-harness.ts';
@@ -305,13 +301,8 @@ it('reports an attempt that has lost its job', async () => {
 });
 
 it('runs listeners in the open span of the job', async () => {
-  const exporter = new InMemorySpanExporter();
-  new NodeTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] }).register();
-  onTestFinished(() => {
-    trace.disable();
-    context.disable();
-    propagation.disable();
-  });
+  const exporter = startTracing();
+  onTestFinished(stopTracing);
   const note = (name: string) => () => void trace.getActiveSpan()?.addEvent(name);
   const job = await deploy({
     backoff,

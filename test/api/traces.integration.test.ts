@@ -1,11 +1,4 @@
 import { context, metrics, propagation, SpanKind, SpanStatusCode, trace } from '@opentelemetry/api';
-import { MeterProvider, MetricReader } from '@opentelemetry/sdk-metrics';
-import {
-  InMemorySpanExporter,
-  NodeTracerProvider,
-  type ReadableSpan,
-  SimpleSpanProcessor,
-} from '@opentelemetry/sdk-trace-node';
 import fastify from 'fastify';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { RequestTraces } from '../../src/api/http/request-traces.ts';
@@ -22,12 +15,17 @@ import { applyQueues } from '../../src/entries/migrate/index.ts';
 import { jsonClient } from '../support/clients.ts';
 import { startConsumer } from '../support/consuming.ts';
 import { useDatabase } from '../support/database.ts';
+import {
+  type FinishedSpan,
+  startMeasuring,
+  startTracing,
+  stopTracing,
+} from '../support/opentelemetry.ts';
 import { useServer } from '../support/server.ts';
 import { requireDefined } from '../support/values.ts';
 
-const exporter = new InMemorySpanExporter();
 // Before the server starts, as an operator does it.
-new NodeTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] }).register();
+const exporter = startTracing();
 const tracer = trace.getTracer('test');
 
 const database = useDatabase();
@@ -57,7 +55,7 @@ function openClient() {
 }
 
 /** Resolves when a span with this name has ended. */
-function ended(name: string): Promise<ReadableSpan> {
+function ended(name: string): Promise<FinishedSpan> {
   return vi.waitFor(
     () => requireDefined(exporter.getFinishedSpans().find((span) => span.name === name)),
     { timeout: 30_000 },
@@ -65,14 +63,14 @@ function ended(name: string): Promise<ReadableSpan> {
 }
 
 /** Returns the names of a span and of those above it. */
-function ancestry(span: ReadableSpan): string[] {
+function ancestry(span: FinishedSpan): string[] {
   const parent = exporter
     .getFinishedSpans()
     .find((other) => other.spanContext().spanId === span.parentSpanContext?.spanId);
   return [span.name, ...(parent === undefined ? [] : ancestry(parent))];
 }
 
-function linkedIds(span: ReadableSpan): string[] {
+function linkedIds(span: FinishedSpan): string[] {
   return span.links.map((link) => link.context.spanId);
 }
 
@@ -256,22 +254,13 @@ it('Spans have the group and the attempt, and those of a mixed batch have them i
   });
 });
 
-class Reader extends MetricReader {
-  protected async onForceFlush(): Promise<void> {}
-  protected async onShutdown(): Promise<void> {}
-}
-
 /** Registers an SDK, after earlier tests have run without one. Returns a function that reads the counts of a queue. */
 function measure(queueName: string): () => Promise<Record<string, number>> {
-  const reader = new Reader();
-  metrics.setGlobalMeterProvider(new MeterProvider({ readers: [reader] }));
+  const collect = startMeasuring();
   onTestFinished(() => metrics.disable());
   return async () => {
-    const { resourceMetrics } = await reader.collect();
     const counts: Record<string, number> = {};
-    for (const { descriptor, dataPoints } of resourceMetrics.scopeMetrics.flatMap(
-      (scope) => scope.metrics,
-    )) {
+    for (const { descriptor, dataPoints } of await collect()) {
       for (const { attributes, value } of dataPoints) {
         expect(Object.keys(attributes).join()).not.toMatch(/\.message\./);
         if (attributes['messaging.destination.name'] === queueName) {
@@ -356,7 +345,7 @@ it('An application with the Fastify plugin has the spans of both', async () => {
 });
 
 it('Without an OpenTelemetry SDK there are no spans, and messages carry no context', async () => {
-  trace.disable();
+  stopTracing();
   expect(RequestTraces.open()).toBeUndefined();
   const queueName = 'untraced';
   await trunkline.createQueue({ queueName });
