@@ -1,8 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { inspect } from 'node:util';
 import { expect } from 'vitest';
 import { findFaults } from '../sql/fifo/history-checker.ts';
 import { deadLetterHistory, likelyHistory, type Recording } from './likely-history.ts';
 import { type Failure, RepeatableCalls } from './repeatable-calls.ts';
+import { seededRandom } from './seed.ts';
 
 export interface RecordedClientsOptions {
   /** Of the queue. */
@@ -99,7 +101,7 @@ export class RecordedClients {
     const { senders = 6, receivers = 6 } = this.#options;
     await Promise.all([
       ...Array.from({ length: senders }, (_, number) => this.#send(number)),
-      ...Array.from({ length: receivers }, () => this.#receive()),
+      ...Array.from({ length: receivers }, (_, number) => this.#receive(number)),
       this.#deadLetters?.start(),
     ]);
   }
@@ -129,6 +131,15 @@ export class RecordedClients {
     ];
   }
 
+  /** Returns a line for each recorded call, in the order in which they began. */
+  history(): string[] {
+    const { sends, receives, deletions, changes } = this.#recording;
+    return Object.entries({ sends, receives, deletions, changes })
+      .flatMap(([kind, calls]) => calls.map((call) => ({ kind, ...call })))
+      .sort((a, b) => a.startMs - b.startMs)
+      .map((call) => inspect(call, { breakLength: Infinity, compact: true, depth: 3 }));
+  }
+
   /** Returns the ids of the messages that nobody has tried to delete. */
   left(): string[] {
     const { sends } = this.#recording;
@@ -140,9 +151,10 @@ export class RecordedClients {
 
   async #send(sender: number): Promise<void> {
     const { isFifo, sends } = this.#recording;
+    const random = seededRandom(`sender ${sender}`);
     for (let number = 1; !this.#areSendersDone; number += 1) {
       const body = `${sender}-${number}`;
-      const group = `${Math.floor(Math.random() * groups)}`;
+      const group = `${Math.floor(random() * groups)}`;
       const input = {
         MessageBody: body,
         ...(isFifo && { MessageGroupId: group, MessageDeduplicationId: body }),
@@ -169,12 +181,13 @@ export class RecordedClients {
         isCommitted: true,
         isRepeated: first === undefined,
       });
-      await sleep(sends.length - this.#done.size > 300 ? 100 : Math.random() * 20);
+      await sleep(sends.length - this.#done.size > 300 ? 100 : random() * 20);
     }
   }
 
-  async #receive(): Promise<void> {
+  async #receive(receiver: number): Promise<void> {
     const { timeoutSeconds } = this.#options;
+    const random = seededRandom(`receiver ${receiver}`);
     while (!this.#isOver) {
       const startMs = performance.now();
       const answer = await this.#calls.try('ReceiveMessage', {
@@ -209,8 +222,8 @@ export class RecordedClients {
         bodies: Messages.map(({ Body }) => Body),
       });
       // Some are still in flight when the queue has moved.
-      await sleep(Math.random() < 0.1 ? 1_500 : Math.random() * 30);
-      const isReleased = Math.random() < 0.1;
+      await sleep(random() < 0.1 ? 1_500 : random() * 30);
+      const isReleased = random() < 0.1;
       for (const { MessageId, ReceiptHandle, Body } of isReleased ? Messages.reverse() : Messages) {
         const message = {
           messageId: MessageId,

@@ -4,6 +4,7 @@ import { DatabaseSource, Trunkline } from '../../../src/client/index.ts';
 import { useDatabase } from '../../support/database.ts';
 import { useDatabaseProxy } from '../../support/database-proxy.ts';
 import { runLength } from '../../support/run-length.ts';
+import { seed } from '../../support/seed.ts';
 import { Application } from './cancel-model/application.ts';
 import { EpisodeRun, type Stage } from './cancel-model/episode-run.ts';
 import { sampleHistories } from './cancel-model/histories.ts';
@@ -74,7 +75,11 @@ for (const [number, { poolSize, episodes, ...setup }] of histories.entries()) {
       for (const [index, episode] of episodes.entries()) {
         run = new EpisodeRun(`${number}-${index}`, stage, episode);
         await run.play().catch((error) => {
-          error.message += `\nEpisode ${index}, on a pool of ${poolSize}: ${JSON.stringify(episode)}`;
+          error.message += [
+            `\nTEST_SEED=${seed}, on a pool of ${poolSize}, failed in the last of these episodes:`,
+            ...episodes.slice(0, index + 1).map((played) => JSON.stringify(played)),
+            `Its messages and errors:\n${run}`,
+          ].join('\n');
           throw error;
         });
       }

@@ -1,10 +1,11 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { expect, it } from 'vitest';
+import { expect, it, onTestFailed } from 'vitest';
 import type { TestDatabase } from '../../support/database.ts';
 import { untilStatementsWait } from '../../support/locks.ts';
 import { call } from '../../support/plain-requests.ts';
 import { RecordedClients, whileUsed } from '../../support/recorded-clients.ts';
+import { seed, seededRandom } from '../../support/seed.ts';
 import { openSession } from '../../support/sessions.ts';
 import { useTwoDatabases } from '../../support/two-databases.ts';
 
@@ -21,6 +22,18 @@ const groups = ['a', 'b', 'c', 'd'];
 
 const sent = new Map(groups.map((group) => [group, 0]));
 const received = new Map<string, number[]>(groups.map((group) => [group, []]));
+
+const history: string[] = [];
+
+function note(event: string): void {
+  history.push(`${Math.round(performance.now())} ms: ${event}`);
+}
+
+function printOnFailure(lines: () => string[]): void {
+  onTestFailed(() => {
+    process.stderr.write(`TEST_SEED=${seed}\n${lines().join('\n')}\n`);
+  });
+}
 
 const sendInSql = `select trunkline.send_message(
   $1, $2::text, message_group_id => $3, message_deduplication_id => $4
@@ -53,10 +66,12 @@ const ways = [
 
 /** Sends numbers to a group, each after the one before is committed, in all ways. */
 async function sendUntil(isOver: () => boolean, group: string, home: TestDatabase) {
+  const random = seededRandom(group);
   while (!isOver()) {
     const number = (sent.get(group) ?? 0) + 1;
-    const way = ways[Math.floor(Math.random() * ways.length)];
-    await way?.(number, group, home);
+    const way = Math.floor(random() * ways.length);
+    note(`sending ${group}-${number} in way ${way}`);
+    await ways[way]?.(number, group, home);
     sent.set(group, number);
   }
 }
@@ -75,6 +90,7 @@ async function receiveUntil(isOver: () => boolean, url: string) {
       Attributes: { MessageGroupId: string };
     }[];
     for (const { Body, ReceiptHandle, Attributes } of messages) {
+      note(`received ${Attributes.MessageGroupId}-${Body}`);
       received.get(Attributes.MessageGroupId)?.push(Number(Body));
       await call(url, 'DeleteMessage', { QueueUrl: queue, ReceiptHandle });
     }
@@ -93,12 +109,14 @@ function isAllReceived(): boolean {
 }
 
 it('keeps the order in which messages are committed, there and back', async () => {
+  printOnFailure(() => history);
   await create(queue);
   for (const [from, home, name] of [
     [main, second, 'second'],
     [second, main, 'main'],
   ] as const) {
     await move(queue, name);
+    note(`began the move to ${name}`);
     await home.pool.query(
       `select trunkline.create_queue(name || '-${name}.fifo', json_build_object('FifoQueue', 'true', 'RedrivePolicy', $2::text))
       from unnest($1::text[]) as name`,
@@ -112,6 +130,7 @@ it('keeps the order in which messages are committed, there and back', async () =
     const work = async () => {
       await progress(5);
       await endMoves(from);
+      note(`ended the move to ${name}`);
       const detours = 'select from trunkline.queues where detour_id is not null';
       const count = async () => (await home.pool.query(detours)).rowCount;
       await expect.poll(count).toBe(0);
@@ -131,6 +150,7 @@ it('keeps every guarantee of queues that move', async () => {
     names.map(async (name) => {
       await create(name);
       const clients = new RecordedClients({ name, urls, timeoutSeconds: 20 });
+      printOnFailure(() => [name, ...clients.history()]);
       await whileUsed([clients], async () => {
         await clients.progress(40);
         await move(name, 'second');

@@ -111,6 +111,11 @@ export class EpisodeRun {
     }
   }
 
+  /** Lists what has happened to each message, and the consumer's errors. */
+  toString(): string {
+    return [...this.#jobs.values(), ...this.#observed.errors].join('\n');
+  }
+
   /** Ends whatever a failure has left running. */
   async close(): Promise<void> {
     this.#resumeHandlers();
