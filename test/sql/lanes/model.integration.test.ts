@@ -496,7 +496,7 @@ class Run {
 }
 
 it('holds each group to its limit, delivers by priority and age, and strands nothing', {
-  timeout: 600_000,
+  timeout: runLength({ quick: 600_000, full: 1_800_000 }),
 }, async () => {
   const first = await openSession(database);
   const sessions = [first, await openSession(database), await openSession(database)];

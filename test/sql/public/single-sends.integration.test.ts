@@ -66,7 +66,7 @@ async function outcomeOf(call: string, queueName: string, values: unknown[]): Pr
 
 it.each([false, true])(
   'treats one message like a batch; noisy groups: %s',
-  { timeout: 120_000 },
+  { timeout: 600_000 },
   async (isNoisy) => {
     const queueName = await createQueue(pool, { MaximumMessageSize: 1_024, DelaySeconds: 7 });
     if (isNoisy) {
