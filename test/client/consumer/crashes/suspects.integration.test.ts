@@ -96,8 +96,12 @@ describe('A suspect', () => {
   ])(
     'waits for the last of $attempts attempts in another queue, with a $kind on $name',
     async ({ attempts, kind, client }) => {
-      const [other, queueName] = [await openWithLastAttempt(attempts), await openWithAttempts(4)];
+      const [other, queueName] = [await openWithLastAttempt(attempts), await openWithAttempts(5)];
       await addSuspect(queueName);
+      if (kind === 'batchHandler') {
+        // It takes a third interruption to make a suspect for a batch handler.
+        await trunkline.receiveMessages({ queueName, visibilityTimeout: 0 });
+      }
       const { steps, finish, consume } = record('last');
       await consume(sourceOf(other)).untilHeld('last');
       await consume(sourceOf(queueName, client), kind).untilHeld('suspect');

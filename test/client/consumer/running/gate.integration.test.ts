@@ -528,10 +528,11 @@ describe.each([
     expect(sizes).toEqual([4, 4, 1]);
   });
 
-  it('runs last attempts after two crashes one after another', async () => {
-    const queueName = await openWithAttempts(3, type);
+  it('runs last attempts after three crashes one after another', async () => {
+    const queueName = await openWithAttempts(4, type);
     await sendToGroups(queueName, numbered(3), 3);
     await interruptTwice(queueName);
+    await trunkline.receiveMessages({ queueName, maxNumberOfMessages: 3, visibilityTimeout: 0 });
     let [running, most] = [0, 0];
     startConsumer({
       source: sourceOf(queueName),
