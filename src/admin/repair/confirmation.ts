@@ -8,6 +8,9 @@ export interface Confirmation {
   countedAtMs: number | undefined;
 }
 
+export const findChanged =
+  'select id from trunkline._changed_messages(trunkline._require_home_queue($1), $2, $3, $4) as id';
+
 /** Runs {@link takeConfirmed} on the present matches, after asking which of them have changed since the count. */
 export async function findConfirmed(
   { id, home }: LocatedQueue,
@@ -15,9 +18,11 @@ export async function findConfirmed(
   { ranges, countedAtMs }: Confirmation,
   ids: readonly string[],
 ): Promise<ReturnType<typeof takeConfirmed>> {
-  const changed = await home.statements.run<{ id: string }>(
-    'select id from trunkline._changed_messages(trunkline._require_home_queue($1), $2, $3, $4) as id',
-    [id, state, ids, countedAtMs],
-  );
+  const changed = await home.statements.run<{ id: string }>(findChanged, [
+    id,
+    state,
+    ids,
+    countedAtMs,
+  ]);
   return takeConfirmed(ranges, ids, new Set(changed.map((row) => row.id)));
 }

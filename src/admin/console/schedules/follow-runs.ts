@@ -17,7 +17,7 @@ interface FoundRun {
 }
 
 /** `_trace_message` would scan the queue for an ID that another database has issued, so this reads only locations. */
-const findRuns = `select
+export const findRuns = `select
     run.message_id as "messageId",
     phase,
     phase = 'dead_lettered' or trunkline._report_failed_run($1, place.name, array[run.message_id]) is not null
