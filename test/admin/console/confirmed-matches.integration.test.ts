@@ -158,8 +158,8 @@ describe.skipIf(!hasBrowser)('An action in the console', () => {
     await page.getByText('No tags.').waitFor();
 
     // A value that the user has saved needs no question.
-    await page.locator('[name=key]').fill('team');
-    await page.locator('[name=value]').fill('support');
+    await page.getByLabel('Key', { exact: true }).fill('team');
+    await page.getByLabel('Value', { exact: true }).fill('support');
     await page.keyboard.press('Enter');
     await remove.click();
     await page.getByText('No tags.').waitFor();
