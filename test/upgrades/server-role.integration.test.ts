@@ -35,7 +35,9 @@ describe.runIf(prerequisite('The git history', isInHistory(release110)))(
         select distinct called.name
         from routine as caller
         join routine as called on strpos(caller.source, 'trunkline.' || called.name || '(') > 0
-        where caller.is_granted and not caller.prosecdef and not called.is_granted`;
+        where caller.is_granted and not caller.prosecdef and not called.is_granted
+          -- This one only returns the text of calls that run as the owner.
+          and caller.name <> '_routed_functions'`;
       expect((await pool.query(deniedCalls, [server])).rows).toEqual([]);
       expect((await pool.query(deniedCalls, [narrowed])).rows).toEqual([
         { name: '_has_authority' },
