@@ -112,9 +112,15 @@ function hasWords(text: string, query: string): boolean {
   );
 }
 
-/** Taken word by word, {"id": 42} would also find {"id":142}. */
-function hasObject(text: string, query: string): boolean {
-  return text.replace(/\s/g, '').includes(query.toLowerCase().replace(/\s/g, ''));
+/** A name with its string, number or constant, or either of them alone. */
+const jsonMember = /"(\\.|[^"\\])*"(:("(\\.|[^"\\])*"|[\w.+-]+))?|[\w.+-]+/g;
+
+/** Every member of a JSON object must occur whole, at any depth, so that {"id": 42} does not find {"id":142}. */
+function hasMembers(text: string, query: string): boolean {
+  const [found, wanted] = [text.replace(/\s/g, ''), query.toLowerCase().replace(/\s/g, '')];
+  return (wanted.match(jsonMember) ?? ['{']).every((member) =>
+    [...',:]}'].some((end) => found.includes(member + end)),
+  );
 }
 
 const mayBeKey = (query: string): boolean => [...query].length <= maxKeyLength;
@@ -220,15 +226,19 @@ async function searchContents(
   progress: SearchProgress,
   signal: AbortSignal,
 ): Promise<number> {
-  const searchText = (isMatch: typeof hasWords) =>
-    searchFilter({ ...place, filter: { text: rarestWord(query) } }, progress, signal, (message) =>
+  const searchText = (words: string, isMatch: typeof hasWords) =>
+    searchFilter({ ...place, filter: { text: rarestWord(words) } }, progress, signal, (message) =>
       isMatch(textOf(message, place.name), query),
     );
   if (isJsonObject(query)) {
     try {
       const examined = await searchFilter({ ...place, filter: { json: query } }, progress, signal);
       // That filter misses an object that is nested in a body, or quoted in an error.
-      return examined === 0 ? 0 : Math.max(examined, await searchText(hasObject));
+      const words =
+        withoutEscapes(query)
+          .replace(/[{}[\]:,"]/g, ' ')
+          .trim() || query;
+      return examined === 0 ? 0 : Math.max(examined, await searchText(words, hasMembers));
     } catch (error) {
       if (!(error instanceof ApiError && error.code === 'InvalidParameterValue')) {
         throw error;
@@ -236,7 +246,7 @@ async function searchContents(
       progress.jsonProblem = error.message;
     }
   }
-  return await searchText(hasWords);
+  return await searchText(query, hasWords);
 }
 
 async function searchQueue(

@@ -105,6 +105,33 @@ it.runIf(hasBrowser)('searches for a JSON object by the filter json too', async 
   await results.getByText('Must have no null').waitFor();
 });
 
+it.runIf(hasBrowser)('finds a part of an object inside a body', async () => {
+  await createQueue(pool, 'parcels');
+  await pool.query(
+    `select trunkline.send_message('parcels', body) from unnest($1::text[]) as body`,
+    [
+      [
+        '{"to":{"id":7,"name":"Zoe Li","tags":["a","b"]}}',
+        '{"to":{"name":"Bo", "id": 7}}',
+        '{"to":{"id":70,"floor":7}}',
+        '{"to":{"id":7.5}}',
+      ],
+    ],
+  );
+  const url = await consoleUrl(database);
+  const page = await browser.open(url);
+  const results = page.getByRole('region', { name: 'Matching messages' });
+  for (const [query, count] of [
+    ['{ "id": 7 }', 2],
+    ['{"name": "Zoe Li", "tags": ["b"]}', 1],
+    ['{"id":7}', 2],
+  ] as const) {
+    await page.goto(url);
+    await find(page, query);
+    await results.getByText(new RegExp(`^Searched .* found ${count}\\.`)).waitFor();
+  }
+});
+
 it.runIf(hasBrowser)('continues a search in the other queues, also after an outage', async () => {
   await pool.query(`
     select trunkline.create_queue('idle-' || n) from generate_series(1, 100) as n;
