@@ -184,9 +184,9 @@ it('names the missing database in the response of every route that reads several
 });
 
 describe('a schedule that sends to another database', () => {
-  async function createSchedule(queueName: string): Promise<void> {
-    await runCli(['queues', 'forward', queueName, '--from', 'main'], environment());
-    await databases.main.pool.query(
+  async function createSchedule(queueName: string, from: Name = 'main'): Promise<void> {
+    await runCli(['queues', 'forward', queueName, '--from', from], environment());
+    await databases[from].pool.query(
       `select trunkline.create_schedule($1, queue_name => $1, cron => '@yearly', message_body => '{}')`,
       [queueName],
     );
@@ -264,29 +264,47 @@ describe('a schedule that sends to another database', () => {
     expect(body.schedules).toMatchObject([{ lastRunPhase: 'dead_lettered' }]);
   });
 
-  it('stays in the list of a key while that is down, unless its queue denies the key', async () => {
-    const Policy = JSON.stringify({
-      Statement: { Effect: 'Deny', Principal: '*', Action: 'sqs:*', Resource: '*' },
-    });
-    await databases.shop.pool.query(
-      `select trunkline.create_queue('far-open'), trunkline.create_queue('far-secret', $1::jsonb)`,
-      [{ Policy }],
-    );
-    await createSchedule('far-open');
-    await createSchedule('far-secret');
-    const key = await new TestKeys(databases.main).issue(policyOf({ Action: '*', Resource: '*' }));
-    onTestFinished(async () => {
-      await databases.main.pool.query('delete from trunkline.access_keys');
-    });
-    const refresh = vi.spyOn(ForwardedQueues.prototype, 'refresh');
-    onTestFinished(() => refresh.mockRestore());
-    const access = { rootKey, encryptionKeys: [encryptionKey], isOpenWithoutKeys: false } as const;
-    const call = callerOf(await open({ access }));
-    await expect.poll(() => refresh).toHaveResolved();
-    startOutage('shop', 'down');
-    const { body } = await call('schedules?prefix=far-', { headers: basicAuthorization(key) });
-    expect(body).toMatchObject({ schedules: [{ name: 'far-open' }], isComplete: false });
-  });
+  it.for([
+    { from: 'main', home: 'shop' },
+    { from: 'shop', home: 'main' },
+  ] as const)(
+    'stays in the list of a key while $home is down, unless its queue denies the key',
+    async ({ from, home }) => {
+      const Policy = JSON.stringify({
+        Statement: { Effect: 'Deny', Principal: '*', Action: 'sqs:*', Resource: '*' },
+      });
+      const prefix = `from-${from}-`;
+      await databases[home].pool.query(
+        `select trunkline.create_queue('${prefix}open'), trunkline.create_queue('${prefix}secret', $1::jsonb)`,
+        [{ Policy }],
+      );
+      await createSchedule(`${prefix}open`, from);
+      await createSchedule(`${prefix}secret`, from);
+      const key = await new TestKeys(databases.main).issue(
+        policyOf({ Action: '*', Resource: '*' }),
+      );
+      onTestFinished(async () => {
+        await databases.main.pool.query('delete from trunkline.access_keys');
+      });
+      const refresh = vi.spyOn(ForwardedQueues.prototype, 'refresh');
+      onTestFinished(() => refresh.mockRestore());
+      const access = {
+        rootKey,
+        encryptionKeys: [encryptionKey],
+        isOpenWithoutKeys: false,
+      } as const;
+      const call = callerOf(await open({ access }));
+      await expect.poll(() => refresh).toHaveResolved();
+      const read = () => call(`schedules?prefix=${prefix}`, { headers: basicAuthorization(key) });
+      // Only a key that the server has seen can sign in while the main database is down.
+      await call('session', { headers: basicAuthorization(key) });
+      startOutage(home, 'down');
+      expect((await read()).body).toMatchObject({
+        schedules: [{ name: `${prefix}open` }],
+        unavailableDatabases: [home],
+      });
+    },
+  );
 });
 
 it('names a database that responds, but whose statement times out', async () => {

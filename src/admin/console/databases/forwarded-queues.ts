@@ -5,12 +5,17 @@ import type { QueueAddress } from '../../../sqs/queue-address.ts';
 
 type Row = Omit<Resource, 'policy'> & { policy: string | null };
 
+const readRoutes = `select forwards_to as home, array_agg(distinct name) as names
+  from trunkline.queues
+  where forwards_to is not null
+  group by forwards_to`;
+
 const readQueues = `select account_id as "accountId", name, policy, tags
   from trunkline.queues
   where name = any ($1) and forwards_to is null`;
 
 /**
- * Remembers the policies and tags of the queues that the main database forwards to. While such a queue's home is down,
+ * Remembers the policies and tags of the queues that another database forwards to. While such a queue's home is down,
  * they decide which access keys may view its schedules.
  */
 export class ForwardedQueues {
@@ -40,17 +45,15 @@ export class ForwardedQueues {
   }
 
   async #read(): Promise<void> {
-    const routes = await this.#databases.main.statements.run<{ home: string; names: string[] }>(
-      `select forwards_to as home, array_agg(distinct name) as names
-      from trunkline.queues
-      where forwards_to is not null
-      group by forwards_to`,
-      [],
+    const routes = await this.#databases.queryAll(({ statements }) =>
+      statements.run<{ home: string; names: string[] }>(readRoutes, []),
     );
     await Promise.allSettled(
       this.#databases.all.map(async ({ name: database, statements }) => {
-        const names = routes.find(({ home }) => home === database)?.names;
-        const rows = names ? await statements.run<Row>(readQueues, [names]) : [];
+        const names = routes
+          .flat()
+          .flatMap((route) => (route.home === database ? route.names : []));
+        const rows = names.length > 0 ? await statements.run<Row>(readQueues, [names]) : [];
         this.#byHome.set(
           database,
           new Map(rows.map((row) => [keyOf(row), { ...row, policy: row.policy ?? undefined }])),
