@@ -20,7 +20,7 @@ export interface FoundJob {
   lastError: string | null;
   /** The job that has the value of a send which returned this job's ID, because a worker was faster than its commit. */
   successorId: string | null;
-  /** The heir at which the next poll of a wait can start. */
+  /** If later jobs have taken this job's place, a waiter asks for this one next time, and need not follow them again. */
   resumeId: string | null;
   result: string | null;
   progress: string | null;
