@@ -112,14 +112,14 @@ function hasWords(text: string, query: string): boolean {
   );
 }
 
-/** A name with its string, number or constant, or either of them alone. */
-const jsonMember = /"(\\.|[^"\\])*"(:("(\\.|[^"\\])*"|[\w.+-]+))?|[\w.+-]+/g;
+/** The text up to the next comma or closing bracket that is outside a string. */
+const jsonMember = /("(\\.|[^"\\])*"|[^",\]}])+/g;
 
 /** Every member of a JSON object must occur whole, at any depth, so that {"id": 42} does not find {"id":142}. */
 function hasMembers(text: string, query: string): boolean {
   const [found, wanted] = [text.replace(/\s/g, ''), query.toLowerCase().replace(/\s/g, '')];
-  return (wanted.match(jsonMember) ?? ['{']).every((member) =>
-    [...',:]}'].some((end) => found.includes(member + end)),
+  return (wanted.slice(1).match(jsonMember) ?? ['']).every((member) =>
+    [...'{[,'].some((start) => [...',]}'].some((end) => found.includes(start + member + end))),
   );
 }
 

@@ -147,7 +147,7 @@ export function TextSearch({
       <p class="hint">
         This reads about the newest {formatCount(maxExamined)} messages in each queue and archive.{' '}
         {isJsonObject(query) && !jsonProblem
-          ? 'A body must contain the object, or the message must have this text in any spacing'
+          ? 'A body must contain the object, or the message must have each of its members'
           : `Every word must occur${/\p{L}/u.test(text) ? `, and “${text}” in exactly this case` : ''}`}
         , unless the whole text is a job's key. A finished message is kept only if its queue has an
         archive.

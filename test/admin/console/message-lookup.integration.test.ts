@@ -114,7 +114,8 @@ it.runIf(hasBrowser)('finds a part of an object inside a body', async () => {
         '{"to":{"id":7,"name":"Zoe Li","tags":["a","b"]}}',
         '{"to":{"name":"Bo", "id": 7}}',
         '{"to":{"id":70,"floor":7}}',
-        '{"to":{"id":7.5}}',
+        '{"to":{"id":7.5},"from":{"id":8,"ids":[142]}}',
+        '{"from":{"id":8,"ids":[42,43]}}',
       ],
     ],
   );
@@ -123,7 +124,9 @@ it.runIf(hasBrowser)('finds a part of an object inside a body', async () => {
   const results = page.getByRole('region', { name: 'Matching messages' });
   for (const [query, count] of [
     ['{ "id": 7 }', 2],
-    ['{"name": "Zoe Li", "tags": ["b"]}', 1],
+    ['{"name": "Zoe Li", "tags": ["a"]}', 1],
+    ['{"to": {"id": 7}}', 2],
+    ['{"ids": [42]}', 1],
     ['{"id":7}', 2],
   ] as const) {
     await page.goto(url);
