@@ -1,6 +1,5 @@
 import { randomUUID } from 'node:crypto';
 import { beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { ForwardedQueues } from '../../../src/admin/console/databases/forwarded-queues.ts';
 import { readConfig } from '../../../src/config/config.ts';
 import {
   forwardMessagesService,
@@ -286,15 +285,16 @@ describe('a schedule that sends to another database', () => {
       onTestFinished(async () => {
         await databases.main.pool.query('delete from trunkline.access_keys');
       });
-      const refresh = vi.spyOn(ForwardedQueues.prototype, 'refresh');
-      onTestFinished(() => refresh.mockRestore());
       const access = {
         rootKey,
         encryptionKeys: [encryptionKey],
         isOpenWithoutKeys: false,
       } as const;
+      // A server can start without any database but the main one.
+      if (home !== 'main') {
+        startOutage(home, 'down');
+      }
       const call = callerOf(await open({ access }));
-      await expect.poll(() => refresh).toHaveResolved();
       const read = () => call(`schedules?prefix=${prefix}`, { headers: basicAuthorization(key) });
       // Only a key that the server has seen can sign in while the main database is down.
       await call('session', { headers: basicAuthorization(key) });

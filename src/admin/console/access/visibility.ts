@@ -2,7 +2,6 @@ import type { Access, Resource } from '../../../access/access.ts';
 import type { Databases } from '../../../engine/routing/databases.ts';
 import type { Target, Viewer } from '../../viewer.ts';
 import { isAllowed } from '../console-app.ts';
-import type { ForwardedQueues } from '../databases/forwarded-queues.ts';
 import { forEachInSlices } from '../slices.ts';
 
 export async function keepAllowed<Item>(
@@ -23,11 +22,15 @@ interface Row {
   topicName: string | null;
   policy: string | null;
   tags: Resource['tags'];
+  /** A forwarding queue has a copy of its home's policy and tags. */
+  isCopy: boolean;
 }
 
-const queues = `select name as "queueName", null as "topicName", policy, tags
-  from trunkline.queues where account_id = $1 and forwards_to is null`;
-const topics = `select null, name, attributes ->> 'Policy', tags from trunkline.topics where account_id = $1`;
+const queues = `select
+    name as "queueName", null as "topicName", policy, coalesce(home_columns -> 'tags', tags) as tags,
+    forwards_to is not null as "isCopy"
+  from trunkline.queues where account_id = $1 and (forwards_to is null or home_columns is not null)`;
+const topics = `select null, name, attributes ->> 'Policy', tags, false from trunkline.topics where account_id = $1`;
 
 /** No queue's name contains a slash. */
 export function keyOfTarget({ queueName, topicName }: Target): string {
@@ -43,13 +46,11 @@ export interface KeyViewer extends Viewer {
  * Finds out which queues and topics an access key may view, with one statement per database.
  *
  * @param targets the only ones that will be asked about; all of the key's account by default
- * @param forwarded stands in for the databases that are down
  */
 export async function readViewer(
   databases: Databases,
   access: Access,
   targets?: readonly Target[],
-  forwarded?: ForwardedQueues,
 ): Promise<KeyViewer> {
   const { accountId, accessKeyId } = access;
   const lists = await databases.queryAll(({ statements }) =>
@@ -76,19 +77,13 @@ export async function readViewer(
       target.queueName === null ? 'sns:GetTopicAttributes' : 'GetQueueAttributes',
       toResource(target),
     );
-  // If databases share a name, servers use the first one's.
-  const found = new Map(
-    lists.reverse().flatMap((rows) => rows.map((row) => [keyOfTarget(row), row])),
-  );
   // A name that no database has is judged without a policy or tags, unless a database that is down might have it.
   const isComplete = lists.length === databases.all.length;
-  for (const { queueName: name } of isComplete ? [] : (targets ?? [])) {
-    const queue = name !== null && !found.has(name) && forwarded?.recall({ accountId, name });
-    if (queue) {
-      const { policy = null, tags } = queue;
-      found.set(queue.name, { queueName: queue.name, topicName: null, policy, tags });
-    }
-  }
+  // If databases share a name, servers use the first one's. A copy stands in only for a home that may be down.
+  const rows = lists.reverse().flat();
+  const copies = isComplete ? [] : rows.filter(({ isCopy }) => isCopy);
+  const homes = rows.filter(({ isCopy }) => !isCopy);
+  const found = new Map([...copies, ...homes].map((row) => [keyOfTarget(row), row]));
   const allowed = new Set((await keepAllowed([...found.values()], mayView)).map(keyOfTarget));
   return {
     accountId,

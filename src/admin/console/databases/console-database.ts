@@ -23,7 +23,6 @@ import { DeadLetterShares } from '../statistics/dead-letter-shares.ts';
 import type { Duration } from '../statistics/durations.ts';
 import { type QueueStats, QueueStatsReader } from '../statistics/queue-stats.ts';
 import { Availability } from './availability.ts';
-import { ForwardedQueues } from './forwarded-queues.ts';
 import { Namesakes } from './namesakes.ts';
 
 /** Connections that open when they are needed, and close after a minute without use. */
@@ -42,7 +41,6 @@ export class ConsoleDatabase {
   readonly contexts: RequestContexts;
   readonly deadLetterShares: DeadLetterShares;
   readonly namesakes: Namesakes;
-  readonly forwardedQueues: ForwardedQueues;
   readonly availability = new Availability();
   readonly #pools: OpenPools[] = [];
   readonly #figures = new Map<QueueDatabase, QueueStatsReader>();
@@ -79,7 +77,6 @@ export class ConsoleDatabase {
     this.sns = createSns(this.engine, config);
     this.deadLetterShares = new DeadLetterShares(this.engine.databases);
     this.namesakes = new Namesakes(databases);
-    this.forwardedQueues = new ForwardedQueues(databases);
     this.keys = new AccessKeyStore(main.statements, typedDatabase(main.pools.requests));
     this.contexts = new RequestContexts(this.engine, new AuditLog());
     const { encryptionKeys, ...access } = config.access;

@@ -76,7 +76,8 @@ export function addScheduleRoutes(app: ConsoleApp, calls: ConsoleRouteOptions): 
       },
     },
     async (request): Promise<ScheduleList> => {
-      return await listSchedules(await database(), accessOf(request), request.query);
+      const { engine } = await database();
+      return await listSchedules(engine.databases, accessOf(request), request.query);
     },
   );
 

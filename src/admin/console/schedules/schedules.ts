@@ -9,7 +9,6 @@ import { SqsError } from '../../../sqs/errors.ts';
 import type { Target } from '../../viewer.ts';
 import { type KeyViewer, keepAllowed, keyOfTarget, readViewer } from '../access/visibility.ts';
 import { isAllowed } from '../console-app.ts';
-import type { ConsoleDatabase } from '../databases/console-database.ts';
 import { forEachInSlices } from '../slices.ts';
 import { allowedTasks } from './schedule-permissions.ts';
 import { type LastRun, noLastRun, readLastRuns } from './schedule-runs.ts';
@@ -93,7 +92,7 @@ export function listStatement(
 
 /** Lists the schedules whose targets the caller may view, with a fixed number of statements. */
 export async function listSchedules(
-  { engine: { databases }, forwardedQueues }: ConsoleDatabase,
+  databases: Databases,
   access: Access,
   { kind, prefix, search, offset, limit }: ScheduleQuery,
 ): Promise<ScheduleList> {
@@ -103,7 +102,7 @@ export async function listSchedules(
     readSchedules(databases, { kind, range, search, limit: end + 1, targets });
   let viewer: KeyViewer | undefined;
   const keepViewable = async <Item extends Target>(items: Item[]): Promise<Item[]> => {
-    viewer = await readViewer(databases, access, items, forwardedQueues);
+    viewer = await readViewer(databases, access, items);
     return await keepAllowed(items, viewer.mayView);
   };
 
