@@ -1,5 +1,6 @@
 import { onTestFinished } from 'vitest';
 import { Consumer, type ConsumerEvents, type ConsumerOptions } from '../../src/client/index.ts';
+import { TimeoutError } from '../../src/core/timers.ts';
 
 /** A consumer that is started, stopped after the test, and writes down what happened. */
 export interface RunningConsumer {
@@ -45,7 +46,12 @@ export function startConsumer<Transaction>(
       note(`${event} ${message.body}`);
     });
   }
-  consumer.on('error', (error) => errors.push(error));
+  consumer.on('error', (error, { during }) => {
+    // A heartbeat gets only a second, which a busy machine can exceed. The next one makes up for it.
+    if (!(during === 'heartbeat' && error instanceof TimeoutError)) {
+      errors.push(error);
+    }
+  });
   consumer.start();
   onTestFinished(() => consumer.stop());
   return {

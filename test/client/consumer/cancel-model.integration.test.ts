@@ -19,7 +19,7 @@ const database = useDatabase();
 const trunkline = new Trunkline(database.pool);
 
 // A history spends most of its time waiting. Each of its waits has a timeout, which names the broken invariant.
-vi.setConfig({ maxConcurrency: 8, testTimeout: 600_000 });
+vi.setConfig({ maxConcurrency: 4, testTimeout: 600_000 });
 
 beforeAll(async () => {
   await database.pool.query(

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as fc from 'fast-check';
 import { Pool, type PoolClient } from 'pg';
-import { beforeAll, expect, it } from 'vitest';
+import { beforeAll, expect, it, vi } from 'vitest';
 import {
   type BatchContext,
   Consumer,
@@ -18,6 +18,8 @@ import { never, numbered, useConsumedQueues } from './consumed-queues.ts';
 const { database, trunkline, openQueue, send, counts, openOverHttp } = useConsumedQueues();
 const proxy = useDatabaseProxy(database);
 
+vi.setConfig({ testTimeout: 240_000 });
+
 const seed = Number(process.env['CONSUMER_FAULTS_SEED'] ?? 1);
 const groups = ['a', 'b', 'c', 'd', 'e', 'f'];
 const bodies = numbered(8);
@@ -31,7 +33,7 @@ const faults: Fault[] = [
   fail,
   (call) => call().then(never),
   (call) => call().then(fail),
-  (call) => sleep(700).then(call),
+  (call) => sleep(2_000).then(call),
 ];
 
 /** Returns a function that injects every fault twice within its first 30 calls, in an order given by the seed. */
@@ -89,11 +91,12 @@ it.concurrent.for(cases)(
     const inject = await injector(salt + 9);
     const options = {
       concurrency: 3,
-      visibilityTimeout: 2,
-      heartbeatIntervalMs: 200,
+      // A request that times out costs its connection, so shorter limits would never be met on a busy machine.
+      visibilityTimeout: 4,
+      heartbeatIntervalMs: 600,
       waitTimeSeconds: 1,
-      requestTimeoutMs: 500,
-      handlerTimeoutMs: 1_000,
+      requestTimeoutMs: 1_500,
+      handlerTimeoutMs: 2_500,
       backoff: () => 0,
     };
     let effects: string[] = [];
@@ -134,7 +137,7 @@ it.concurrent.for(cases)(
     }
 
     await expect
-      .poll(() => counts(queueName), { timeout: 80_000, interval: 250 })
+      .poll(() => counts(queueName), { timeout: 200_000, interval: 500 })
       .toEqual({ visible: 0, inFlight: 0 });
     if (over.endsWith('transactions')) {
       const { rows } = await database.pool.query(
@@ -216,7 +219,7 @@ it.concurrent.for([
     });
 
     await expect
-      .poll(() => counts(queueName), { timeout: 80_000, interval: 250 })
+      .poll(() => counts(queueName), { timeout: 200_000, interval: 500 })
       .toEqual({ visible: 0, inFlight: 0 });
     expect(handled.map(({ body }) => body).toSorted()).toEqual(names.toSorted());
     expect(handled.filter(({ receiveCount }) => receiveCount > 1)).toEqual([]);

@@ -36,7 +36,7 @@ async function eventually(
 ): Promise<void> {
   await vi.waitFor(async () => expect((await violations()).map(String), invariant).toEqual([]), {
     timeout: 40_000,
-    interval: 25,
+    interval: 50,
   });
 }
 
@@ -285,7 +285,7 @@ export class EpisodeRun {
     for (const job of this.#jobs.values()) {
       job.metOutage = true;
     }
-    await vi.waitUntil(async () => !(await mayBeReceiving()), { timeout: 40_000, interval: 25 });
+    await vi.waitUntil(async () => !(await mayBeReceiving()), { timeout: 40_000, interval: 50 });
     for (const [name, handle] of await queue.inFlight()) {
       const job = this.#jobs.get(name) as Job;
       if (!job.receiptHandles.includes(handle) && this.#lostHandles.get(job) !== handle) {

@@ -48,7 +48,8 @@ export class ObservedConsumer {
       source,
       concurrency,
       visibilityTimeout: hasShortTimeout(episode) ? shortSeconds : longSeconds,
-      ...(hasHeartbeats && { heartbeatIntervalMs: 100 }),
+      // Heartbeats that come faster than a busy machine can answer them take the whole pool.
+      ...(hasHeartbeats && { heartbeatIntervalMs: 250 }),
       requestTimeoutMs: longSeconds * 1000,
       stopTimeoutMs: longSeconds * 1000,
       waitTimeSeconds: 1,
