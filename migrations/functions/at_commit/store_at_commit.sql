@@ -24,7 +24,8 @@ begin
     end if;
     return null;
   end if;
-  -- An earlier event may have stored the row. If not, it is noted again, because the session can change the list.
+  -- An earlier event may have stored the row. If it is still there, it is added to the list of staged rows again,
+  -- because the application may have reset the setting that holds the list.
   perform trunkline._note_staged_row(ctid) from trunkline.staged_messages where ctid = new.ctid;
   v_is_complete := not found;
   while not v_is_complete loop

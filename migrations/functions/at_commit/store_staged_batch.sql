@@ -1,5 +1,5 @@
 -- Stores and removes staged rows of one destination. Returns false and keeps them if the destination no longer has this
--- ID. After a purge, it has the highest ID, so storing them last keeps the order of the locks.
+-- ID. A purge gives the queue a new, higher ID. The caller then stores these rows last, which keeps the locks in order.
 create or replace function trunkline._store_staged_batch(p_destination_id bigint, p_tids tid[])
 returns boolean
 language plpgsql

@@ -15,7 +15,7 @@ declare
   v_max_passes constant integer := 8;
   v_account_id constant text := trunkline._account_id();
   v_filter constant jsonb := trunkline._require_json_object(filter, 'filter');
-  -- This one raises nothing for a part of a word, which only the search for what to erase has to report.
+  -- The checks for moving messages use this filter, so that only the main search raises the error for a part of a word.
   v_lenient_filter constant jsonb := '{"match": "parts"}' || v_filter;
   v_pattern constant text := coalesce(queue_pattern, '*');
   v_schedules record;

@@ -9,7 +9,8 @@ set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_
 set enable_seqscan = off set enable_bitmapscan = off
 as $$
 declare
-  -- A purge or a move to another database starts the totals again, and keeps the archive.
+  -- Only a queue that messages were moved into can hold dead letters. A purge or a move to another database resets that
+  -- count but keeps the archive, so those queues are included too.
   v_names constant text[] := array(
     select queue.name
     from trunkline.queues as queue, trunkline._queue_totals(queue.id) as totals

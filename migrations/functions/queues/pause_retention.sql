@@ -47,8 +47,9 @@ as $$
 declare
   v_queue trunkline.queues;
 begin
-  -- A concurrent resume either notices this pause, or has restored the four days by now. The row lock below ensures that
-  -- too, and spares the lock table when many queues are paused at once. But it would hold up the pauses of other groups.
+  -- A concurrent resume either notices this pause, or has restored the four days by now. The row lock below has the same
+  -- effect, and spares the lock table when many queues are paused at once. But it would block the pauses of other
+  -- groups, so a shared advisory lock takes its place once the retention is raised.
   if p_queue.is_retention_raised and p_queue.has_group_pauses then
     perform pg_advisory_xact_lock_shared(hashtext('trunkline pauses'), hashtext(p_queue.account_id || p_queue.name));
     if current_setting('transaction_isolation') <> 'read committed' then

@@ -62,7 +62,7 @@ function readBoolean(name: string, value: string, parsed: Parsed): void {
   }
 }
 
-/** In `send q --json true`, the last word may as well be the body. */
+/** In `send q --json true`, the word `true` could be the flag's value or the body. */
 function lacksBody(parsed: Parsed, declared: Declared): boolean {
   return ['body', 'message'].some((name) => name in declared.key && parsed[name] === undefined);
 }
