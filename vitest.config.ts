@@ -6,6 +6,9 @@ import Sequencer from './test/support/sequencer.ts';
 
 // The suffix of a test file selects its project. docs/internals/testing.md describes them.
 
+// The tests start the same programs hundreds of times, and this saves a quarter of each start.
+process.env.NODE_COMPILE_CACHE ??= join(import.meta.dirname, 'node_modules/.cache/compiled');
+
 const common = {
   // The files of a worker share the modules that they import, which saves a fifth of the time.
   isolate: false,

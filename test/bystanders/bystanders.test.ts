@@ -6,7 +6,8 @@ import { Console } from '../../src/admin/console/console.ts';
 import { operations } from '../../src/api/operations/registry.ts';
 import { snsActions } from '../../src/api/sns/service.ts';
 import { readConfig } from '../../src/config/config.ts';
-import { useDatabase } from '../support/database.ts';
+import { type TestDatabase, useDatabase } from '../support/database.ts';
+import { runLength } from '../support/run-length.ts';
 import { type Api, type Apis, openApis } from './apis.ts';
 import { type Change, saveFixture, undoChanges } from './changes.ts';
 import { type Call, effects } from './effects.ts';
@@ -23,13 +24,16 @@ const tables: Record<Api, Call[]> = {
   console: consoleCalls,
 };
 
-const databases = { standard: useDatabase(), limited: useDatabase(), FIFO: useDatabase() };
+const testedKinds = kinds.slice(0, runLength({ quick: 2, full: kinds.length }));
+const databases = new Map(testedKinds.map((kind) => [kind, useDatabase()]));
 
 const isReading = (action: string): boolean => /^(Get|List)/.test(action);
 
 const changingCalls: Record<Api, () => Promise<string[]>> = {
   async SQL() {
-    const { rows } = await databases.standard.pool.query<{ proname: string }>(
+    const { rows } = await (databases.get('standard') as TestDatabase).pool.query<{
+      proname: string;
+    }>(
       `select proname from pg_proc
       where pronamespace = 'trunkline'::regnamespace and proname !~ '^_' and provolatile = 'v'`,
     );
@@ -75,8 +79,7 @@ function compare(changes: Change[], expected: string[]): Record<string, string[]
   };
 }
 
-describe.each(kinds)('With %s queues', (kind) => {
-  const database = databases[kind];
+describe.each([...databases])('With %s queues', (kind, database) => {
   const session = new Client({ connectionString: database.url });
   let target: Target;
   let apis: Apis;

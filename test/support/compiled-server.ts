@@ -52,13 +52,15 @@ interface Started {
   hasEnded: Promise<unknown>;
 }
 
+const inherited = { PATH: process.env.PATH, NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE };
+
 export function spawnServer(
   { main }: CompiledServer,
   environment: Record<string, string>,
 ): Started {
   const child = spawn(process.execPath, [main], {
     env: {
-      PATH: process.env['PATH'] ?? '',
+      ...inherited,
       PORT: '0',
       LOG_LEVEL: 'warn',
       ...(process.env['PGOPTIONS'] && { PGOPTIONS: process.env['PGOPTIONS'] }),
@@ -124,7 +126,7 @@ export async function runCommand(
   environment: Record<string, string>,
   input = '',
 ): Promise<{ output: string; errors: string; exitCode: number }> {
-  const env = { PATH: process.env['PATH'] ?? '', ...environment };
+  const env = { ...inherited, ...environment };
   return await new Promise((resolve) => {
     const child = execFile(
       process.execPath,

@@ -1,5 +1,6 @@
-import { describe, expect, it } from 'vitest';
-import { openConsole } from '../../admin/console/console-port.ts';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { type Call, callerOf, startAdminPort } from '../../admin/console/console-port.ts';
 import { commandsFor } from '../../support/command.ts';
 import { useDatabase } from '../../support/database.ts';
 import { runTask, runTasks } from '../../support/move-tasks.ts';
@@ -13,6 +14,13 @@ const { pool } = database;
 const { trunkline, deploy, start, failNext } = jobHarness(database);
 const { run, runJson } = commandsFor(database, { allowsRemarks: true });
 const key = 'booking 7';
+
+let adminPort: Awaited<ReturnType<typeof startAdminPort>>;
+const call: Call = (...request) => callerOf(adminPort.url)(...request);
+beforeAll(async () => {
+  adminPort = await startAdminPort(database);
+});
+afterAll(() => adminPort.close());
 
 /** A job without an archive, so that nothing hides a loss, and with a dead-letter queue of its own. */
 async function deployAlone(attempts = 1) {
@@ -76,6 +84,7 @@ const moves: Record<string, (setting: Setting) => Promise<unknown>> = {
     const result = runJson(['redrive', dead]).finally(() => (isRunning = false));
     while (isRunning) {
       await runTasks(pool, { limit: 2 });
+      await sleep(50);
     }
     const { moved, status, superseded = 0 } = await result;
     expect(status).toBe('COMPLETED');
@@ -84,12 +93,10 @@ const moves: Record<string, (setting: Setting) => Promise<unknown>> = {
   'trunkline redrive --keep-ids': async ({ dead }) =>
     countsOf(await runJson(['redrive', dead, '--keep-ids'])),
   async "the console's redrive"({ dead }) {
-    const call = await openConsole(database);
     const body = { filter: {}, isDryRun: false };
     return countsOf((await call(`queues/${dead}/messages/redrive`, { body })).body.counts);
   },
   async "the console's move"({ job, dead }) {
-    const call = await openConsole(database);
     const body = { ids: await column('id', dead), to: job.name };
     return countsOf((await call(`queues/${dead}/messages/move`, { body })).body);
   },
@@ -233,7 +240,6 @@ it('orders the dead letters of earlier releases by their first send', async () =
   await job.send('old', { key });
   await start(job);
   const [id] = await column('id', job.name);
-  const call = await openConsole(database);
   await call(`queues/${job.name}/messages/move`, {
     body: { ids: [id], to: dead, takesInFlight: true },
   });
