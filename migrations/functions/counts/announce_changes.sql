@@ -7,7 +7,7 @@ return 10;
 
 -- Makes the queue's long polls look again when this transaction commits. They watch only the count deltas, so a change
 -- that can make a message due must call this, unless it writes a delta of its own. Otherwise the message waits for the
--- end of the look-ahead. test/sql/counts/wake-ups.test.ts checks that rule.
+-- end of the look-ahead. test/sql/counts/wake-ups.integration.test.ts checks that rule.
 create or replace function trunkline._wake_polls(p_queue_id bigint)
 returns void
 language plpgsql

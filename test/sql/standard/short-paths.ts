@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 
-/** The histories of short-paths.test.ts. Their times are multiples of this, so no stall changes what is due. */
+/** The histories of the test of short paths. Their times are multiples of this, so no stall changes what is due. */
 export const stepSeconds = 900;
 
 const of = fc.constantFrom;
