@@ -1,19 +1,21 @@
+import type { Pool } from 'pg';
 import { beforeEach, expect, it } from 'vitest';
 import { migrate, reasonAgainstUse } from '../../src/migrator/migrate.ts';
 import { type Release, thisRelease } from '../../src/migrator/release.ts';
 import { runCli } from '../support/command.ts';
-import { useDatabase } from '../support/database.ts';
 import { makeRelease } from '../upgrades/made-up-release.ts';
 import { upgrades } from '../upgrades/team.ts';
+import { copyDatabase } from '../upgrades/templates.ts';
 import { describeInstallation, reduceToDump } from './scripted.ts';
 
-const { pool, url } = useDatabase({ isMigrated: false });
+let pool: Pool;
+let url: string;
 
 beforeEach(async () => {
-  await pool.query('drop schema if exists trunkline cascade');
+  ({ pool, url } = await copyDatabase());
 });
 
-/** Installs a release that adds a table and a function, and changes a function. */
+/** Upgrades to a release that adds a table and a function, and changes a function. */
 async function installLater(
   oldestServerVersion = thisRelease.oldestServerVersion,
 ): Promise<Release> {

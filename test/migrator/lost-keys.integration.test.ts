@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
-import { beforeEach, expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import { migrate } from '../../src/entries/migrate/index.ts';
 import { thisRelease } from '../../src/migrator/release.ts';
 import { findLostKeys, keyedTablesOf } from '../../src/migrator/restores/lost-keys.ts';
@@ -12,21 +12,15 @@ import {
   startReplicatedPostgres,
 } from '../sql/reporting/replicated-postgres.ts';
 import { runCli } from '../support/command.ts';
-import { type TestDatabase, useDatabase } from '../support/database.ts';
+import type { TestDatabase } from '../support/database.ts';
 import { prerequisite } from '../support/prerequisites.ts';
 import { openSession } from '../support/sessions.ts';
 import { createTestPool } from '../support/test-pool.ts';
 import { readShifted, restoreDump } from '../upgrades/fixtures.ts';
 import { type Fixture, fixtureFile } from '../upgrades/releases/0.19.0/fixture.ts';
 import { askDoctor, upgrades } from '../upgrades/team.ts';
+import { copyDatabase } from '../upgrades/templates.ts';
 import { describeInstallation } from './scripted.ts';
-
-const database = useDatabase({ isMigrated: false });
-const { pool, url } = database;
-
-beforeEach(async () => {
-  await pool.query('drop schema if exists trunkline cascade');
-});
 
 async function expectDamage({ pool, url }: TestDatabase, tables: string): Promise<void> {
   const damage = new RegExp(`rows twice: ${tables}\\..*--clean.*drop schema trunkline cascade`);
@@ -43,7 +37,7 @@ async function expectDamage({ pool, url }: TestDatabase, tables: string): Promis
 }
 
 it("names Trunkline's tables without a key in an up-to-date schema, but not the user's", async () => {
-  await migrate(url);
+  const { pool, url } = await copyDatabase();
   await pool.query('create table trunkline.mine (id integer); create table messages (id integer)');
   await migrate(url);
   await upgrades.script(url);
@@ -51,17 +45,17 @@ it("names Trunkline's tables without a key in an up-to-date schema, but not the 
   await pool.query(
     'drop table messages; alter table trunkline.messages drop constraint messages_pkey',
   );
-  await expectDamage(database, 'messages');
+  await expectDamage({ pool, url }, 'messages');
 });
 
 it.each(['queues', 'topics'])('names %s if their names are no longer unique', async (table) => {
-  await migrate(url);
+  const { pool, url } = await copyDatabase();
   await pool.query(`alter table trunkline.${table} drop constraint ${table}_account_id_name_key`);
   expect(await askDoctor(url)).toEqual([expect.stringContaining(`rows twice: ${table}.`)]);
 });
 
 it('lets a starting program upgrade a schema whose queues still work, with a warning', async () => {
-  await migrate(url);
+  const { pool, url } = await copyDatabase();
   await pool.query(
     `select trunkline.create_queue('q');
     update trunkline.installed_files set checksum = '' where name = 'views/workers';
@@ -72,11 +66,11 @@ it('lets a starting program upgrade a schema whose queues still work, with a war
   await pool.query(`select trunkline.send_message('q', 'a')`);
   const { rows } = await pool.query(`select body from trunkline.receive_message('q')`);
   expect(rows).toEqual([{ body: 'a' }]);
-  await expectDamage(database, 'queues');
+  await expectDamage({ pool, url }, 'queues');
 });
 
 it('knows every table of the migrations', async () => {
-  await migrate(url);
+  const { pool } = await copyDatabase();
   const { rows } = await pool.query(
     `select tablename from pg_tables where schemaname = 'trunkline' and tablename <> all ($1)`,
     [keyedTablesOf(await readMigrations(thisRelease.migrationsDirectory))],
@@ -85,8 +79,7 @@ it('knows every table of the migrations', async () => {
 });
 
 it('locks no table, and lets a subscriber put off its keys', async () => {
-  await migrate(url);
-  const session = await openSession(database);
+  const session = await openSession(await copyDatabase());
   await session.query('alter table trunkline.messages drop constraint messages_pkey');
   await session.query('begin');
   expect(await findLostKeys(session, ['messages'])).toContain('damaged');

@@ -1,4 +1,5 @@
-import { beforeEach, expect, it } from 'vitest';
+import type { Pool } from 'pg';
+import { expect, it } from 'vitest';
 import { migrate, reasonAgainstUse } from '../../src/migrator/migrate.ts';
 import { thisRelease } from '../../src/migrator/release.ts';
 import { firstObjectOf } from '../../src/migrator/restores/schema-repair.ts';
@@ -9,17 +10,13 @@ import { restore051 } from '../upgrades/backlog.ts';
 import { makeRelease } from '../upgrades/made-up-release.ts';
 import { readFixture, restore } from '../upgrades/releases/0.1.0/fixture.ts';
 import { restoreFormat1 } from '../upgrades/releases/before-0.1.0/fixture.ts';
+import { copyDatabase } from '../upgrades/templates.ts';
 
 /** These tests produce the state that a restore leaves directly, because the embedded PostgreSQL has no pg_dump. */
 
 const fresh = useDatabase();
-const { pool, url } = useDatabase({ isMigrated: false });
 
-beforeEach(async () => {
-  await pool.query('drop schema if exists trunkline cascade');
-});
-
-async function removeRows(spared: string[] = []): Promise<void> {
+async function removeRows(pool: Pool, spared: string[] = []): Promise<void> {
   const { rows } = await pool.query(
     `select string_agg('trunkline.' || tablename, ', ') as tables from pg_tables
     where schemaname = 'trunkline' and tablename <> all ($1)`,
@@ -28,14 +25,15 @@ async function removeRows(spared: string[] = []): Promise<void> {
   await pool.query(`truncate ${rows[0].tables} restart identity`);
 }
 
-it.each([
-  ['format 1', restoreFormat1],
+it.each<[string, ((url: string, pool: Pool) => Promise<void>) | undefined]>([
+  ['format 1', (target: string) => restoreFormat1(target)],
   ['0.1.0', (target: string) => restore(target, readFixture(0).dumps.main)],
-  ['0.5.1', (target: string) => restore051(target, pool)],
-  ['this version', migrate],
+  ['0.5.1', restore051],
+  ['this version', undefined],
 ])('repairs a schema-only dump of %s', async (_version, install) => {
-  await install(url);
-  await removeRows();
+  const { pool, url } = await copyDatabase(install && 'template0');
+  await install?.(url, pool);
+  await removeRows(pool);
   expect(await reasonAgainstUse(pool)).toContain('`trunkline migrate`');
   await migrate(url);
   expect(await reasonAgainstUse(pool)).toBeUndefined();
@@ -53,10 +51,10 @@ it.each([
 });
 
 it('restores the initial rows when a test cleaner has spared the bookkeeping', async () => {
-  await migrate(url);
+  const { pool, url } = await copyDatabase();
   const bookkeeping = ['schema_migrations', 'schema_version', 'installed_files'];
   for (const spared of [bookkeeping.slice(0, 1), bookkeeping.slice(1), bookkeeping]) {
-    await removeRows(spared);
+    await removeRows(pool, spared);
     await migrate(url);
     expect(await reasonAgainstUse(pool)).toBeUndefined();
     await pool.query(
@@ -82,6 +80,7 @@ it('reinstalls functions that the history lists but this database never received
       'create or replace function trunkline._former() returns integer return 1;',
     );
   });
+  const { pool, url } = await copyDatabase('template0');
   await migrate(url, undefined, { release: older });
   await pool.query('create function trunkline.mine() returns integer return 1');
   for (const table of ['trunkline.installed_files', 'trunkline.schema_version']) {
@@ -114,7 +113,7 @@ it('restores privileges after pg_restore --no-acl', async () => {
     from pg_proc, unnest('{public, trunkline_messages, trunkline_report}'::name[]) as grantee
     where pronamespace = 'trunkline'::regnamespace and has_function_privilege(grantee, oid, 'execute')
     order by 1, 2`;
-  await migrate(url);
+  const { pool, url } = await copyDatabase();
   await pool.query(
     `update pg_proc set proacl = null where pronamespace = 'trunkline'::regnamespace;
     update pg_class set relacl = null where relnamespace = 'trunkline'::regnamespace;
@@ -129,6 +128,7 @@ it('restores privileges after pg_restore --no-acl', async () => {
 });
 
 it('refuses an incomplete schema and names what is missing', async () => {
+  const { pool, url } = await copyDatabase('template0');
   await pool.query('create schema trunkline; create sequence trunkline.messages_id_seq');
   await expect(migrate(url)).rejects.toThrow(/incomplete.*queues_id_seq/);
 });
@@ -136,7 +136,7 @@ it('refuses an incomplete schema and names what is missing', async () => {
 it.each(['table trunkline.queue_progress', 'type trunkline.outcomes'])(
   'names a partial restore that has left out the %s',
   async (object) => {
-    await migrate(url);
+    const { pool, url } = await copyDatabase();
     await pool.query(`drop ${object} cascade`);
     await expect(migrate(url)).rejects.toThrow(
       `it has no ${object.split('.')[1]}. This happens after a partial restore`,
@@ -145,7 +145,7 @@ it.each(['table trunkline.queue_progress', 'type trunkline.outcomes'])(
 );
 
 it('lets a program start without a table that its queues may not need, with a warning', async () => {
-  await migrate(url);
+  const { pool, url } = await copyDatabase();
   await pool.query('drop table trunkline.deduplications cascade');
   const notices: string[] = [];
   await migrate(url, (notice) => notices.push(notice));

@@ -2,24 +2,25 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { migrate } from '../../src/migrator/migrate.ts';
 import { thisRelease } from '../../src/migrator/release.ts';
-import { useDatabase } from '../support/database.ts';
 import { prerequisite } from '../support/prerequisites.ts';
 import { extractCommit, isInHistory } from './released-build.ts';
+import { useTemplate } from './templates.ts';
 
 const release110 = '9aa5c77f';
+const copy110 = useTemplate(async (url) => {
+  const migrationsDirectory = join(await extractCommit(release110), 'migrations');
+  await migrate(url, undefined, {
+    release: { ...thisRelease, version: '1.1.0', migrationsDirectory },
+  });
+});
 const addKey = `insert into trunkline.access_keys values ('id', '', '', '', '{}', true, now())`;
 
 describe.runIf(prerequisite('The git history', isInHistory(release110))).each([
   { when: 'before', status: 'access_denied' },
   { when: 'after', status: 'active' },
 ])('An anonymous subscription, with a first key $when the upgrade', ({ when, status }) => {
-  const { pool, url } = useDatabase({ isMigrated: false });
-
   it(`has the status ${status}`, async () => {
-    const migrationsDirectory = join(await extractCommit(release110), 'migrations');
-    await migrate(url, undefined, {
-      release: { ...thisRelease, version: '1.1.0', migrationsDirectory },
-    });
+    const { pool, url } = await copy110();
     await pool.query(`
       select trunkline.create_topic('news'), trunkline.create_queue('reader');
       select trunkline.subscribe('news', 'reader');

@@ -3,12 +3,19 @@ import { describe, expect, it } from 'vitest';
 import { migrate } from '../../src/migrator/migrate.ts';
 import { thisRelease } from '../../src/migrator/release.ts';
 import { buildScript } from '../../src/migrator/script/script.ts';
-import { type TestDatabase, useDatabase } from '../support/database.ts';
+import type { TestDatabase } from '../support/database.ts';
 import { prerequisite } from '../support/prerequisites.ts';
 import { openSession } from '../support/sessions.ts';
 import { extractCommit, isInHistory } from './released-build.ts';
+import { useTemplate } from './templates.ts';
 
 const release110 = '9aa5c77f';
+const copy110 = useTemplate(async (url) => {
+  const migrationsDirectory = join(await extractCommit(release110), 'migrations');
+  await migrate(url, undefined, {
+    release: { ...thisRelease, version: '1.1.0', migrationsDirectory },
+  });
+});
 
 /** Each way returns what it tells the user. */
 const upgrades: Record<string, (database: TestDatabase) => Promise<string[]>> = {
@@ -30,8 +37,7 @@ const upgrades: Record<string, (database: TestDatabase) => Promise<string[]>> = 
 describe
   .runIf(prerequisite('The git history', isInHistory(release110)))
   .each(Object.entries(upgrades))('an upgrade from 1.1.0 by %s', (_way, upgrade) => {
-  const database = useDatabase({ isMigrated: false });
-  const { pool, url } = database;
+  let database: TestDatabase;
 
   async function listQueues(): Promise<string[]> {
     const notices = await upgrade(database);
@@ -39,17 +45,15 @@ describe
   }
 
   async function countByRetention(): Promise<Record<string, number>> {
-    const { rows } = await pool.query(
+    const { rows } = await database.pool.query(
       'select message_retention_seconds as seconds, count(*)::integer from trunkline.queues group by 1',
     );
     return Object.fromEntries(rows.map(({ seconds, count }) => [seconds, count]));
   }
 
   it('changes no retention, and lists once the statements that raise those of four days', async () => {
-    const migrationsDirectory = join(await extractCommit(release110), 'migrations');
-    await migrate(url, undefined, {
-      release: { ...thisRelease, version: '1.1.0', migrationsDirectory },
-    });
+    database = await copy110();
+    const { pool } = database;
     await pool.query(
       `select trunkline.create_queue('chosen', '{"MessageRetentionPeriod": 60}');
         select trunkline.create_queue('orders');

@@ -5,23 +5,21 @@ import { describe, expect, it } from 'vitest';
 import { migrate } from '../../src/migrator/migrate.ts';
 import { thisRelease } from '../../src/migrator/release.ts';
 import { temporaryRole } from '../sql/access/temporary-role.ts';
-import { useDatabase } from '../support/database.ts';
+import type { TestDatabase } from '../support/database.ts';
 import { prerequisite } from '../support/prerequisites.ts';
 import { runLength } from '../support/run-length.ts';
 import { openSession, openSessionAs } from '../support/sessions.ts';
 import { createQueue } from '../support/sql-api-calls.ts';
 import { extractCommit, isInHistory } from './released-build.ts';
+import { useTemplate } from './templates.ts';
 
 const release0190 = '85ab8bd7';
-const granted = useDatabase({ isMigrated: false });
-const compared = useDatabase({ isMigrated: false });
-
-async function install0190(url: string): Promise<void> {
+const copy0190 = useTemplate(async (url) => {
   const migrationsDirectory = join(await extractCommit(release0190), 'migrations');
   await migrate(url, undefined, {
     release: { ...thisRelease, version: '0.19.0', migrationsDirectory },
   });
-}
+});
 
 // The parameters of these statements are a queue's name, a number of messages and a number of seconds.
 const received = 'trunkline.receive_message($1, $2, 3600::bigint)';
@@ -74,8 +72,12 @@ async function createRandomQueues(pool: Pool, count: number): Promise<void> {
 type Row = Record<string, unknown>;
 
 /** Reads a view at several times after `start`, with the usual limit for sampling and with low ones. */
-async function readAtSeveralTimes(view: string, start: string): Promise<Row[]> {
-  const session = await openSession(compared);
+async function readAtSeveralTimes(
+  database: TestDatabase,
+  view: string,
+  start: string,
+): Promise<Row[]> {
+  const session = await openSession(database);
   const found: Row[] = [];
   for (const limit of [150_000, 12, 3]) {
     await session.query(`begin;
@@ -99,8 +101,8 @@ async function readAtSeveralTimes(view: string, start: string): Promise<Row[]> {
 
 describe.runIf(prerequisite('The git history', isInHistory(release0190)))('after 0.19.0', () => {
   it('keeps queue_backlog readable for roles that were granted functions one by one', async () => {
+    const granted = await copy0190();
     const { url, pool } = granted;
-    await install0190(url);
     const role = (): Promise<string> => temporaryRole(pool);
     const [direct, group, member] = [await role(), await role(), await role()];
     const [counter, timer, worker] = [await role(), await role(), await role()];
@@ -169,12 +171,12 @@ describe.runIf(prerequisite('The git history', isInHistory(release0190)))('after
   });
 
   it('reports the same of random queues, but no age when nothing is in flight', async () => {
+    const compared = await copy0190();
     const { url, pool } = compared;
-    await install0190(url);
     await createRandomQueues(pool, runLength({ quick: 40, full: 400 }));
     const { rows } = await pool.query('select now()::text as start');
-    const backlog = await readAtSeveralTimes('queue_backlog', rows[0].start);
-    const problems = await readAtSeveralTimes('queue_problems', rows[0].start);
+    const backlog = await readAtSeveralTimes(compared, 'queue_backlog', rows[0].start);
+    const problems = await readAtSeveralTimes(compared, 'queue_problems', rows[0].start);
     for (const column of ['retrying', 'delayed', 'oldest_in_flight_age', 'unattended_for']) {
       expect(
         backlog.some((row) => row[column]),
@@ -183,13 +185,13 @@ describe.runIf(prerequisite('The git history', isInHistory(release0190)))('after
     }
 
     await migrate(url);
-    expect(await readAtSeveralTimes('queue_backlog', rows[0].start)).toEqual(
+    expect(await readAtSeveralTimes(compared, 'queue_backlog', rows[0].start)).toEqual(
       backlog.map((row) => (row['in_flight'] === 0 ? { ...row, oldest_in_flight_age: null } : row)),
     );
     const reword = (detail: unknown) =>
       String(detail).replace('Nobody has received', 'No consumer has received a message');
     // 0.19.0 did not count stuck groups, and missed them beside one that was retried promptly.
-    const now = await readAtSeveralTimes('queue_problems', rows[0].start);
+    const now = await readAtSeveralTimes(compared, 'queue_problems', rows[0].start);
     const keyOf = (row: Row) => [row['queue_name'], row['limit'], row['seconds']].join();
     const stuckIn = (all: Row[]) =>
       new Set(all.filter((row) => row['problem'] === 'stuck_group').map(keyOf));

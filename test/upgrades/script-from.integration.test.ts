@@ -8,9 +8,11 @@ import { useDatabase } from '../support/database.ts';
 import { openSession } from '../support/sessions.ts';
 import { type Recording, readShifted, restoreDump } from './fixtures.ts';
 import { releases } from './releases.ts';
+import { useTemplate } from './templates.ts';
 
 const script = await buildScript(thisRelease, '0.9.0');
 const fullScript = await buildScript();
+const copy090 = useTemplate((url) => restore(url, '0.9.0'));
 
 function restore(url: string, version: string): Promise<void> {
   const fixture = new URL(`releases/${version}/fixture.json.gz`, import.meta.url);
@@ -48,14 +50,9 @@ describe('trunkline sql --from', () => {
 describe.each(['a database', 'a schema dump'])(
   'The script from 0.9.0 on %s of that release',
   (kind) => {
-    const [partial, full] = [
-      useDatabase({ isMigrated: false }),
-      useDatabase({ isMigrated: false }),
-    ];
-
     it('does what the full script does, ends with a notice about maintenance, and then does nothing', async () => {
-      for (const { url, pool } of [partial, full]) {
-        await restore(url, '0.9.0');
+      const [partial, full] = [await copy090(), await copy090()];
+      for (const { pool } of [partial, full]) {
         await pool.query(kind === 'a schema dump' ? reduceToDump : '');
       }
       await full.pool.query(fullScript);

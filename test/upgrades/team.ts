@@ -1,27 +1,51 @@
+import { randomUUID } from 'node:crypto';
 import { Client } from 'pg';
-import { expect } from 'vitest';
+import { afterAll, beforeAll, expect } from 'vitest';
 import type { Finding } from '../../src/admin/doctor/finding.ts';
 import { migrate } from '../../src/migrator/migrate.ts';
-import { thisRelease } from '../../src/migrator/release.ts';
+import { type Release, thisRelease } from '../../src/migrator/release.ts';
 import { buildScript } from '../../src/migrator/script/script.ts';
-import { temporaryRole } from '../sql/access/temporary-role.ts';
 import { runCli } from '../support/command.ts';
-import type { TestDatabase } from '../support/database.ts';
+import { administrate } from './templates.ts';
 
-/** Creates the logins of a production database for one test. Whatever they own is dropped afterwards. */
-export async function createTeam({ pool, url }: TestDatabase) {
-  async function createLogin(suffix: (name: string) => string) {
-    const name = await temporaryRole(pool);
-    await pool.query(`alter role ${name} login password 'secret'; ${suffix(name)}`);
-    return { name, url: Object.assign(new URL(url), { username: name, password: 'secret' }).href };
-  }
-  const database = new URL(url).pathname.slice(1);
-  const owner = await createLogin((name) => `grant create on database ${database} to ${name}`);
-  return {
-    owner,
-    administrator: await createLogin((name) => `grant ${owner.name} to ${name}`),
-    superuser: await createLogin((name) => `alter role ${name} superuser`),
+/** Creates a role for the tests of a file or a group. Call it before `useTemplate`, whose database must go first. */
+export function useRole(attributes = ''): string {
+  const name = `trunkline_test_${randomUUID().slice(0, 8)}`;
+  beforeAll(async () => void (await administrate(`create role ${name} ${attributes}`)));
+  afterAll(() => administrate(`drop role ${name}`));
+  return name;
+}
+
+/** Creates the logins of a production database, and returns a function that admits them to a copied database. */
+export function useTeam() {
+  const login = `login password 'secret'`;
+  const [owner, administrator] = [useRole(login), useRole(login)];
+  const superuser = useRole(`superuser ${login}`);
+  return async (url: string) => {
+    // An earlier test may have changed the roles.
+    await administrate(`revoke ${owner} from ${administrator};
+      grant ${owner} to ${administrator};
+      grant create on database ${new URL(url).pathname.slice(1)} to ${owner}`);
+    const logIn = (name: string) => ({
+      name,
+      url: Object.assign(new URL(url), { username: name, password: 'secret' }).href,
+    });
+    return {
+      owner: logIn(owner),
+      administrator: logIn(administrator),
+      superuser: logIn(superuser),
+    };
   };
+}
+
+let thisScript: string | undefined;
+
+async function scriptOf(release: Release): Promise<string> {
+  if (release !== thisRelease) {
+    return buildScript(release);
+  }
+  thisScript ??= await buildScript();
+  return thisScript;
 }
 
 /** The ways to install or upgrade the schema. Each returns its warnings. */
@@ -36,7 +60,7 @@ export const upgrades = {
     const client = new Client(url);
     client.on('notice', ({ code, message = '' }) => code === '01000' && messages.push(message));
     await client.connect();
-    await client.query(await buildScript(release)).finally(() => client.end());
+    await client.query(await scriptOf(release)).finally(() => client.end());
     return messages;
   },
 };
