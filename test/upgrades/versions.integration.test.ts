@@ -54,17 +54,14 @@ it('orders versions by their numbers, and pre-releases before their release', ()
 });
 
 describe('On a schema of a later version that works with this one', () => {
-  it('keeps a running server healthy', async () => {
+  it('keeps a running server healthy, starts another, and leaves the schema as it is', async () => {
     await installLater(version);
     const response = await fetch(`${server.url}/health`);
     expect({ status: response.status, body: await response.json() }).toEqual({
       status: 200,
       body: { status: 'ok' },
     });
-  });
 
-  it('starts a server, and leaves the schema as it is', async () => {
-    await installLater(version);
     const before = await views();
     const started = await startServerProcess(compiled, { DATABASE_URL: database.url });
     expect((await fetch(`${started.url}/health`)).status).toBe(200);
@@ -77,7 +74,7 @@ describe('On a schema of a later version that works with this one', () => {
 });
 
 describe('On a schema of a later version that does not work with this one', () => {
-  it('reports the version in the health of a running server', async () => {
+  it('reports the version in the health of a running server, and starts no other', async () => {
     await installLater('99.1.0');
     const response = await fetch(`${server.url}/health`);
     expect({ status: response.status, body: await response.json() }).toEqual({
@@ -88,10 +85,7 @@ describe('On a schema of a later version that does not work with this one', () =
           'The database schema was migrated by Trunkline 99.2.0 and does not support servers before 99.1.0. Upgrade this server.',
       },
     });
-  });
 
-  it('does not start a server', async () => {
-    await installLater('99.1.0');
     await expect(migrate(database.url)).rejects.toThrow(
       `The database's schema is newer than this Trunkline ${version}: it was migrated by 99.2.0 and does not support servers before 99.1.0.`,
     );
