@@ -4,8 +4,10 @@ import { expect, it } from 'vitest';
 import { useDatabase } from '../../support/database.ts';
 import * as fifo from '../../support/fifo-calls.ts';
 import { explain, pagesIn } from '../../support/pages.ts';
+import { runLength } from '../../support/run-length.ts';
 import { openSession } from '../../support/sessions.ts';
 import { createQueue, paths, receive, receiveCallOn, send } from '../../support/standard-calls.ts';
+import { divideMaxCountedHidden } from './counted-hidden.ts';
 
 /**
  * Whether more messages may be in flight, in queues with many delayed ones: what a receive reads, in pages of the
@@ -50,30 +52,33 @@ async function sample(queueId: string, { delayed, inFlight }: Hidden): Promise<D
 }
 
 const kinds = [
-  ...paths.map((path) => ({
-    name: `a standard queue on the ${path} path`,
+  {
+    name: 'a standard queue',
     createQueue: () => createQueue(pool),
     async send(queueId: string) {
-      await send(
-        pool,
-        queueId,
-        Array.from({ length: 30 }, () => 'body'),
-      );
+      await send(pool, queueId, Array(100).fill('body'));
     },
-    receiveCall: receiveCallOn(path, 10, 30, { inFlightLimit: '20000', now: '$2' }),
-  })),
+    receiveCalls: paths.map((path) => ({
+      path,
+      call: receiveCallOn(path, 10, 30, { inFlightLimit: '20000', now: '$2' }),
+    })),
+  },
   {
     name: 'a FIFO queue',
     createQueue: () => fifo.createFifoQueue(pool),
     async send(queueId: string) {
-      const messages = Array.from({ length: 30 }, () => ({
+      const messages = Array.from({ length: 100 }, () => ({
         group: randomUUID(),
         deduplicationId: randomUUID(),
       }));
       await fifo.sendAll(pool, queueId, messages);
     },
-    receiveCall:
-      'trunkline._receive_fifo_messages(trunkline._require_queue($1), array[10], 30, 20000, p_now => $2)',
+    receiveCalls: [
+      {
+        path: 'FIFO',
+        call: 'trunkline._receive_fifo_messages(trunkline._require_queue($1), array[10], 30, 20000, p_now => $2)',
+      },
+    ],
   },
 ];
 
@@ -97,9 +102,11 @@ it.each(kinds)(
     await hide(queueId, hidden);
     const now = await sample(queueId, hidden);
     const session = await openSession(database);
-    // The first one reads the catalogues too.
-    await pagesOfReceive(session, kind.receiveCall, queueId, now);
-    expect(await pagesOfReceive(session, kind.receiveCall, queueId, now)).toBeLessThan(500);
+    for (const { path, call } of kind.receiveCalls) {
+      // The first one reads the catalogues too.
+      await pagesOfReceive(session, call, queueId, now);
+      expect(await pagesOfReceive(session, call, queueId, now), path).toBeLessThan(500);
+    }
   },
 );
 
@@ -119,40 +126,50 @@ it.each(kinds)(
   'counts a part of the hidden messages in a receive from $name without a sample',
   async (kind) => {
     const session = await openSession(database);
-    const pages: number[] = [];
-    for (const delayed of [40_000, 160_000]) {
-      const queueId = await kind.createQueue();
-      await kind.send(queueId);
+    const queueId = await kind.createQueue();
+    await kind.send(queueId);
+    async function pagesAfter(delayed: number): Promise<Record<string, number>> {
       await hide(queueId, { delayed, inFlight: 0 });
       await pool.query('vacuum (analyze) trunkline.messages');
-      await pagesOfReceive(session, kind.receiveCall, queueId);
-      pages.push(await pagesOfReceive(session, kind.receiveCall, queueId));
+      const pages: Record<string, number> = {};
+      for (const { path, call } of kind.receiveCalls) {
+        await pagesOfReceive(session, call, queueId);
+        pages[path] = await pagesOfReceive(session, call, queueId);
+      }
+      return pages;
     }
-    const [few = 0, many] = pages;
-    expect(many).toBeLessThan(1.2 * few);
+    // The count ends after 40,000 hidden messages.
+    const few = await pagesAfter(40_000);
+    const many = await pagesAfter(runLength({ quick: 50_000, full: 120_000 }));
+    for (const [path, pages] of Object.entries(few)) {
+      expect(many[path], path).toBeLessThan(1.2 * pages);
+    }
   },
 );
 
-it.each(kinds)('polls $name that is idle without counting, until it delivers', async (kind) => {
-  const queueId = await kind.createQueue();
-  await hide(queueId, { delayed: 20_000, inFlight: 0 });
-  await pool.query(
-    `insert into trunkline.queue_progress (queue_id, in_flight_sample, hidden_sample, sampled_at, watched_until)
+it.each(kinds.flatMap((kind) => kind.receiveCalls.map((receiving) => ({ ...kind, ...receiving }))))(
+  'polls $name that is idle on the $path path without counting, until it delivers',
+  async (kind) => {
+    const queueId = await kind.createQueue();
+    await hide(queueId, { delayed: 20_000, inFlight: 0 });
+    await pool.query(
+      `insert into trunkline.queue_progress (queue_id, in_flight_sample, hidden_sample, sampled_at, watched_until)
     values ($1, 0, 20000, now() - interval '1 hour', now() - interval '59 minutes')`,
-    [queueId],
-  );
-  const session = await openSession(database);
-  const poll = async () =>
-    pagesIn(await explain(session, `select ${kind.receiveCall}`, [queueId, null]));
-  await poll();
-  expect(await poll()).toBeLessThan(50);
+      [queueId],
+    );
+    const session = await openSession(database);
+    const poll = async () =>
+      pagesIn(await explain(session, `select ${kind.call}`, [queueId, null]));
+    await poll();
+    expect(await poll()).toBeLessThan(50);
 
-  await kind.send(queueId);
-  await pool.query('delete from trunkline.count_deltas where queue_id = $1', [queueId]);
-  await pagesOfReceive(session, kind.receiveCall, queueId);
-  await hide(queueId, { delayed: 0, inFlight: 19_987 });
-  expect((await session.query(`select ${kind.receiveCall}`, [queueId, null])).rowCount).toBe(3);
-});
+    await kind.send(queueId);
+    await pool.query('delete from trunkline.count_deltas where queue_id = $1', [queueId]);
+    await pagesOfReceive(session, kind.call, queueId);
+    await hide(queueId, { delayed: 0, inFlight: 19_987 });
+    expect((await session.query(`select ${kind.call}`, [queueId, null])).rowCount).toBe(3);
+  },
+);
 
 it('uses a sample where it cannot count all hidden messages', async () => {
   const queueId = await createQueue(pool);
@@ -179,8 +196,12 @@ it('counts all hidden messages for a low limit', async () => {
 });
 
 it('tells how many messages wait without counting hidden ones by the ten thousand', async () => {
+  // The samples would also count the messages of the other tests.
+  await pool.query('truncate trunkline.messages');
   const queueId = await createQueue(pool);
-  const hidden = { delayed: 140_000, inFlight: 20_000 };
+  const divisor = runLength({ quick: 10, full: 1 });
+  await divideMaxCountedHidden(pool, divisor);
+  const hidden = { delayed: 140_000 / divisor, inFlight: 20_000 / divisor };
   await hide(queueId, hidden);
   await pool.query(
     'insert into trunkline.count_deltas (queue_id, added, removed) values ($1, $2, 0)',
@@ -193,7 +214,7 @@ it('tells how many messages wait without counting hidden ones by the ten thousan
     const { rows } = await session.query(statement, [queueId]);
     return { counts: rows[0], pages: pagesIn(await explain(session, statement, [queueId])) };
   };
-  const exact = { visible: '2', in_flight: '20000', delayed: '140000' };
+  const exact = { visible: '2', in_flight: `${hidden.inFlight}`, delayed: `${hidden.delayed}` };
   expect((await count()).counts).toEqual(exact);
   // Twice, because a sample is needed again though nothing changed.
   for (const later of ['1 minute', '2 minutes']) {
@@ -208,8 +229,8 @@ it('tells how many messages wait without counting hidden ones by the ten thousan
   // An earlier sample does not count.
   await pool.query(
     `insert into trunkline.queue_progress (queue_id, in_flight_sample, hidden_sample, sampled_at)
-    values ($1, 0, 155000, clock_timestamp() - interval '90 seconds')`,
-    [queueId],
+    values ($1, 0, $2, clock_timestamp() - interval '90 seconds')`,
+    [queueId, 155_000 / divisor],
   );
   const sampled = await count();
   expect(sampled.counts).toEqual(exact);
@@ -219,5 +240,9 @@ it('tells how many messages wait without counting hidden ones by the ten thousan
     'insert into trunkline.count_deltas (queue_id, added, removed) values ($1, 0, $2)',
     [queueId, 5_000],
   );
-  expect((await count()).counts).toEqual({ visible: '0', in_flight: '20000', delayed: '135002' });
+  expect((await count()).counts).toEqual({
+    ...exact,
+    visible: '0',
+    delayed: `${hidden.delayed - 4_998}`,
+  });
 });
