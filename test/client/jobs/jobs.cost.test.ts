@@ -71,18 +71,15 @@ it('reads no key for the first delivery of a keyed message that is no job', asyn
 
 it('sends a busy key in as many pages under an old snapshot', async () => {
   const job = await deploy();
-  const send = `trunkline._send_keyed_job($1, 'key', '{}', 60, null, null, null, null)`;
-  const sendMany = async (times: number) => {
-    for (let sent = 0; sent < times; sent += 1) {
-      await pool.query(`select ${send}`, [job.name]);
-    }
-  };
+  const send = `trunkline._send_keyed_job('${job.name}', 'key', '{}', 60, null, null, null, null)`;
+  const sendMany = (times: number) =>
+    pool.query(`do $$ begin for n in 1..${times} loop perform ${send}; commit; end loop; end $$`);
   const snapshot = await openSession(database);
   await snapshot.query('begin isolation level repeatable read; select');
   await sendMany(500);
-  const before = await pages(send, [job.name]);
+  const before = await pages(send, []);
   await sendMany(2_500);
-  expect(await pages(send, [job.name])).toBeLessThan(before * 1.3);
+  expect(await pages(send, [])).toBeLessThan(before * 1.3);
 });
 
 it('keeps one run for each of thousands of schedules, at a few pages for each omitted run', async () => {
@@ -172,6 +169,7 @@ it('looks for the keys of jobs without reading another page', async () => {
 });
 
 it('counts jobs in about the pages of a row of queue_backlog', async () => {
+  const many = runLength({ quick: 10_000, full: 20_000 });
   const [job, other] = [await deploy(), await deploy()];
   async function expectCheap(state: string): Promise<void> {
     const row = '(select backlog from trunkline.queue_backlog as backlog where queue_name = $1)';
@@ -182,14 +180,14 @@ it('counts jobs in about the pages of a row of queue_backlog', async () => {
   await expectCheap('empty');
   await fill(job.name, 1_000);
   await expectCheap('the most due jobs that are read');
-  await fill(job.name, 19_000);
+  await fill(job.name, many - 1_000);
   await expectCheap('due');
   await job.clear({ phase: 'queued' });
   await expectCheap('archived');
   expect(await job.counts()).toMatchObject({ queued: 0, archived: 5_000 });
   await deadLetterMany(other.name, 10_000);
   await expectCheap('dead letters of another job');
-  await fill(job.name, 20_000, 600);
+  await fill(job.name, many, 600);
   await expectCheap('delayed');
   await expect
     .poll(
@@ -200,7 +198,7 @@ it('counts jobs in about the pages of a row of queue_backlog', async () => {
       },
       { timeout: 60_000 },
     )
-    .toMatchObject({ queued: 20_000, dead_lettered: 0, archived: 20_000 });
+    .toMatchObject({ queued: many, dead_lettered: 0, archived: many });
 });
 
 it("clears dead letters without reading other jobs' older ones", async () => {

@@ -1,5 +1,6 @@
 import { readFile } from 'node:fs/promises';
-import { beforeAll, expect, it } from 'vitest';
+import type { Client } from 'pg';
+import { beforeAll, beforeEach, expect, it } from 'vitest';
 import { useDatabase } from '../../support/database.ts';
 import { explain, pagesIn } from '../../support/pages.ts';
 import { runLength } from '../../support/run-length.ts';
@@ -70,10 +71,16 @@ beforeAll(async () => {
     analyze`);
 }, 300_000);
 
+let reader: Client;
+
+beforeEach(async () => {
+  reader = await openSessionAs(database, 'trunkline_messages');
+});
+
+/** The first run also reads the catalog. */
 async function planOf(query: string): Promise<string> {
-  const session = await openSessionAs(database, 'trunkline_messages');
-  await explain(session, query);
-  return await explain(session, query);
+  await explain(reader, query);
+  return await explain(reader, query);
 }
 
 async function pages({ name }: Deployed, condition = 'true'): Promise<number> {
@@ -139,11 +146,12 @@ it.each(['orders', 'first_orders'])(
   'does not compare every pair for a page of %s',
   async (table) => {
     for (const job of [finished, reminders, failed]) {
-      const plan = await planOf(
-        `select own.id, phase from public.${table} as own
+      const { rows } = await reader.query(
+        `explain select own.id, phase from public.${table} as own
       left join trunkline.job_overview as job on job.message_id = own.message_id and job_name = '${job.name}'
       order by own.id desc limit 20`,
       );
+      const plan = rows.map((row) => row['QUERY PLAN']).join('\n');
       expect(plan).toMatch(/(Hash|Merge) Cond: .*own\./);
       expect(plan).not.toMatch(/Join Filter: .*\bown\./);
     }

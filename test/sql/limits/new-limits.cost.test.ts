@@ -18,11 +18,12 @@ const budget = 200;
 /** Gives each message a group of its own, so that none blocks another in a FIFO queue. */
 async function send(name: string, count: number, delaySeconds: number | null = null) {
   await pool.query(
-    `select trunkline.send_message(
-      $1, to_json(repeat('.', 500))::text, delay_seconds => $3, message_group_id => gen_random_uuid()::text,
-      message_deduplication_id => case when $1 like '%.fifo' then gen_random_uuid()::text end
-    )
-    from generate_series(1, $2)`,
+    `select count(*)
+    from (select array_agg(gen_random_uuid()::text) as ids from generate_series(1, $2)) as given,
+      trunkline.send_message_batch(
+        $1, array_fill(to_json(repeat('.', 500))::text, array[$2]), array_fill($3::bigint, array[$2]),
+        message_group_ids => ids, message_deduplication_ids => case when $1 like '%.fifo' then ids end
+      )`,
     [name, count, delaySeconds],
   );
 }

@@ -44,7 +44,9 @@ it('finds the reasons for dead letters without reading the other queues', async 
 
 it("reports on one queue without reading the others' deltas", async () => {
   await pool.query(
-    `select count(trunkline.send('busy', 'x')) from generate_series(1, 10000); analyze`,
+    `insert into trunkline.count_deltas (queue_id, added, removed)
+    select id, 1, 0 from trunkline.queues, generate_series(1, 10000) where name = 'busy';
+    analyze trunkline.count_deltas`,
   );
   const session = await openSession(database);
   const statement = `${reasons} where queue_name = 'idle-1'`;

@@ -12,10 +12,10 @@ const { pool } = database;
 it("judges a job's crash without reading the messages that it deleted in the hour before", async () => {
   const { name } = await jobHarness(database).deploy();
   const send = (count: number) =>
-    pool.query('select trunkline.send_message($1, n::text) from generate_series(1, $2) as n', [
-      name,
-      count,
-    ]);
+    pool.query(
+      'select count(*) from trunkline.send_message_batch($1, array(select generate_series(1, $2)::text))',
+      [name, count],
+    );
   await send(20_000);
   await pass(pool, 1);
   await pool.query(

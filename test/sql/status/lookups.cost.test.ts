@@ -1,6 +1,8 @@
+import type { Client } from 'pg';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { useDatabase } from '../../support/database.ts';
 import { pagesOf } from '../../support/pages.ts';
+import { runLength } from '../../support/run-length.ts';
 import { openSession, openSessionAs } from '../../support/sessions.ts';
 import { failNext, redrivePolicy, statusOf } from './status-calls.ts';
 
@@ -12,8 +14,7 @@ const value = async (query: string) =>
   Object.values((await pool.query(query)).rows[0])[0] as string;
 
 /** Counts the pages of a call after one that has read the catalog, and undoes both. */
-async function pages(call: string, role = 'none'): Promise<number> {
-  const session = await openSessionAs(database, role);
+async function pages(session: Client, call: string): Promise<number> {
   let count = 0;
   for (let round = 0; round < 2; round += 1) {
     await session.query('begin');
@@ -23,7 +24,16 @@ async function pages(call: string, role = 'none'): Promise<number> {
   return count;
 }
 
-// The messages take about 5,000 pages, and so does the archive.
+const sendKeyed = `trunkline.send_keyed_message('orders', 'key', 'a', 'replace', 900)`;
+const replaceKeyed = (times: number) =>
+  pool.query(
+    `do $$ begin for n in 1..${times} loop perform ${sendKeyed}; commit; end loop; end $$`,
+  );
+
+// At full length, the messages take about 5,000 pages, and so does the archive.
+const archived = runLength({ quick: 30_000, full: 50_000 });
+const waiting = runLength({ quick: 20_000, full: 40_000 });
+
 beforeAll(async () => {
   await pool.query(`
     alter table trunkline.messages set (autovacuum_enabled = false);
@@ -45,16 +55,16 @@ beforeAll(async () => {
     insert into trunkline.archive_entries
       (archive_id, id, archived_at, sent_at, receive_count, message_id, outcome, sender_id, body, processing_time)
     select
-      archive_id, nextval('trunkline.messages_id_seq'), now() - (50000 - n) * interval '10 s', now(), 1,
+      archive_id, nextval('trunkline.messages_id_seq'), now() - (${archived} - n) * interval '10 s', now(), 1,
       gen_random_uuid(), 'deleted', '', repeat('x', 300), '1 s'
-    from generate_series(1, 50000) as n, trunkline.queues
+    from generate_series(1, ${archived}) as n, trunkline.queues
     where name in ('orders', 'other')
     order by n;
-    select count(*) from trunkline.send_message_batch('dead', array_fill(repeat('x', 200), '{20000}'))`);
+    select count(*) from trunkline.send_message_batch('dead', array_fill(repeat('x', 200), '{${waiting / 2}}'))`);
   ids['dead_lettered'] = await sendOne();
   await failNext(pool, 'orders', 'no');
   await pool.query(
-    `select count(*) from trunkline.send_message_batch('orders', array_fill(repeat('x', 200), '{40000}'))`,
+    `select count(*) from trunkline.send_message_batch('orders', array_fill(repeat('x', 200), '{${waiting}}'))`,
   );
   ids['visible'] = await sendOne();
   ids['discarded'] = await sendOne();
@@ -62,11 +72,8 @@ beforeAll(async () => {
   await pool.query(
     `select trunkline.discard_messages('small', '{${await sendOne('small')}}'::uuid[])`,
   );
-  for (let count = 0; count < 300; count += 1) {
-    ids['delayed'] = await value(
-      `select message_id from trunkline.send_keyed_message('orders', 'key', 'a', 'replace', 900)`,
-    );
-  }
+  await replaceKeyed(299);
+  ids['delayed'] = await value(`select message_id from ${sendKeyed}`);
 });
 
 describe.each(['empty', 'current'])('with %s statistics', (statistics) => {
@@ -80,9 +87,12 @@ describe.each(['empty', 'current'])('with %s statistics', (statistics) => {
     'finds a message that is %s in a few pages',
     async (state) => {
       const id = ids[state] as string;
+      const session = await openSession(database);
       expect((await statusOf(pool, 'orders', id)).state).toBe(state);
-      expect(await pages(`* from trunkline.message_status('orders', '${id}')`)).toBeLessThan(40);
-      expect(await pages(`* from trunkline._search_all_queues('${id}')`)).toBeLessThan(80);
+      expect(
+        await pages(session, `* from trunkline.message_status('orders', '${id}')`),
+      ).toBeLessThan(40);
+      expect(await pages(session, `* from trunkline._search_all_queues('${id}')`)).toBeLessThan(80);
       const calls = ['discard_messages', 'expedite_messages', 'replay_messages'].map(
         (name) => `${name}('orders', '{${id}}'::uuid[])`,
       );
@@ -92,7 +102,7 @@ describe.each(['empty', 'current'])('with %s statistics', (statistics) => {
         `search_messages('orders', '{"id": "${id}"}')`,
         `search_messages('orders', '{"id": "${id}", "state": "archived"}')`,
       ]) {
-        expect(await pages(`* from trunkline.${call}`), call).toBeLessThan(120);
+        expect(await pages(session, `* from trunkline.${call}`), call).toBeLessThan(120);
       }
     },
   );
@@ -101,16 +111,17 @@ describe.each(['empty', 'current'])('with %s statistics', (statistics) => {
     ['archived_messages', 'trunkline_messages'],
     ['archive_timings', 'trunkline_report'],
   ])('reads only the period that a query of %s asks for', async (view, role) => {
+    const session = await openSessionAs(database, role);
     const p95 = `percentile_disc(0.95) within group (order by processing_time) from trunkline.${view}`;
     const lastHour = `archived_at > now() - interval '1 hour'`;
     const earlierHour = `archived_at between now() - interval '73 hours' and now() - interval '72 hours'`;
     for (const period of [lastHour, earlierHour]) {
-      expect(await pages(`${p95} where queue_name = 'orders' and ${period}`, role)).toBeLessThan(
+      expect(await pages(session, `${p95} where queue_name = 'orders' and ${period}`)).toBeLessThan(
         80,
       );
-      expect(await pages(`${p95} where ${period} group by queue_name`, role)).toBeLessThan(600);
+      expect(await pages(session, `${p95} where ${period} group by queue_name`)).toBeLessThan(600);
     }
-    expect(await pages(`${p95} where queue_name = 'small'`, role)).toBeLessThan(40);
+    expect(await pages(session, `${p95} where queue_name = 'small'`)).toBeLessThan(40);
   });
 });
 
@@ -118,27 +129,27 @@ it('scans only the rows from before the upgrade in a database that had received 
   await pool.query(`
     select count(*) from trunkline.send_message_batch('orders', array_fill('x'::text, '{5000}'), array_fill(900, '{5000}'));
     update trunkline.settings set unlocated_until_id = 5`);
+  const session = await openSession(database);
   for (const call of [
     `message_status('orders', '${ids['gone']}')`,
     `discard_messages('orders', '{${ids['gone']}}'::uuid[])`,
     `search_messages('orders', '{"id": "${ids['gone']}"}')`,
   ]) {
-    expect(await pages(`* from trunkline.${call}`), call).toBeLessThan(80);
+    expect(await pages(session, `* from trunkline.${call}`), call).toBeLessThan(80);
   }
 });
 
 it('finds a replaced message in a few pages under an old snapshot, and reaps its locations', async () => {
   const reader = await openSession(database);
   await reader.query('begin isolation level repeatable read; select from trunkline.queues limit 1');
-  for (let count = 0; count < 1000; count += 1) {
-    await pool.query(`select trunkline.send_keyed_message('orders', 'key', 'a', 'replace', 900)`);
-  }
+  await replaceKeyed(1_000);
   await pool.query(
     `select trunkline._reap_message_locations(5000, null, now() + interval '6 minutes')`,
   );
   expect(await value('select count(*) from trunkline.message_locations')).toBe('2');
+  const session = await openSession(database);
   // The index entries of reaped locations stay while the snapshot does, but the newest comes first.
   expect(
-    await pages(`* from trunkline.message_status('orders', '${ids['delayed']}')`),
+    await pages(session, `* from trunkline.message_status('orders', '${ids['delayed']}')`),
   ).toBeLessThan(40);
 });
