@@ -6,8 +6,10 @@ import { createCertificate, writeCertificate } from '../../support/certificates.
 import { runCli } from '../../support/command.ts';
 import { useDatabase } from '../../support/database.ts';
 import { numbers, queuesOf, startEndpoint, useDeliveries } from './deliveries.ts';
+import { useRuns } from './runs.ts';
 
 const { database, trunkline, fill, stored, emptied, start } = useDeliveries();
+const run = useRuns(database);
 const second = useDatabase();
 
 it('posts each message as it was sent, with its headers and a signature for each secret', async () => {
@@ -125,7 +127,7 @@ it('postpones a message for at least a second after Retry-After, without using a
     const status = postsOf(body).length === 1 ? Number(body.slice(0, 3)) : 204;
     response.writeHead(status, { 'Retry-After': body.slice(4) }).end();
   });
-  start(['push', 'throttled', '--url', url]);
+  run(['push', 'throttled', '--url', url]);
   await emptied('throttled');
   for (const [first, retry] of bodies.map(postsOf)) {
     expect(retry?.headers['trunkline-receive-count']).toBe('1');
@@ -140,7 +142,7 @@ it('postpones after a bare 429, backs off after a 500, and does not reuse its co
     sockets.add(response.socket);
     response.writeHead(Number(body)).end();
   });
-  start(['push', 'waiting', '--url', url, '--concurrency', '1']);
+  run(['push', 'waiting', '--url', url, '--concurrency', '1']);
   // The messages of one batch have no order, and the 429 must come second.
   await expect.poll(() => sockets.size).toBe(1);
   await database.pool.query(`select trunkline.send_message('waiting', '429')`);
@@ -163,7 +165,7 @@ it('slows down for a run of 429s, but does not pause the messages behind it', as
   const { url, requests } = await startEndpoint(({ body }, response) =>
     response.writeHead(body === 'healthy' ? 204 : 429, { 'Retry-After': '600' }).end(),
   );
-  const { output } = start(['push', 'tenants', '--url', url]);
+  const { output } = run(['push', 'tenants', '--url', url]);
   await expect.poll(() => requests.length).toBe(101);
   expect(output()).not.toContain('paused');
   // Each of the ten slots rests nine times.
@@ -206,7 +208,7 @@ it('probes with one message while a gateway fails, and leaves the backlog its at
     }
     response.writeHead(isUp ? 200 : 502).end();
   });
-  start(['push', 'deploy', '--url', url, '--concurrency', '1']);
+  run(['push', 'deploy', '--url', url, '--concurrency', '1']);
   await emptied('deploy');
   expect(await stored('dead-deploy')).toHaveLength(3);
   expect(inFlightAtProbe).toBe(1);
@@ -217,7 +219,7 @@ it('spares the probes that meet a failing gateway, unless others succeed', async
   const { url, requests } = await startEndpoint(({ body }, response) =>
     response.writeHead(requests.length <= 6 || body === 'crash' ? 502 : 200).end(),
   );
-  start(['push', 'quiet', '--url', url, '--concurrency', '1', '--backoff', '1']);
+  run(['push', 'quiet', '--url', url, '--concurrency', '1', '--backoff', '1']);
   await expect.poll(() => stored('quiet'), { timeout: 60_000 }).toHaveLength(1);
   await trunkline.sendMessage({ queueName: 'quiet', messageBody: 'later' });
   await emptied('quiet');
@@ -229,7 +231,7 @@ it('keeps the head of a FIFO group while a gateway responds with 504', async () 
   const { url, requests } = await startEndpoint((_, response) =>
     response.writeHead(requests.length <= 5 ? 504 : 200).end(),
   );
-  start(['push', 'gateway.fifo', '--url', url, '--backoff', '1']);
+  run(['push', 'gateway.fifo', '--url', url, '--backoff', '1']);
   await emptied('gateway.fifo');
   expect(requests.slice(5).map(({ body }) => body)).toEqual(['a:1', 'a:2']);
 });
@@ -242,7 +244,7 @@ it('spares a message whose first three attempts other processes have used', asyn
   const { url, requests } = await startEndpoint((_, response) =>
     response.writeHead(requests.length === 1 ? 502 : 200).end(),
   );
-  start(['push', 'replicas', '--url', url]);
+  run(['push', 'replicas', '--url', url]);
   await emptied('replicas');
   expect(await stored('dead-replicas')).toEqual([]);
 });
@@ -257,7 +259,7 @@ it('dead-letters a message that causes a 502 while others succeed', async () => 
     }
     response.writeHead(body === 'bad' ? 502 : 200).end();
   });
-  start(['push', queueName, '--url', url, '--concurrency', '1', '--backoff', '1']);
+  run(['push', queueName, '--url', url, '--concurrency', '1', '--backoff', '1']);
   await emptied(queueName);
   // A retry that overtakes the good message is postponed, and a later one fails.
   expect(requests.map(({ body }) => body).join()).toMatch(/^(bad,)+good,bad$/);
@@ -270,7 +272,7 @@ it('does not pause for the retries of messages that failed among healthy ones', 
   const { url } = await startEndpoint(({ body }, response) =>
     response.writeHead(body === 'bad' ? 500 : 200).end(),
   );
-  const { output } = start(['push', 'mixed', '--url', url, '--concurrency', '1', '--backoff', '1']);
+  const { output } = run(['push', 'mixed', '--url', url, '--concurrency', '1', '--backoff', '1']);
   await emptied('mixed');
   expect(output()).not.toContain('paused');
 });
@@ -280,7 +282,7 @@ it('gets past bad messages at the head of a queue', async () => {
   const { url, requests } = await startEndpoint(({ body }, response) =>
     response.writeHead(body === 'bad' ? 500 : 200).end(),
   );
-  const { output } = start(['push', 'poisoned', '--url', url, '--concurrency', '1']);
+  const { output } = run(['push', 'poisoned', '--url', url, '--concurrency', '1']);
   await emptied('poisoned');
   expect(requests).toHaveLength(80);
   expect(await stored('dead-poisoned')).toHaveLength(60);
@@ -292,7 +294,7 @@ it('shares --concurrency among queues, even of several databases', async () => {
   await fill('here', numbers(15));
   await other.fill('there', numbers(15));
   const endpoint = await startEndpoint((_, response) => sleep(30).then(() => response.end()));
-  start(['push', 'here', 'there', '--url', endpoint.url, '--concurrency', '3'], {
+  run(['push', 'here', 'there', '--url', endpoint.url, '--concurrency', '3'], {
     DATABASE_URL: '',
     TRUNKLINE_DATABASES: `main=${database.url} second=${second.url}`,
   });
@@ -350,7 +352,7 @@ it("posts Lambda's event, one call at a time, and holds back the group of a fail
     await sleep(30);
     response.end(JSON.stringify(batchItemFailures.length > 0 ? { batchItemFailures } : null));
   });
-  start([
+  run([
     'push',
     'events.fifo',
     'more-events',
@@ -394,7 +396,7 @@ it('fails the batch when a function reports an error with status 200', async () 
     }
     response.end(recordsOf(body)[0]?.body);
   });
-  start(['push', ...cases.map(([name]) => name), '--url', url, '--format', 'lambda']);
+  run(['push', ...cases.map(([name]) => name), '--url', url, '--format', 'lambda']);
   for (const [name, , problem] of cases) {
     await emptied(name);
     const failed = { error: expect.stringContaining(problem) };
@@ -405,7 +407,7 @@ it('fails the batch when a function reports an error with status 200', async () 
 it('posts batches of --batch-size, and accepts an empty response', async () => {
   await fill('sized', numbers(30), { maxReceiveCount: 1 });
   const { url, requests } = await startEndpoint();
-  start(['push', 'sized', '--url', url, '--format', 'lambda', '--batch-size', '12']);
+  run(['push', 'sized', '--url', url, '--format', 'lambda', '--batch-size', '12']);
   await emptied('sized');
   expect(requests.map(({ body }) => recordsOf(body).length)).toEqual([12, 12, 6]);
   expect(await stored('dead-sized')).toEqual([]);
@@ -418,7 +420,7 @@ it.each([
   const bodies = ['{"errorType":"KeyError"}', 'Task timed out after 3.00 seconds', 'null'];
   await fill(name, bodies, { maxReceiveCount: 1 });
   const { url } = await startEndpoint(({ body }, response) => response.end(body));
-  const { output } = start(['push', name, '--url', url + path]);
+  const { output } = run(['push', name, '--url', url + path]);
   await emptied(name);
   expect(await stored(`dead-${name}`)).toHaveLength(dead);
   expect(output().includes('add --format lambda')).toBe(name === 'emulator');
@@ -433,7 +435,7 @@ it.each([
 ])('warns if a signature can expire: %s, signed %s', async (options, isSigned, warning) => {
   const words = ['push', 'missing', '--url', 'http://127.0.0.1:9400', ...options.split(' ')];
   const secret = `whsec_${Buffer.alloc(32).toString('base64')}`;
-  const { output, ended } = start(words, isSigned ? { TRUNKLINE_PUSH_SECRET: secret } : {});
+  const { output, ended } = run(words, isSigned ? { TRUNKLINE_PUSH_SECRET: secret } : {});
   await ended;
   expect(output()).toContain('The queue missing does not exist.');
   expect(/can wait \d+ s/.exec(output())?.[0]).toBe(warning);
@@ -443,7 +445,7 @@ it("keeps an event within Lambda's 6 MB", async () => {
   // JSON doubles the size of each quote.
   await fill('large', Array(8).fill('"'.repeat(500_000)), { maxReceiveCount: 1 });
   const { url, requests } = await startEndpoint((_, response) => response.end('null'));
-  start(['push', 'large', '--url', url, '--format', 'lambda']);
+  run(['push', 'large', '--url', url, '--format', 'lambda']);
   await emptied('large');
   expect(requests.flatMap(({ body }) => recordsOf(body))).toHaveLength(8);
   expect(Math.max(...requests.map(({ body }) => body.length))).toBeLessThan(6 * 1024 * 1024);
