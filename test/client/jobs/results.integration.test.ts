@@ -16,7 +16,6 @@ import {
   type ProgressContext,
   Trunkline,
 } from '../../../src/client/index.ts';
-import { applyQueues } from '../../../src/entries/migrate/index.ts';
 import { drainJobs } from '../../../src/testing/drain-jobs.ts';
 import { gate } from '../../support/consuming.ts';
 import { useDatabase } from '../../support/database.ts';
@@ -25,6 +24,7 @@ import { prerequisite } from '../../support/prerequisites.ts';
 import { isRunnable } from '../../support/programs.ts';
 import { openSession } from '../../support/sessions.ts';
 import { createTestPool } from '../../support/test-pool.ts';
+import { deployJobs } from './deploy-jobs.ts';
 import { jobHarness } from './job-harness.ts';
 
 const database = useDatabase();
@@ -55,7 +55,7 @@ async function deploy(handle: (call: Call) => unknown, setup: Setup = {}): Promi
   const job = (library as typeof trunkline)
     .declareJob(randomUUID() + suffix, options)
     .withHandler({ [kind]: handler, ...bound } as never);
-  await applyQueues(url, { jobs: [job] });
+  await deployJobs(pool, [job]);
   return job as Job<unknown>;
 }
 

@@ -2,10 +2,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Pool } from 'pg';
 import { expect, it, onTestFinished } from 'vitest';
 import { type Job, Trunkline, Worker } from '../../../src/client/index.ts';
-import { applyQueues } from '../../../src/entries/migrate/index.ts';
 import { gate } from '../../support/consuming.ts';
 import { useDatabase } from '../../support/database.ts';
 import { never, numbered } from '../consumer/consumed-queues.ts';
+import { deployJobs } from '../jobs/deploy-jobs.ts';
 
 const database = useDatabase();
 let lastJob = 0;
@@ -80,7 +80,7 @@ function open(max = 10) {
   return { pool, seen, counted, define, defineSlow, start };
 }
 
-const deploy = (jobs: Job[]) => applyQueues(database.url, { jobs });
+const deploy = (jobs: Job[]) => deployJobs(database.pool, jobs);
 
 /** Sends through the test's own pool, in one statement. */
 async function send({ name }: Job, count: number): Promise<void> {
