@@ -9,6 +9,9 @@ const headlessShell = '/usr/bin/chromium-headless-shell';
 /** Debian's. Tests that need it are skipped where it is missing. */
 const executablePath = existsSync(headlessShell) ? headlessShell : '/usr/bin/chromium';
 
+/** Nothing in the console needs a GPU, and emulating one takes CPU time. */
+const args = ['--no-sandbox', '--disable-gpu', '--disable-software-rasterizer'];
+
 export const hasBrowser = prerequisite(executablePath, existsSync(executablePath));
 
 /** A notice disappears after a few seconds, which a stalled test would miss. So the timer that it sets never starts. */
@@ -30,9 +33,7 @@ export interface TestBrowser {
 export function useBrowser(): TestBrowser {
   let browser: Browser | undefined;
   beforeAll(async () => {
-    browser = hasBrowser
-      ? await chromium.launch({ executablePath, args: ['--no-sandbox'] })
-      : undefined;
+    browser = hasBrowser ? await chromium.launch({ executablePath, args }) : undefined;
   });
   afterAll(() => browser?.close());
 
@@ -41,8 +42,9 @@ export function useBrowser(): TestBrowser {
       if (browser === undefined) {
         throw new Error('There is no browser.');
       }
-      const context =
-        beside?.context() ?? (await browser.newContext({ viewport: { width, height: 800 } }));
+      // Each transition of a color would draw several frames.
+      const settings = { viewport: { width, height: 800 }, reducedMotion: 'reduce' } as const;
+      const context = beside?.context() ?? (await browser.newContext(settings));
       const page = await context.newPage();
       await page.addInitScript(keepNotices);
       // Others may be busy on the machine.

@@ -142,9 +142,10 @@ it.runIf(hasBrowser)('filters and pages in the browser', async () => {
   const press = (name: string) => page.getByRole('button', { name, exact: true }).click();
   const see = (name: string) => page.getByRole('link', { name }).first().waitFor();
   await page.getByText('1–1,000 of 1,103').waitFor();
-  await expectNoBarriers(page);
   await press('Next');
   await see('busy-1001');
+  // This page has the same parts as the first, and a tenth of the rows to check.
+  await expectNoBarriers(page);
   await press('With failed messages');
   await see('team-orders');
   expect(page.url()).not.toContain('page=');

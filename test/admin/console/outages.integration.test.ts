@@ -16,6 +16,7 @@ import { hasBrowser, useBrowser } from '../../support/browser.ts';
 import { runCli } from '../../support/command.ts';
 import { useDatabase } from '../../support/database.ts';
 import { useDatabaseProxy } from '../../support/database-proxy.ts';
+import { runLength } from '../../support/run-length.ts';
 import { callerOf, openAdminPort } from './console-port.ts';
 
 /** The console and the commands while one of two databases is down. */
@@ -71,25 +72,28 @@ function startOutage(name: Name, kind: 'down' | 'frozen'): () => void {
 }
 
 describe.runIf(hasBrowser)('every page', () => {
+  // Each page takes half a second, so the other outages visit only a list and a queue, except at full length.
+  const some = runLength({ quick: 2, full: Infinity });
+
   it.each([
-    ['main', 'down', 'shop'],
-    ['shop', 'down', 'main'],
-    ['main', 'frozen', 'shop'],
-  ] as const)('says that %s is %s, and shows what %s has', async (name, kind, other) => {
+    ['main', 'down', 'shop', Infinity],
+    ['shop', 'down', 'main', some],
+    ['main', 'frozen', 'shop', some],
+  ] as const)('says that %s is %s, and shows what %s has', async (name, kind, other, count) => {
     const url = `${await open()}/console/`;
     const end = startOutage(name, kind);
-    const page = await browser.open(url);
+    const page = await browser.open('about:blank');
     const main = page.getByRole('main');
     const queue = `queues/${other}-queue`;
     const texts = {
       '': `${other}-queue`,
+      [`${queue}/messages`]: 'hello',
       workers: 'No workers in the databases that can be reached',
       tenants: 'No paused tenants in the databases that can be reached',
       topics: `${other}-topic`,
       schedules: `${other}-schedule`,
       health: `${name}: connection`,
       [queue]: `Queues in ${other}`,
-      [`${queue}/messages`]: 'hello',
       [`${queue}/groups`]: `Queues in ${other}`,
       [`${queue}/dead-letters`]: 'No dead-letter queue',
       [`${queue}/archive`]: `Queues in ${other}`,
@@ -97,7 +101,7 @@ describe.runIf(hasBrowser)('every page', () => {
       [`${queue}/events`]: `Queues in ${other}`,
       [`${queue}/messages/${messageIds[other]}`]: messageIds[other],
     };
-    for (const [path, text] of Object.entries(texts)) {
+    for (const [path, text] of Object.entries(texts).slice(0, count)) {
       await page.goto(url + path);
       await expect.poll(() => main.textContent(), { message: path }).toContain(text);
       await expect.poll(() => main.locator('.loading').count(), { message: path }).toBe(0);
