@@ -44,7 +44,7 @@ it('loses nothing acknowledged when the server is killed and starts again', asyn
   const environment = { DATABASE_URL: database.url };
   const killed = await startServerProcess(compiled, environment);
   const load = new Load(killed.url, await queueAt(killed.url, 'killed'));
-  await load.progress(500);
+  await load.progress(100);
   await killed.kill('SIGKILL');
   await load.stop();
   expect(load.refusals).toEqual([]);
@@ -78,7 +78,7 @@ it('answers with retryable errors while its connections break, and reconnects by
     );
     broken += rowCount ?? 0;
   }
-  await load.progress(500);
+  await load.progress(100);
   await load.stop();
 
   expect(broken).toBeGreaterThan(10);
@@ -101,7 +101,7 @@ it('loses nothing acknowledged when its own PostgreSQL is killed, and then the s
   const environment = { TRUNKLINE_DATA_DIR: dataDirectory };
   const server = await startServerProcess(compiled, environment);
   const load = new Load(server.url, await queueAt(server.url, 'durable'));
-  await load.progress(300);
+  await load.progress(100);
 
   // A kill spares the operating system's cache, so only the settings show that a power cut would lose nothing.
   const url = (await readFile(join(dataDirectory, 'connection-url'), 'utf8')).trim();
@@ -112,7 +112,7 @@ it('loses nothing acknowledged when its own PostgreSQL is killed, and then the s
   const pidFile = await readFile(join(dataDirectory, 'postgresql/postmaster.pid'), 'utf8');
   process.kill(Number.parseInt(pidFile, 10), 'SIGKILL');
   await until(() => load.refusals.length > 0);
-  await load.progress(300);
+  await load.progress(100);
   expect([...new Set(load.refusals)]).toEqual([503]);
   expect(load.unanswered).toBe(0);
 

@@ -59,7 +59,7 @@ export class Load {
           this.unanswered += 1;
         }
         // As an SDK does before it tries again.
-        await sleep(20);
+        await sleep(100);
       }
     }
     sqs.destroy();

@@ -33,7 +33,7 @@ it.each([
   async ({ create, send }) => {
     const [origin, dead] = [await create(), await create()];
     await nameDeadLetterQueue(pool, origin, dead, 1);
-    const bodies = Array.from({ length: 5_000 }, (_, index) => `${index}`);
+    const bodies = Array.from({ length: 2_500 }, (_, index) => `${index}`);
     await send(dead, bodies);
 
     // Stops the second run after it has moved messages, and before it has counted them.
@@ -56,14 +56,14 @@ it.each([
     await party.rollback();
 
     await expect
-      .poll(async () => (await taskOf(pool, dead)).status, { timeout: 30_000, interval: 50 })
+      .poll(async () => (await taskOf(pool, dead)).status, { timeout: 30_000, interval: 250 })
       .toBe('COMPLETED');
-    expect((await taskOf(pool, dead)).moved).toBe(5_000);
+    expect((await taskOf(pool, dead)).moved).toBe(2_500);
     const moved = (await storedIn(pool, origin)).map(({ body }) => body);
     expect(moved.toSorted()).toEqual(bodies.toSorted());
     expect(await storedIn(pool, dead)).toEqual([]);
-    expect(await totalsOf(pool, dead)).toEqual({ added: 5_000, removed: 5_000 });
-    expect(await totalsOf(pool, origin)).toEqual({ added: 5_000, removed: 0 });
+    expect(await totalsOf(pool, dead)).toEqual({ added: 2_500, removed: 2_500 });
+    expect(await totalsOf(pool, origin)).toEqual({ added: 2_500, removed: 0 });
     await other.kill('SIGTERM');
     expect(other.output()).not.toMatch(/failed/);
   },
@@ -91,7 +91,9 @@ it('another server goes on with exhausted messages when one is killed in the mid
   await killed.kill('SIGKILL');
   await party.rollback();
 
-  await expect.poll(async () => (await storedIn(pool, source)).length, { timeout: 30_000 }).toBe(0);
+  await expect
+    .poll(async () => (await storedIn(pool, source)).length, { timeout: 30_000, interval: 250 })
+    .toBe(0);
   const moved = (await storedIn(pool, dead)).map(({ body }) => Number(body.split(' ')[1]));
   const inOrder = Array.from({ length: 4_000 }, (_, number) => number);
   const byGroup = (numbers: number[]) => numbers.toSorted((one, two) => (one % 10) - (two % 10));

@@ -78,10 +78,12 @@ it('has every acknowledged publish in every matching queue after kills, in order
           ? publish(pool, topic, body, { message_group_id: 'g' })
           : publishOverHttp(server.url, topic, body));
         acknowledged.push(body);
+        await sleep(5);
       } catch {
         retries += 1;
+        // A restart takes seconds, and quick retries would only slow it down.
+        await sleep(200);
       }
-      await sleep(5);
     }
   });
   async function progress(): Promise<void> {
