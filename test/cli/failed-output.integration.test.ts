@@ -130,8 +130,8 @@ describe('while the reader of the log is behind', () => {
         .then((response) => response.text())
         .catch(() => 'refused');
     await expect.poll(ask, until).not.toBe('refused');
-    for (let asked = 0; asked < 2_000; asked += 1) {
-      await ask();
+    for (let asked = 0; asked < 2_000; asked += 20) {
+      await Promise.all(Array.from({ length: 20 }, ask));
     }
     child.kill('SIGTERM');
     // The connections to the database are the last thing that the server closes.

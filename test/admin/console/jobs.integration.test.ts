@@ -89,7 +89,7 @@ describe.skipIf(!hasBrowser)('The console for someone with jobs', () => {
     await send('queued');
 
     const url = `${await consoleUrl(database)}queues/`;
-    const page = await browser.open(url + job.name);
+    const page = await browser.open('about:blank');
     const rows: Record<string, string> = {};
     for (const path of [
       `${job.name}/messages`,
@@ -169,7 +169,7 @@ describe.skipIf(!hasBrowser)('The console for someone with jobs', () => {
     await expect.poll(() => signal).toBeDefined();
 
     const url = `${await consoleUrl(database)}queues/${job.name}/messages`;
-    const page = await browser.open(url);
+    const page = await browser.open('about:blank');
     const bodies = page.getByRole('link', { name: 'job that' });
     for (const query of ['state=in_flight&text=job', 'state=in_flight']) {
       await page.goto(`${url}?${query}`);

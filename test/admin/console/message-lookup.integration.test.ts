@@ -120,7 +120,7 @@ it.runIf(hasBrowser)('finds a part of an object inside a body', async () => {
     ],
   );
   const url = await consoleUrl(database);
-  const page = await browser.open(url);
+  const page = await browser.open('about:blank');
   const results = page.getByRole('region', { name: 'Matching messages' });
   for (const [query, count] of [
     ['{ "id": 7 }', 2],

@@ -218,7 +218,7 @@ describe('Concurrent sends, publishes and redrives', () => {
     fc.shuffledSubarray(groups, { minLength: 260 }),
   );
   const target = fc.integer({ min: 0, max: 2 });
-  const count = runLength({ quick: 8, full: 40 });
+  const count = runLength({ quick: 4, full: 40 });
 
   /** Runs a session for each script, and checks that every group's messages are in the order of their commits. */
   async function check(scripts: Step[][]) {

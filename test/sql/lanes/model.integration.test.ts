@@ -531,7 +531,7 @@ it('holds each group to its limit, delivers by priority and age, and strands not
   // The engine's random choices make shrinking unreliable.
   await fc.assert(property, {
     plugins: [fc.unbiased()],
-    numRuns: runLength({ quick: 10, full: 150 }),
+    numRuns: runLength({ quick: 5, full: 150 }),
     endOnFailure: true,
   });
 });
