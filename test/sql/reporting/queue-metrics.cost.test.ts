@@ -2,6 +2,7 @@ import { expect, it } from 'vitest';
 import { expireMessages, foldAllCountDeltas } from '../../support/background-work.ts';
 import { useDatabase } from '../../support/database.ts';
 import { explain, pagesIn } from '../../support/pages.ts';
+import { runLength } from '../../support/run-length.ts';
 import {
   call,
   createQueue,
@@ -154,7 +155,7 @@ it.each([
     return pagesIn(await explain(pool, statement));
   };
   const small = await pagesWith(100);
-  expect(await pagesWith(20_000)).toBeLessThan(small + 20);
+  expect(await pagesWith(runLength({ quick: 5_000, full: 20_000 }))).toBeLessThan(small + 20);
 });
 
 it('counts hidden messages only once maintenance has stopped', async () => {

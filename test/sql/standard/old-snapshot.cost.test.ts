@@ -1,21 +1,10 @@
 import type { Client } from 'pg';
 import { beforeEach, describe, expect, it } from 'vitest';
-import {
-  advanceCommitHorizon,
-  foldCountDeltas,
-  timeOfFreshSample,
-} from '../../support/background-work.ts';
+import { foldCountDeltas, timeOfFreshSample } from '../../support/background-work.ts';
 import { useDatabase } from '../../support/database.ts';
 import { pagesOf } from '../../support/pages.ts';
 import { openSession } from '../../support/sessions.ts';
-import {
-  createQueue,
-  deleteMessages,
-  purgeQueue,
-  receive,
-  receiveCallOn,
-  send,
-} from '../../support/standard-calls.ts';
+import { createQueue, purgeQueue, receiveCallOn } from '../../support/standard-calls.ts';
 
 /** What statements read while a report keeps every dead row and index entry where it is. */
 
@@ -39,15 +28,14 @@ beforeEach(async () => {
   await report.query('select from trunkline.queues');
 });
 
-async function traffic(queueId: string): Promise<void> {
-  await send(pool, queueId, ['traffic']);
-  // Hidden for no time, so that no entries are left in the future, which every count passes.
-  const received = await receive(pool, queueId, { visibilityTimeoutSeconds: 0 });
-  await deleteMessages(
-    pool,
-    queueId,
-    received.map(({ receiptHandle }) => receiptHandle),
-  );
+/** Returns statements for a `do` block, which is far cheaper than thousands of calls. */
+function traffic(queueId: string): string {
+  const name = `(trunkline._require_queue(${queueId})).name`;
+  // The message is hidden for no time, so that no entries are left in the future, which every count passes.
+  return `perform trunkline.send_message(${name}, 'traffic');
+    commit;
+    perform trunkline.delete_message(${name}, receipt_handle) from trunkline.receive_message(${name}, 10, 0);
+    commit;`;
 }
 
 async function versionOfProgress(queueId: string): Promise<string | undefined> {
@@ -81,7 +69,7 @@ describe('Under an old snapshot', () => {
       }
       const advances: number[] = [];
       while (advances.length < 4) {
-        await traffic(queueId);
+        await pool.query(`do $$ begin ${traffic(queueId)} end $$`);
         const version = await versionOfProgress(queueId);
         const read = await pagesOf(session, 'trunkline._advance_commit_horizon()');
         // One that finds nothing to fold reads less: while a transaction, of any database, is writing.
@@ -95,10 +83,13 @@ describe('Under an old snapshot', () => {
     }
 
     async function change(times: number): Promise<void> {
-      for (let changed = 0; changed < times;) {
-        await traffic(queueId);
-        changed += Number(await advanceCommitHorizon(pool));
-      }
+      await pool.query(`do $$ declare v_changed integer := 0; begin
+        while v_changed < ${times} loop
+          ${traffic(queueId)}
+          v_changed := v_changed + (select count(folded) from trunkline._advance_commit_horizon());
+          commit;
+        end loop;
+      end $$`);
     }
 
     await change(20);
