@@ -58,6 +58,22 @@ export async function receiveAll(
   }
 }
 
+/** A deploy opens a session, which costs more than most operations. So later fixtures copy the queues of the first. */
+async function deploy(
+  { database, pool }: Pick<Fixture, 'database' | 'pool'>,
+  job: Job<unknown>,
+): Promise<void> {
+  const [copy] = await column(pool, `select to_regclass('public.deployed_queues')`);
+  if (copy === null) {
+    await applyQueues(database.url, { jobs: [job] });
+    await pool.query('create table public.deployed_queues as table trunkline.queues');
+  } else {
+    await pool.query(
+      'insert into trunkline.queues overriding system value table public.deployed_queues',
+    );
+  }
+}
+
 /** Creates a queue with an archive and a dead-letter queue, and puts messages into a state. */
 export async function createFixture(
   { database, pool }: Pick<Fixture, 'database' | 'pool'>,
@@ -70,7 +86,7 @@ export async function createFixture(
   const trunkline = new Trunkline(pool);
   const job = trunkline.defineJob(queueName, { handler() {}, onFailed() {} });
   if (kind === 'job') {
-    await applyQueues(database.url, { jobs: [job] });
+    await deploy({ database, pool }, job);
   } else {
     const fifo = (name: string) =>
       suffix ? { [name]: true, ContentBasedDeduplication: true } : {};

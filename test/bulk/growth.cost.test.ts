@@ -15,7 +15,7 @@ const database = useDatabase();
 const pool = createTestPool({ connectionString: database.url, max: 1, idleTimeoutMillis: 0 });
 const few = 100;
 /** The console counts the reasons of at most 5,000 dead letters. */
-const many = runLength({ quick: 1_200, full: 5_000 });
+const manyFor = ([, , , quick = 1_200]: Operation): number => runLength({ quick, full: 5_000 });
 
 /**
  * How much a cost per message may grow. `steps` are the rows that plan nodes yield or reject, which shows a bad join of
@@ -139,7 +139,7 @@ describe.each(Object.keys(operations) as Kind[])('%s', (kind) => {
   it.each(operations[kind])('%s costs no more for each of many %s messages', async (...row) => {
     needlessScans.length = 0;
     const small = await costsPerMessage(kind, row, few);
-    const large = await costsPerMessage(kind, row, many);
+    const large = await costsPerMessage(kind, row, manyFor(row));
     expect.soft(needlessScans).toEqual([]);
     expect(Math.min(small.calls, small.steps)).toBeGreaterThan(0);
     expect.soft(small.rows).toBeLessThan(maxRows);

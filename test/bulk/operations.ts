@@ -12,7 +12,14 @@ import { column, type Fixture, type Kind, receiveAll, type State } from './fixtu
 /** Returns how many messages it has handled, which must be all of them. */
 type Run = (fixture: Fixture) => Promise<number>;
 
-export type Operation = [name: string, state: State, run: Run];
+export type Operation = [name: string, state: State, run: Run, quickSize?: number];
+
+/**
+ * For operations that handle all messages in one statement. A cost that depends on their number shows at five times the
+ * small size, whereas the other operations need many steps, and more than a batch of 1,000.
+ */
+const atOnce = (...some: Operation[]): Operation[] =>
+  some.map(([name, state, run]) => [name, state, run, 500]);
 
 /** Counts the rows of a query whose parameters name members of the fixture, as in `:queueName`. */
 function rows(source: string): Run {
@@ -76,11 +83,55 @@ const erasing =
   };
 
 const sql: Operation[] = [
-  [
-    'send_message_batch',
-    'unsent',
-    rows('trunkline.send_message_batch(:queueName, :bodies::text[], message_group_ids => :groups)'),
-  ],
+  ...atOnce(
+    [
+      'send_message_batch',
+      'unsent',
+      rows(
+        'trunkline.send_message_batch(:queueName, :bodies::text[], message_group_ids => :groups)',
+      ),
+    ],
+    [
+      'publish_batch',
+      'unsent',
+      rows('trunkline.publish_batch(:queueName, :bodies::text[], message_group_ids => :groups)'),
+    ],
+    ...['delete_message_batch', 'delete_message_batch_or_ignore', 'release_message_batch'].map(
+      (name): Operation => [
+        name,
+        'in flight',
+        settling(rows(`trunkline.${name}(:queueName, :receiptHandles)`)),
+      ],
+    ),
+    [
+      'change_message_visibility_batch',
+      'in flight',
+      settling(
+        rows(`trunkline.change_message_visibility_batch(
+        :queueName, :receiptHandles, array_fill(0::bigint, array[cardinality(:receiptHandles::text[])])
+      )`),
+      ),
+    ],
+    ['cancel_messages', 'in flight', repair('cancel_messages', 'discarded')],
+    ['discard_messages', 'visible', repair('discard_messages', 'discarded')],
+    ['expedite_messages', 'retrying', repair('expedite_messages', 'expedited')],
+    ['redrive_messages', 'dead', repair('redrive_messages', 'redriven', ':dead')],
+    ['replay_messages', 'archived', repair('replay_messages', 'replayed')],
+    ['erase_messages', 'visible', repair('erase_messages', 'erased')],
+    ['erase_messages', 'dead', repair('erase_messages', 'erased')],
+    ['erase_messages', 'archived', repair('erase_messages', 'erased')],
+    [
+      'message_status',
+      'dead',
+      rows('unnest(:messageIds::uuid[]) as id, trunkline.message_status(:queueName, id)'),
+    ],
+    ['queue_messages', 'visible', rows('trunkline.queue_messages where queue_name = :queueName')],
+    [
+      'archived_messages',
+      'archived',
+      rows('trunkline.archived_messages where queue_name = :queueName'),
+    ],
+  ),
   ...['send_at_commit', 'publish_at_commit'].map(
     (name): Operation => [
       name,
@@ -91,11 +142,6 @@ const sql: Operation[] = [
       ) as called`),
     ],
   ),
-  [
-    'publish_batch',
-    'unsent',
-    rows('trunkline.publish_batch(:queueName, :bodies::text[], message_group_ids => :groups)'),
-  ],
   [
     'receive_message',
     'visible',
@@ -114,47 +160,12 @@ const sql: Operation[] = [
       await pool.query('call trunkline.run_maintenance()');
     }),
   ],
-  ...['delete_message_batch', 'delete_message_batch_or_ignore', 'release_message_batch'].map(
-    (name): Operation => [
-      name,
-      'in flight',
-      settling(rows(`trunkline.${name}(:queueName, :receiptHandles)`)),
-    ],
-  ),
-  [
-    'change_message_visibility_batch',
-    'in flight',
-    settling(
-      rows(`trunkline.change_message_visibility_batch(
-        :queueName, :receiptHandles, array_fill(0::bigint, array[cardinality(:receiptHandles::text[])])
-      )`),
-    ),
-  ],
-  ['cancel_messages', 'in flight', repair('cancel_messages', 'discarded')],
-  ['discard_messages', 'visible', repair('discard_messages', 'discarded')],
-  ['expedite_messages', 'retrying', repair('expedite_messages', 'expedited')],
-  ['redrive_messages', 'dead', repair('redrive_messages', 'redriven', ':dead')],
-  ['replay_messages', 'archived', repair('replay_messages', 'replayed')],
-  ['erase_messages', 'visible', repair('erase_messages', 'erased')],
-  ['erase_messages', 'dead', repair('erase_messages', 'erased')],
-  ['erase_messages', 'archived', repair('erase_messages', 'erased')],
   ['erase_matching', 'JSON', erasing({ json: { customer: 42 } })],
   ['erase_matching', 'dead', erasing({ text: 'message' })],
   ['erase_matching', 'archived', erasing({ text: 'message' })],
   ['search_messages', 'JSON', search({ json: { customer: 42 } })],
   ['search_messages', 'visible', search({ text: 'message' })],
   ['search_messages, newest first', 'archived', search({ state: 'archived' }, true)],
-  [
-    'message_status',
-    'dead',
-    rows('unnest(:messageIds::uuid[]) as id, trunkline.message_status(:queueName, id)'),
-  ],
-  ['queue_messages', 'visible', rows('trunkline.queue_messages where queue_name = :queueName')],
-  [
-    'archived_messages',
-    'archived',
-    rows('trunkline.archived_messages where queue_name = :queueName'),
-  ],
   ['purge_queue', 'visible', emptying(rows('trunkline.purge_queue(:queueName)'))],
   [
     'delete_queue',
@@ -205,51 +216,53 @@ const selecting = (method: Selection, state: State, outcome: string): Operation 
 ];
 
 const library: Operation[] = [
-  [
-    'sendMessageBatch',
-    'unsent',
-    filling(({ trunkline, queueName, bodies }) =>
-      trunkline.sendMessageBatch({
-        queueName,
-        entries: bodies.map((messageBody) => ({ messageBody })),
-      }),
-    ),
-  ],
-  [
-    'publishBatch',
-    'unsent',
-    filling(({ trunkline, queueName, bodies }) =>
-      trunkline.publishBatch({
-        topicName: queueName,
-        entries: bodies.map((message) => ({ message })),
-      }),
-    ),
-  ],
-  ...(['deleteMessageBatch', 'deleteMessageBatchOrIgnore', 'releaseMessageBatch'] as const).map(
-    (method): Operation => [
-      method,
-      'in flight',
-      settling(({ trunkline, queueName, receiptHandles }) =>
-        trunkline[method]({ queueName, receiptHandles }),
+  ...atOnce(
+    [
+      'sendMessageBatch',
+      'unsent',
+      filling(({ trunkline, queueName, bodies }) =>
+        trunkline.sendMessageBatch({
+          queueName,
+          entries: bodies.map((messageBody) => ({ messageBody })),
+        }),
       ),
     ],
-  ),
-  [
-    'changeMessageVisibilityBatch',
-    'in flight',
-    settling(({ trunkline, queueName, receiptHandles }) =>
-      trunkline.changeMessageVisibilityBatch({
-        queueName,
-        entries: receiptHandles.map((receiptHandle) => ({ receiptHandle, visibilityTimeout: 0 })),
-      }),
+    [
+      'publishBatch',
+      'unsent',
+      filling(({ trunkline, queueName, bodies }) =>
+        trunkline.publishBatch({
+          topicName: queueName,
+          entries: bodies.map((message) => ({ message })),
+        }),
+      ),
+    ],
+    ...(['deleteMessageBatch', 'deleteMessageBatchOrIgnore', 'releaseMessageBatch'] as const).map(
+      (method): Operation => [
+        method,
+        'in flight',
+        settling(({ trunkline, queueName, receiptHandles }) =>
+          trunkline[method]({ queueName, receiptHandles }),
+        ),
+      ],
     ),
-  ],
-  selecting('cancelMessages', 'visible', 'discarded'),
-  selecting('discardMessages', 'retrying', 'discarded'),
-  selecting('expediteMessages', 'retrying', 'expedited'),
-  selecting('redriveMessages', 'dead', 'redriven'),
-  selecting('replayMessages', 'archived', 'replayed'),
-  selecting('eraseMessages', 'in flight', 'erased'),
+    [
+      'changeMessageVisibilityBatch',
+      'in flight',
+      settling(({ trunkline, queueName, receiptHandles }) =>
+        trunkline.changeMessageVisibilityBatch({
+          queueName,
+          entries: receiptHandles.map((receiptHandle) => ({ receiptHandle, visibilityTimeout: 0 })),
+        }),
+      ),
+    ],
+    selecting('cancelMessages', 'visible', 'discarded'),
+    selecting('discardMessages', 'retrying', 'discarded'),
+    selecting('expediteMessages', 'retrying', 'expedited'),
+    selecting('redriveMessages', 'dead', 'redriven'),
+    selecting('replayMessages', 'archived', 'replayed'),
+    selecting('eraseMessages', 'in flight', 'erased'),
+  ),
   [
     'searchMessages',
     'visible',
@@ -269,13 +282,15 @@ const library: Operation[] = [
 ];
 
 const jobs: Operation[] = [
-  ['job.sendBatch', 'unsent', async ({ job, bodies }) => (await job.sendBatch(bodies)).length],
-  [
-    'job.sendEach, with keys',
-    'unsent',
-    async ({ job, bodies }) =>
-      (await job.sendEach(bodies.map((value) => ({ value, key: value })))).length,
-  ],
+  ...atOnce(
+    ['job.sendBatch', 'unsent', async ({ job, bodies }) => (await job.sendBatch(bodies)).length],
+    [
+      'job.sendEach, with keys',
+      'unsent',
+      async ({ job, bodies }) =>
+        (await job.sendEach(bodies.map((value) => ({ value, key: value })))).length,
+    ],
+  ),
   ['job.list', 'visible', ({ job }) => lengthOf(job.list())],
   ['job.list', 'retrying', ({ job }) => lengthOf(job.list({ phase: 'retrying' }))],
   ['job.list', 'dead', ({ job }) => lengthOf(job.list({ phase: 'dead_lettered' }))],
@@ -359,6 +374,8 @@ const copy: Operation = [
     const ends = [`--from=${urlOf(fixture.queueName)}`, `--to=${urlOf(fixture.dead)}`];
     await command(fixture, ['copy', ...ends, '--move-messages']).finally(() => server.close());
   }),
+  // Its batches hold ten messages, so this size already takes many steps.
+  500,
 ];
 
 /** Adds the path of the queue that holds the messages. The console reports its statistics when it closes. */
@@ -467,12 +484,14 @@ export const operations: Record<Kind, Operation[]> = {
     ...sql
       .filter(([name]) => name.includes('move_task'))
       .flatMap((operation) => [operation, withOneKey(operation)]),
-    selecting('redriveMessages', 'dead', 'redriven'),
     withOneKey(selecting('redriveMessages', 'dead', 'redriven')),
-    superseded,
     repairing('redrive', 'dead', '--keep-ids'),
     renaming,
-    selecting('cancelMessages', 'in flight', 'discarded'),
-    selecting('replayMessages', 'archived', 'replayed'),
+    ...atOnce(
+      selecting('redriveMessages', 'dead', 'redriven'),
+      superseded,
+      selecting('cancelMessages', 'in flight', 'discarded'),
+      selecting('replayMessages', 'archived', 'replayed'),
+    ),
   ],
 };
