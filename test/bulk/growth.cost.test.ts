@@ -1,5 +1,5 @@
 import { Client } from 'pg';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { useDatabase } from '../support/database.ts';
 import { runLength } from '../support/run-length.ts';
 import { createTestPool } from '../support/test-pool.ts';
@@ -95,6 +95,9 @@ beforeAll(async () => {
   await pool.query('vacuum analyze');
   emptyTables = await tablesWhere('reltuples = 0');
 });
+
+// A truncation costs more with every plan that the session has cached, so each test gets a new session.
+afterEach(async () => (await pool.connect()).release(true));
 
 afterAll(() => pool.end());
 
