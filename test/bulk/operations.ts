@@ -91,6 +91,16 @@ const sql: Operation[] = [
         'trunkline.send_message_batch(:queueName, :bodies::text[], message_group_ids => :groups)',
       ),
     ],
+    ...['send_at_commit', 'publish_at_commit'].map(
+      (name): Operation => [
+        name,
+        'unsent',
+        rows(`(
+        select trunkline.${name}(:queueName, body, message_group_id => group_id)
+        from unnest(:bodies::text[], :groups::text[]) as given (body, group_id)
+      ) as called`),
+      ],
+    ),
     [
       'publish_batch',
       'unsent',
@@ -130,16 +140,6 @@ const sql: Operation[] = [
       'archived_messages',
       'archived',
       rows('trunkline.archived_messages where queue_name = :queueName'),
-    ],
-  ),
-  ...['send_at_commit', 'publish_at_commit'].map(
-    (name): Operation => [
-      name,
-      'unsent',
-      rows(`(
-        select trunkline.${name}(:queueName, body, message_group_id => group_id)
-        from unnest(:bodies::text[], :groups::text[]) as given (body, group_id)
-      ) as called`),
     ],
   ),
   [
@@ -290,6 +290,7 @@ const jobs: Operation[] = [
       async ({ job, bodies }) =>
         (await job.sendEach(bodies.map((value) => ({ value, key: value })))).length,
     ],
+    ['job_overview', 'dead', rows(`trunkline.job_overview where phase = 'dead_lettered'`)],
   ),
   ['job.list', 'visible', ({ job }) => lengthOf(job.list())],
   ['job.list', 'retrying', ({ job }) => lengthOf(job.list({ phase: 'retrying' }))],
@@ -301,7 +302,6 @@ const jobs: Operation[] = [
   ['job.erase, by group', 'visible', ({ job }) => job.erase({ group: 'group' })],
   ['job.erase, by group', 'dead', ({ job }) => job.erase({ group: 'group' })],
   ['job.erase, by group', 'archived', ({ job }) => job.erase({ group: 'group' })],
-  ['job_overview', 'dead', rows(`trunkline.job_overview where phase = 'dead_lettered'`)],
 ];
 
 const command = ({ database }: Fixture, words: string[], input?: string) =>
