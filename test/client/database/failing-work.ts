@@ -2,10 +2,10 @@ import { randomUUID } from 'node:crypto';
 import { expect, onTestFinished } from 'vitest';
 import { z } from 'zod';
 import { type DatabaseLike, DatabaseSource, Trunkline, Worker } from '../../../src/client/index.ts';
-import { applyQueues } from '../../../src/entries/migrate/index.ts';
 import { gate, startConsumer } from '../../support/consuming.ts';
 import type { TestDatabase } from '../../support/database.ts';
 import { expireVisibility } from '../consumer/crashes/expire-visibility.ts';
+import { deployJobs } from '../jobs/deploy-jobs.ts';
 import type { Query, TestClient } from './clients.ts';
 
 type Work = (transaction: never) => Promise<unknown>;
@@ -83,7 +83,7 @@ export async function runJob(
       return 1;
     },
   });
-  await applyQueues(database.url, { jobs: [job] });
+  await deployJobs(database.pool, [job]);
   const id = await job.send(undefined);
   const worker = new Worker([job]).on('error', () => {});
   onTestFinished(() => worker.stop({ timeoutMs: 0 }));

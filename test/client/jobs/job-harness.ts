@@ -10,20 +10,20 @@ import {
   Worker,
   type WorkerOptions,
 } from '../../../src/client/index.ts';
-import { applyQueues } from '../../../src/entries/migrate/index.ts';
 import type { TestDatabase } from '../../support/database.ts';
 import { onlyItem } from '../../support/values.ts';
+import { deployJobs } from './deploy-jobs.ts';
 
 type Options = Partial<JobOptions<unknown, unknown, PoolClient>>;
 
 /** Deploys jobs, and plays their worker by hand. */
-export function jobHarness({ pool, url }: TestDatabase) {
+export function jobHarness({ pool }: TestDatabase) {
   const trunkline = new Trunkline(pool);
 
   async function deploy(options: Options = {}, suffix = '') {
     const handler = options.transactionalHandler ? undefined : () => {};
     const job = trunkline.defineJob(`${randomUUID()}${suffix}`, { handler, ...options } as never);
-    await applyQueues(url, { jobs: [job] });
+    await deployJobs(pool, [job]);
     return job;
   }
 
