@@ -109,7 +109,7 @@ it.runIf(!hasCitus && prerequisite('psycopg and boto3', python !== undefined))(
     const consumer = start(consume.replace('http://127.0.0.1:9324', server.url));
     await expect
       .poll(async () => (await queryAs('reporting', report)).rows, { timeout: 90_000 })
-      .toEqual([{ on_time: '3', late: '0', failed: '0', overdue: '0', percent: 100 }]);
+      .toEqual([{ on_time: '3', late: '0', failed: '0', overdue: '0', percent: '100' }]);
     expect(consumer.output().match(/^Account 7 .*/gm)).toEqual([
       'Account 7 books 1000',
       'Account 7 books -500',
