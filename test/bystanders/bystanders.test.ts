@@ -6,8 +6,7 @@ import { Console } from '../../src/admin/console/console.ts';
 import { operations } from '../../src/api/operations/registry.ts';
 import { snsActions } from '../../src/api/sns/service.ts';
 import { readConfig } from '../../src/config/config.ts';
-import { type TestDatabase, useDatabase } from '../support/database.ts';
-import { runLength } from '../support/run-length.ts';
+import { useDatabase } from '../support/database.ts';
 import { type Api, type Apis, openApis } from './apis.ts';
 import { type Change, saveFixture, undoChanges } from './changes.ts';
 import { type Call, effects } from './effects.ts';
@@ -24,16 +23,13 @@ const tables: Record<Api, Call[]> = {
   console: consoleCalls,
 };
 
-const testedKinds = kinds.slice(0, runLength({ quick: 2, full: kinds.length }));
-const databases = new Map(testedKinds.map((kind) => [kind, useDatabase()]));
+const databases = { standard: useDatabase(), limited: useDatabase(), FIFO: useDatabase() };
 
 const isReading = (action: string): boolean => /^(Get|List)/.test(action);
 
 const changingCalls: Record<Api, () => Promise<string[]>> = {
   async SQL() {
-    const { rows } = await (databases.get('standard') as TestDatabase).pool.query<{
-      proname: string;
-    }>(
+    const { rows } = await databases.standard.pool.query<{ proname: string }>(
       `select proname from pg_proc
       where pronamespace = 'trunkline'::regnamespace and proname !~ '^_' and provolatile = 'v'`,
     );
@@ -79,7 +75,8 @@ function compare(changes: Change[], expected: string[]): Record<string, string[]
   };
 }
 
-describe.each([...databases])('With %s queues', (kind, database) => {
+describe.each(kinds)('With %s queues', (kind) => {
+  const database = databases[kind];
   const session = new Client({ connectionString: database.url });
   let target: Target;
   let apis: Apis;

@@ -17,7 +17,7 @@ export const [role, otherRole] = ['pg_read_all_stats', 'pg_read_all_settings'];
 export const rareCron = '0 0 29 2 *';
 
 /** Each kind has its own statements for sends, receives and deletes. */
-export const kinds = ['standard', 'FIFO', 'limited'] as const;
+export const kinds = ['standard', 'limited', 'FIFO'] as const;
 
 export type Kind = (typeof kinds)[number];
 

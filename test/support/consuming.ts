@@ -46,9 +46,11 @@ export function startConsumer<Transaction>(
       note(`${event} ${message.body}`);
     });
   }
+  let lateHeartbeats = 0;
   consumer.on('error', (error, { during }) => {
-    // A heartbeat gets only a second, which a busy machine can exceed. The next one makes up for it.
-    if (!(during === 'heartbeat' && error instanceof TimeoutError)) {
+    // A heartbeat gets only a second, which a busy machine can exceed now and then. Blocked ones keep exceeding it.
+    const isLateHeartbeat = during === 'heartbeat' && error instanceof TimeoutError;
+    if (!isLateHeartbeat || ++lateHeartbeats > 5) {
       errors.push(error);
     }
   });

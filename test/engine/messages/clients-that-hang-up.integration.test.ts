@@ -201,6 +201,7 @@ describe('While statements are under way', () => {
     );
     expect(refusals.length).toBeLessThanOrEqual(100);
     const stored = 10 * statuses.filter((status) => status === 200).length;
+    expect(stored).toBeGreaterThan(0);
     const { Attributes } = await sqs.getQueueAttributes({ QueueUrl, AttributeNames: ['All'] });
     expect(Attributes).toMatchObject({ ApproximateNumberOfMessages: String(stored) });
   });
