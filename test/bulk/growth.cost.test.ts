@@ -13,9 +13,13 @@ import { type Operation, operations } from './operations.ts';
 
 const database = useDatabase();
 const pool = createTestPool({ connectionString: database.url, max: 1, idleTimeoutMillis: 0 });
-const few = 100;
-/** The console counts the reasons of at most 5,000 dead letters. */
-const manyFor = ([, , , quick = 1_200]: Operation): number => runLength({ quick, full: 5_000 });
+
+function sizesFor([name, , , quick = 1_200]: Operation): [few: number, many: number] {
+  // A commit of more than 2,000 messages makes an extra pass to lock them, so both sizes must be on one side of that.
+  // Otherwise the bound is the console, which counts the reasons of at most 5,000 dead letters.
+  const [few, many] = name.endsWith('_at_commit') ? [2_500, 10_000] : [100, 5_000];
+  return [runLength({ quick: 100, full: few }), runLength({ quick, full: many })];
+}
 
 /**
  * How much a cost per message may grow. `steps` are the rows that plan nodes yield or reject, which shows a bad join of
@@ -141,8 +145,9 @@ async function costsPerMessage(kind: Kind, [, state, run]: Operation, size: numb
 describe.each(Object.keys(operations) as Kind[])('%s', (kind) => {
   it.each(operations[kind])('%s costs no more for each of many %s messages', async (...row) => {
     needlessScans.length = 0;
+    const [few, many] = sizesFor(row);
     const small = await costsPerMessage(kind, row, few);
-    const large = await costsPerMessage(kind, row, manyFor(row));
+    const large = await costsPerMessage(kind, row, many);
     expect.soft(needlessScans).toEqual([]);
     expect(Math.min(small.calls, small.steps)).toBeGreaterThan(0);
     expect.soft(small.rows).toBeLessThan(maxRows);
