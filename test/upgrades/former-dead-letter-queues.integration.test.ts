@@ -8,9 +8,18 @@ import { useDatabase } from '../support/database.ts';
 import { prerequisite } from '../support/prerequisites.ts';
 import { rowsWith } from '../support/stored-text.ts';
 import { buildCommit, isInHistory } from './released-build.ts';
+import { copyDatabase } from './templates.ts';
 
 const release110 = '9aa5c77f';
+const release300 = '3da26b063641a08a632384304b12fc4507a0468c';
 const { url, pool } = useDatabase({ isMigrated: false });
+
+async function install(commit: string, databaseUrl: string): Promise<void> {
+  const { command } = await buildCommit(commit);
+  await promisify(execFile)(process.execPath, [command, 'migrate'], {
+    env: { ...process.env, DATABASE_URL: databaseUrl },
+  });
+}
 
 /** Gives the queue mail a new dead-letter queue, and leaves a dead letter there. */
 async function failInto(name: string): Promise<void> {
@@ -24,10 +33,7 @@ async function failInto(name: string): Promise<void> {
 it.runIf(prerequisite('The git history', isInHistory(release110)))(
   'erases from the dead-letter queues that were replaced under 1.1.0',
   async () => {
-    const { command } = await buildCommit(release110);
-    await promisify(execFile)(process.execPath, [command, 'migrate'], {
-      env: { ...process.env, DATABASE_URL: url },
-    });
+    await install(release110, url);
     await pool.query(`select trunkline.create_queue('mail')`);
     await failInto('folded');
     await foldAllCountDeltas(pool);
@@ -41,6 +47,46 @@ it.runIf(prerequisite('The git history', isInHistory(release110)))(
 
     await migrate(url);
     expect(await new Trunkline(pool).declareJob('mail').erase({ group: 'ada' })).toBe(4);
+    expect(await rowsWith(pool, 'ada@example.com')).toEqual([]);
+  },
+  300_000,
+);
+
+it.runIf(prerequisite('The git history', isInHistory(release300)))(
+  'erases the dead letters of queues that were deleted under 3.0.0',
+  async () => {
+    const { url, pool } = await copyDatabase('template0');
+    await install(release300, url);
+    const create = (name: string, target: string) => `
+      select trunkline.create_queue('${name}', '{"RedrivePolicy": {"deadLetterTargetArn": "${target}", "maxReceiveCount": 1}}');`;
+    const fail = (name: string) => `
+      select trunkline.dead_letter_message('${name}', receipt_handle, 'no') from trunkline.receive_message('${name}');`;
+    await pool.query(`
+      select trunkline.create_queue(name) from unnest('{counted,archived,last,empty}'::text[]) as name;
+      ${create('shop-counted', 'counted')}
+      delete from trunkline.event_log;
+      ${create('first', 'last')}
+      ${create('shop-archived', 'archived')}
+      ${create('shop-passed-on', 'first')}
+      ${create('shop-healthy', 'empty')}
+      select trunkline.send(name, 'ada@example.com') from trunkline.queues where name ~ '^shop-[acp]';
+      ${['shop-counted', 'shop-archived', 'shop-passed-on', 'first'].map(fail).join('')}
+      select trunkline.set_archive_retention('archived', 3600);
+      select trunkline.delete_message('archived', receipt_handle) from trunkline.receive_message('archived');
+      select trunkline.delete_queue(name) from trunkline.queues where name ~ '^(shop-|first)'`);
+    await foldAllCountDeltas(pool);
+
+    await migrate(url);
+    const { rows } = await pool.query(
+      'select source_name from trunkline.earlier_dead_letter_queues order by 1',
+    );
+    expect(rows.map((row) => row.source_name)).toEqual([
+      'first',
+      'shop-archived',
+      'shop-counted',
+      'shop-passed-on',
+    ]);
+    await pool.query(`select trunkline.erase_matching('{"text": "ada@example.com"}', 'shop-*')`);
     expect(await rowsWith(pool, 'ada@example.com')).toEqual([]);
   },
   300_000,

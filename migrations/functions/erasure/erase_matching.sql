@@ -38,9 +38,6 @@ begin
       using errcode = 'TQ012';
   end if;
   perform trunkline._check_erasure_filter(v_filter);
-  if v_pattern <> '*' then
-    perform trunkline._record_stranded_dead_letters(v_account_id, v_pattern);
-  end if;
   perform trunkline._check_erasure_scope(v_account_id, v_pattern, this_database_only is true);
 
   perform trunkline._store_staged_now();
@@ -99,7 +96,7 @@ set search_path = pg_catalog, pg_temp
 as $$
 declare
   v_names constant text[] := trunkline._queues_with_notices(p_account_id, p_pattern);
-  v_scope constant text[] := trunkline._dead_letter_chains(p_account_id, v_names);
+  v_scope constant text[] := trunkline._erasure_scope(p_account_id, p_pattern, v_names);
   v_queue trunkline.queues;
   v_distant_name text;
 begin
@@ -122,7 +119,7 @@ begin
     raise exception 'The queue % can have messages in another database or on another node. Erase in each of them, with this_database_only.',
       v_distant_name
       using errcode = 'TQ015';
-  elsif v_names = '{}' and p_pattern <> '*' then
+  elsif v_scope = '{}' and p_pattern <> '*' then
     perform trunkline._require_privilege(p_account_id, p_pattern, 'manage');
     raise exception 'No queue matches the pattern %.', p_pattern using errcode = 'TQ001';
   end if;
@@ -146,7 +143,7 @@ set enable_seqscan = off set enable_hashjoin = off set enable_mergejoin = off
 as $$
 declare
   v_names constant text[] := trunkline._queues_with_notices(p_account_id, p_pattern);
-  v_scope constant text[] := trunkline._dead_letter_chains(p_account_id, v_names);
+  v_scope constant text[] := trunkline._erasure_scope(p_account_id, p_pattern, v_names);
   v_last_id constant bigint := coalesce(pg_sequence_last_value('trunkline.messages_id_seq'), 0);
 begin
   for v_step in 1..10 loop
@@ -177,7 +174,7 @@ set search_path = pg_catalog, pg_temp
 as $$
 declare
   v_names constant text[] := trunkline._queues_with_notices(p_account_id, p_pattern);
-  v_scope constant text[] := trunkline._dead_letter_chains(p_account_id, v_names);
+  v_scope constant text[] := trunkline._erasure_scope(p_account_id, p_pattern, v_names);
 begin
   return (
     select queue.name

@@ -21,8 +21,9 @@ as $$
   )
 $$;
 
--- Returns the names of these queues, which need not exist, and of all their dead-letter queues.
-create or replace function trunkline._dead_letter_chains(p_account_id text, p_names text[])
+-- Returns p_names, the queues of a pattern, which need not exist, and the names of all their dead-letter queues. One that
+-- has come from another database may be on record only there, so this also asks the counters who holds dead letters.
+create or replace function trunkline._erasure_scope(p_account_id text, p_pattern text, p_names text[])
 returns text[]
 language sql
 stable
@@ -32,7 +33,14 @@ as $$
     select distinct unnest(trunkline._dead_letter_chain(
       jsonb_populate_record(null::trunkline.queues, jsonb_build_object('account_id', p_account_id, 'name', name))
     ))
-    from unnest(p_names) as name
+    from (
+      select unnest(p_names)
+      union
+      select holder.name
+      from trunkline.dead_letter_counts as counted
+      join trunkline.queues as holder on holder.id = counted.queue_id
+      where holder.account_id = p_account_id and trunkline._matches_grant(counted.source_name, p_pattern)
+    ) as start (name)
   )
 $$;
 
@@ -110,7 +118,7 @@ begin
     )
     select * from tested where is_match or is_notice
   $search$
-  using p_filter, p_key, p_account_id, v_names, p_pattern, trunkline._dead_letter_chains(p_account_id, v_names);
+  using p_filter, p_key, p_account_id, v_names, p_pattern, trunkline._erasure_scope(p_account_id, p_pattern, v_names);
 end
 $$;
 

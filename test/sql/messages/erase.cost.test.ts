@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { foldAllCountDeltas } from '../../support/background-work.ts';
 import { useDatabase } from '../../support/database.ts';
 import { pagesOf } from '../../support/pages.ts';
 import { runLength } from '../../support/run-length.ts';
@@ -76,6 +77,34 @@ it('erases one message without reading the backlog', async () => {
   );
   await eraseOne();
   expect(await eraseOne()).toBeLessThan(alone + 50);
+});
+
+it('erases by a pattern without reading the dead letters and archives of other queues', async () => {
+  const session = await openSession(database);
+  const fail = (count: number) =>
+    pool.query(`
+      select count(*) from trunkline.send_message_batch('mail', array_fill(repeat('a', 200), array[${count}]));
+      select trunkline.dead_letter_message('mail', receipt_handle, 'no')
+      from generate_series(1, ${count}) as n, trunkline.receive_message('mail', least(n, 1))`);
+  const erase = async () => {
+    await foldAllCountDeltas(pool);
+    return await pagesOf(session, `trunkline.erase_matching('{"text": "ada"}', 'shop*')`);
+  };
+  await pool.query(`
+    select trunkline.create_queue('shop'), trunkline.create_queue('failed-mail');
+    select trunkline.create_queue('mail', '{"RedrivePolicy": {"deadLetterTargetArn": "failed-mail", "maxReceiveCount": 1}}');
+    select trunkline.set_archive_retention('mail', 3600), trunkline.purge_queue('mail')`);
+  await fail(1);
+  await erase();
+  const alone = await erase();
+  await fail(size);
+  await pool.query(
+    `select count(*) from trunkline.discard_messages('mail', array(
+      select message_id from trunkline.send_message_batch('mail', array_fill(repeat('a', 200), array[$1::integer]))
+    ))`,
+    [2 * size],
+  );
+  expect(await erase()).toBeLessThan(alone + 20);
 });
 
 it('plans an erasure by a filter once, however many queues it covers', async () => {
