@@ -3,6 +3,7 @@ import { beforeEach, expect, it } from 'vitest';
 import { migrate, reasonAgainstUse } from '../../src/migrator/migrate.ts';
 import { type Release, thisRelease } from '../../src/migrator/release.ts';
 import { runCli } from '../support/command.ts';
+import { nightly } from '../support/run-length.ts';
 import { makeRelease } from '../upgrades/made-up-release.ts';
 import { upgrades } from '../upgrades/team.ts';
 import { copyDatabase } from '../upgrades/templates.ts';
@@ -49,7 +50,7 @@ async function readVersions(): Promise<unknown[]> {
 
 it.each([
   ['as it was loaded', 'select', 'script'],
-  ['after create_queue', `select trunkline.create_queue('first')`, 'migrator'],
+  ...nightly(['after create_queue', `select trunkline.create_queue('first')`, 'migrator']),
 ] as const)(
   'makes the dump of a later release usable %s, and keeps its functions',
   async (_, step, upgrade) => {

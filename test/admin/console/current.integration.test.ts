@@ -6,6 +6,7 @@ import { admin, reader, startApplication } from '../../entries/console/applicati
 import { hasBrowser, useBrowser } from '../../support/browser.ts';
 import { useDatabase } from '../../support/database.ts';
 import { useDatabaseProxy } from '../../support/database-proxy.ts';
+import { isNightly } from '../../support/run-length.ts';
 import { openSession } from '../../support/sessions.ts';
 import { consoleUrl, createQueue, expectNoBarriers } from './pages.ts';
 import { createSource, fail } from './shared-dead-letters.ts';
@@ -23,55 +24,61 @@ const button = (page: Page, name: string | RegExp) =>
   page.getByRole('button', { name, exact: true });
 
 describe.runIf(hasBrowser)('An open page', () => {
-  it('follows failures, also after their queue has got another dead-letter queue', async () => {
-    await createQueue(pool, 'old-dead');
-    await createQueue(pool, 'new-dead');
-    await createSource(pool, 'orders', 'old-dead');
-    const url = await consoleUrl(database);
-    const page = await browser.open(`${url}queues/orders/dead-letters`);
-    await textOf(page).toContain('No failures of orders are waiting');
-    await fail(pool, 'orders', 7, 'Card declined');
-    await textOf(page).toContain('Card declinedorders7');
+  it.runIf(isNightly)(
+    'follows failures, also after their queue has got another dead-letter queue',
+    async () => {
+      await createQueue(pool, 'old-dead');
+      await createQueue(pool, 'new-dead');
+      await createSource(pool, 'orders', 'old-dead');
+      const url = await consoleUrl(database);
+      const page = await browser.open(`${url}queues/orders/dead-letters`);
+      await textOf(page).toContain('No failures of orders are waiting');
+      await fail(pool, 'orders', 7, 'Card declined');
+      await textOf(page).toContain('Card declinedorders7');
 
-    await pool.query(`select trunkline.set_queue_attributes('orders', $1)`, [
-      {
-        RedrivePolicy: {
-          deadLetterTargetArn: 'arn:aws:sqs:us-east-1:000000000000:new-dead',
-          maxReceiveCount: 5,
+      await pool.query(`select trunkline.set_queue_attributes('orders', $1)`, [
+        {
+          RedrivePolicy: {
+            deadLetterTargetArn: 'arn:aws:sqs:us-east-1:000000000000:new-dead',
+            maxReceiveCount: 5,
+          },
         },
-      },
-    ]);
-    await textOf(page).toMatch(/Failed7.*in new-dead.*in old-dead.*Card declinedorders7/);
-    const colleague = await browser.open(`${url}queues/old-dead/dead-letters`);
-    await textOf(colleague).toMatch(/Failed7.*Redrive 7 messages/);
-    await button(colleague, 'Retry all').click();
-    await colleague
-      .getByRole('dialog')
-      .getByRole('button', { name: /^Retry 7/ })
-      .click();
-    await textOf(page).toMatch(/Queued7.*Failed0/);
-    await textOf(page).not.toContain('Card declined');
-  });
+      ]);
+      await textOf(page).toMatch(/Failed7.*in new-dead.*in old-dead.*Card declinedorders7/);
+      const colleague = await browser.open(`${url}queues/old-dead/dead-letters`);
+      await textOf(colleague).toMatch(/Failed7.*Redrive 7 messages/);
+      await button(colleague, 'Retry all').click();
+      await colleague
+        .getByRole('dialog')
+        .getByRole('button', { name: /^Retry 7/ })
+        .click();
+      await textOf(page).toMatch(/Queued7.*Failed0/);
+      await textOf(page).not.toContain('Card declined');
+    },
+  );
 
-  it('hides old checks and dates old rows during an outage, and recovers with it', async () => {
-    const url = await consoleUrl({ ...database, url: proxy.url });
-    const [health, workers] = [
-      await browser.open(`${url}health`),
-      await browser.open(`${url}workers`),
-    ];
-    await textOf(health).toContain('Passed');
-    await textOf(workers).toContain('No worker has reported');
-    proxy.refuse(true);
-    onTestFinished(() => proxy.refuse(false));
-    await health.evaluate(`document.dispatchEvent(new Event('visibilitychange'))`);
-    await health.getByRole('alert').waitFor();
-    await textOf(health).not.toContain('Passed');
-    await textOf(workers).toMatch(/last updated \d+ s ago.*No worker has reported/);
-    await expectNoBarriers(workers);
-    proxy.refuse(false);
-    await textOf(health).toContain('Passed');
-    await textOf(workers).not.toContain('last updated');
-  });
+  it.runIf(isNightly)(
+    'hides old checks and dates old rows during an outage, and recovers with it',
+    async () => {
+      const url = await consoleUrl({ ...database, url: proxy.url });
+      const [health, workers] = [
+        await browser.open(`${url}health`),
+        await browser.open(`${url}workers`),
+      ];
+      await textOf(health).toContain('Passed');
+      await textOf(workers).toContain('No worker has reported');
+      proxy.refuse(true);
+      onTestFinished(() => proxy.refuse(false));
+      await health.evaluate(`document.dispatchEvent(new Event('visibilitychange'))`);
+      await health.getByRole('alert').waitFor();
+      await textOf(health).not.toContain('Passed');
+      await textOf(workers).toMatch(/last updated \d+ s ago.*No worker has reported/);
+      await expectNoBarriers(workers);
+      proxy.refuse(false);
+      await textOf(health).toContain('Passed');
+      await textOf(workers).not.toContain('last updated');
+    },
+  );
 
   it('gives its age while a call hangs, and resumes its pace afterward', async () => {
     const page = await browser.open(`${await consoleUrl(database)}workers`);

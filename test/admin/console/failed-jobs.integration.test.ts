@@ -5,6 +5,7 @@ import { jobHarness } from '../../client/jobs/job-harness.ts';
 import { hasBrowser, useBrowser } from '../../support/browser.ts';
 import { useDatabase } from '../../support/database.ts';
 import { finishWithResult, storeProgress } from '../../support/job-reports.ts';
+import { isNightly, nightly } from '../../support/run-length.ts';
 import { openConsole } from './console-port.ts';
 import { consoleUrl, createQueue, expectNoBarriers } from './pages.ts';
 import { createSource } from './shared-dead-letters.ts';
@@ -96,9 +97,11 @@ describe.skipIf(!hasBrowser)('A failed job in a browser', () => {
 
   // Only the dead letters of the ordinary queue keep their time of sending.
   it.for([
-    { dead: 'failed-orders', create: createOrdinaryQueue, sent: ['Sent'] },
     { dead: 'failed-jobs', create: () => deploy(), sent: [] },
-    { dead: 'failed-jobs.fifo', create: () => deploy({}, '.fifo'), sent: [] },
+    ...nightly(
+      { dead: 'failed-orders', create: createOrdinaryQueue, sent: ['Sent'] },
+      { dead: 'failed-jobs.fifo', create: () => deploy({}, '.fifo'), sent: [] },
+    ),
   ])(
     'is retried from $dead under its ID, with its timeline in order',
     async ({ dead, create, sent }) => {
@@ -133,7 +136,7 @@ describe.skipIf(!hasBrowser)('A failed job in a browser', () => {
     },
   );
 
-  it('keeps its ID in a redrive only on request', async () => {
+  it.runIf(isNightly)('keeps its ID in a redrive only on request', async () => {
     const job = await deploy({ attempts: 1 });
     const id = await job.send('a');
     const page = await browser.open(

@@ -6,6 +6,7 @@ import { PausableQueue } from '../../sql/lanes/pausable-queue.ts';
 import { pass } from '../../sql/reporting/passing-time.ts';
 import { hasBrowser, useBrowser } from '../../support/browser.ts';
 import { useDatabase } from '../../support/database.ts';
+import { isNightly, nightly } from '../../support/run-length.ts';
 import { receiveOne, send } from '../../support/sql-api-calls.ts';
 import { openConsole } from './console-port.ts';
 import { consoleUrl, createQueue, expectNoBarriers } from './pages.ts';
@@ -38,7 +39,7 @@ it.each(['standard', 'fifo'] as const)(
 );
 
 describe.skipIf(!hasBrowser)('The console in a browser', () => {
-  it.each(['standard', 'fifo'] as const)(
+  it.each(['fifo', ...nightly('standard')] as const)(
     'pauses and resumes the groups of a %s queue',
     async (type) => {
       const queue = await PausableQueue.of(database.pool, type);
@@ -147,57 +148,63 @@ describe.skipIf(!hasBrowser)('The console in a browser', () => {
     await page.getByRole('rowheader', { name: 'Initech Corp' }).waitFor();
   });
 
-  it('lists the tenants with the most queued jobs, to a read-only user too', async () => {
-    const { deploy, trunkline, failNext } = jobHarness(database);
-    const limited = await deploy({ limits: { maxInFlightPerGroup: 5 } });
-    const plain = await deploy({ attempts: 1 });
-    const send = (job: typeof plain, count: number, options: object) =>
-      Promise.all(Array.from({ length: count }, () => job.send('a', options)));
-    await send(plain, 1, { messageGroupId: 'failed' });
-    await failNext(plain);
-    await send(plain, 9, { messageGroupId: 'reminded', delaySeconds: 600 });
-    await send(plain, 5, { messageGroupId: 'hooli' });
-    await send(plain, 4, { messageGroupId: 'initech' });
-    await send(limited, 3, { messageGroupId: 'initech' });
-    await send(limited, 1, { key: 'Stark Ltd' });
+  it.runIf(isNightly)(
+    'lists the tenants with the most queued jobs, to a read-only user too',
+    async () => {
+      const { deploy, trunkline, failNext } = jobHarness(database);
+      const limited = await deploy({ limits: { maxInFlightPerGroup: 5 } });
+      const plain = await deploy({ attempts: 1 });
+      const send = (job: typeof plain, count: number, options: object) =>
+        Promise.all(Array.from({ length: count }, () => job.send('a', options)));
+      await send(plain, 1, { messageGroupId: 'failed' });
+      await failNext(plain);
+      await send(plain, 9, { messageGroupId: 'reminded', delaySeconds: 600 });
+      await send(plain, 5, { messageGroupId: 'hooli' });
+      await send(plain, 4, { messageGroupId: 'initech' });
+      await send(limited, 3, { messageGroupId: 'initech' });
+      await send(limited, 1, { key: 'Stark Ltd' });
 
-    const page = await browser.open(
-      `${await consoleUrl(database, { console: 'read-only' })}tenants`,
-    );
-    const rows = page.getByRole('region', { name: 'Largest backlogs' }).locator('tbody tr');
-    await rows.first().waitFor();
-    const texts = await rows.allTextContents();
-    expect(texts.filter((text) => /^(failed|reminded|hooli|initech|Stark)/.test(text))).toEqual(
-      [
-        `^initech${plain.name} 4${limited.name} 37`,
-        `^hooli${plain.name} 5`,
-        `^Stark Ltd${limited.name} 1`,
-      ].map((pattern) => expect.stringMatching(pattern)),
-    );
-    await rows.first().getByRole('link', { name: limited.name }).click();
-    await page.getByText('found 3.').waitFor();
-    for (const { name: queueName } of [limited, plain]) {
-      await trunkline.deleteQueue({ queueName });
-    }
-  });
+      const page = await browser.open(
+        `${await consoleUrl(database, { console: 'read-only' })}tenants`,
+      );
+      const rows = page.getByRole('region', { name: 'Largest backlogs' }).locator('tbody tr');
+      await rows.first().waitFor();
+      const texts = await rows.allTextContents();
+      expect(texts.filter((text) => /^(failed|reminded|hooli|initech|Stark)/.test(text))).toEqual(
+        [
+          `^initech${plain.name} 4${limited.name} 37`,
+          `^hooli${plain.name} 5`,
+          `^Stark Ltd${limited.name} 1`,
+        ].map((pattern) => expect.stringMatching(pattern)),
+      );
+      await rows.first().getByRole('link', { name: limited.name }).click();
+      await page.getByText('found 3.').waitFor();
+      for (const { name: queueName } of [limited, plain]) {
+        await trunkline.deleteQueue({ queueName });
+      }
+    },
+  );
 
-  it('says on the page of a job that its tenant or its queue is paused', async () => {
-    const job = await jobHarness(database).deploy();
-    const held = await job.send('held', { messageGroupId: 'wayne' });
-    await job.pauseGroup('stark');
-    await job.pauseGroup('wayne');
-    const page = await browser.open(
-      `${await consoleUrl(database)}queues/${job.name}/messages/${held}`,
-    );
-    await page.getByText('The group wayne is paused by').waitFor();
-    await job.pause();
-    await page.getByText('This queue is paused').waitFor();
-    await expectNoBarriers(page);
-    await job.resumeGroup('wayne');
-    await page.getByText('tenant is paused').waitFor({ state: 'detached' });
-  });
+  it.runIf(isNightly)(
+    'says on the page of a job that its tenant or its queue is paused',
+    async () => {
+      const job = await jobHarness(database).deploy();
+      const held = await job.send('held', { messageGroupId: 'wayne' });
+      await job.pauseGroup('stark');
+      await job.pauseGroup('wayne');
+      const page = await browser.open(
+        `${await consoleUrl(database)}queues/${job.name}/messages/${held}`,
+      );
+      await page.getByText('The group wayne is paused by').waitFor();
+      await job.pause();
+      await page.getByText('This queue is paused').waitFor();
+      await expectNoBarriers(page);
+      await job.resumeGroup('wayne');
+      await page.getByText('tenant is paused').waitFor({ state: 'detached' });
+    },
+  );
 
-  it('does not call a queue paused when only a tenant is', async () => {
+  it.runIf(isNightly)('does not call a queue paused when only a tenant is', async () => {
     const queue = await PausableQueue.of(database.pool, 'standard');
     await queue.send('held', { group: 'forgotten' });
     await queue.pause('forgotten');
@@ -208,7 +215,7 @@ describe.skipIf(!hasBrowser)('The console in a browser', () => {
     await page.getByRole('row', { name: queue.name }).getByText('tenant paused').waitFor();
   });
 
-  it('says when the pause of a tenant ends in only some queues', async () => {
+  it.runIf(isNightly)('says when the pause of a tenant ends in only some queues', async () => {
     const [first, second] = [
       await PausableQueue.of(database.pool, 'standard'),
       await PausableQueue.of(database.pool, 'standard'),
@@ -222,7 +229,7 @@ describe.skipIf(!hasBrowser)('The console in a browser', () => {
     expect(await endOf('tyrell')).not.toMatch(/some queues/);
   });
 
-  it('offers the form once an outage has ended', async () => {
+  it.runIf(isNightly)('offers the form once an outage has ended', async () => {
     await PausableQueue.of(database.pool, 'standard');
     const page = await browser.open(await consoleUrl(database));
     await page.route(/tenants\/queues/, (route) => route.fulfill(down), { times: 1 });
@@ -232,7 +239,7 @@ describe.skipIf(!hasBrowser)('The console in a browser', () => {
     expect(await page.getByText('It is down.').count()).toBe(0);
   });
 
-  it('lists the messages once an outage has ended', async () => {
+  it.runIf(isNightly)('lists the messages once an outage has ended', async () => {
     const queue = await PausableQueue.of(database.pool, 'standard');
     await queue.send('survivor', { group: 'acme' });
     const page = await browser.open(`${await consoleUrl(database)}queues/${queue.name}`);

@@ -7,6 +7,7 @@ import { foldAllCountDeltas } from '../../support/background-work.ts';
 import { hasBrowser, useBrowser } from '../../support/browser.ts';
 import { useDatabase } from '../../support/database.ts';
 import { finishWithResult, storeProgress } from '../../support/job-reports.ts';
+import { isNightly } from '../../support/run-length.ts';
 import { consoleUrl, createQueue, expectNoBarriers } from './pages.ts';
 import { fail } from './shared-dead-letters.ts';
 
@@ -212,81 +213,95 @@ describe.skipIf(!hasBrowser)('The console for someone with jobs', () => {
     await expectNoBarriers(page);
   });
 
-  it('lists running and retrying jobs and their duration, but no idle hook', async () => {
-    const job = await deploy({ attempts: 2, onFailed() {} });
-    await createQueue(pool, `${job.name}-by-hand-on-failed`);
-    await job.sendBatch(['slow', 'retrying', 'running', 'running']);
-    const { receiptHandle } = await start(job);
-    await pool.query(
-      `update trunkline.messages set received_at = received_at - interval '1 hour'
-      where queue_id = (select id from trunkline.queues where name = $1) and received_at is not null`,
-      [job.name],
-    );
-    await trunkline.deleteMessage({ queueName: job, receiptHandle });
-    await failNext(job);
-    const [fail] = [await start(job), await start(job)];
-    await foldAllCountDeltas(pool);
-    await pool.query('select trunkline._sample_statistics()');
-
-    const url = await consoleUrl(database);
-    const page = await browser.open(`${url}?search=${job.name}&sort=duration`);
-    const names = page.locator('tbody [data-row]');
-    const cells = page.locator('tbody tr').first().locator('td');
-    await names.first().waitFor();
-    expect(await names.allTextContents()).toEqual([job.name, `${job.name}-by-hand-on-failed`]);
-    const [, , running, retrying, , , duration] = await cells.allTextContents();
-    expect([running, retrying, duration]).toEqual(['2', '1', expect.stringMatching(/h|min/)]);
-    const { queues } = await (await page.request.get(`${url}api/queues?search=${job.name}`)).json();
-    expect(queues).toHaveLength(3);
-    const { points } = await (
-      await page.request.get(`${url}api/queues/${job.name}/history`)
-    ).json();
-    const medians = points.map((point: History['points'][number]) => point.processingSeconds?.p50);
-    expect(medians.findLast(Boolean)).toBeGreaterThan(2_000);
-
-    await trunkline.deadLetterMessage({
-      queueName: job,
-      receiptHandle: fail.receiptHandle,
-      reason: 'No',
-    });
-    await foldAllCountDeltas(pool);
-    await pool.query('select trunkline._sample_statistics()');
-    await page.getByRole('link', { name: `${job.name}-on-failed` }).waitFor();
-
-    await pool.query(`select trunkline.create_queue('row-' || n) from generate_series(1, 80) as n`);
-    await page.goto(`${url}?search=row-`);
-    await page.getByRole('link', { name: 'row-80' }).waitFor({ state: 'attached' });
-    await pool.query(`select trunkline.delete_queue('row-' || n) from generate_series(1, 80) as n`);
-  });
-
-  it("finds a customer's schedule by a part of its name, and links to its last run", async () => {
-    const job = await deploy({ attempts: 1 });
-    for (const key of ['Acme Ltd', 'globex']) {
-      await job.schedule(key, { value: 'report', cron: '0 3 1 1 *' });
-    }
-    const runNow = async (): Promise<void> => {
+  it.runIf(isNightly)(
+    'lists running and retrying jobs and their duration, but no idle hook',
+    async () => {
+      const job = await deploy({ attempts: 2, onFailed() {} });
+      await createQueue(pool, `${job.name}-by-hand-on-failed`);
+      await job.sendBatch(['slow', 'retrying', 'running', 'running']);
+      const { receiptHandle } = await start(job);
       await pool.query(
-        `update trunkline.schedules set due_at = clock_timestamp(), attempt_at = clock_timestamp() where name like '%Acme Ltd'`,
+        `update trunkline.messages set received_at = received_at - interval '1 hour'
+      where queue_id = (select id from trunkline.queues where name = $1) and received_at is not null`,
+        [job.name],
       );
-      await pool.query('select trunkline._send_due_schedules(10)');
-    };
-    await runNow();
-    await failNext(job, 'No report');
-    const page = await browser.open(`${await consoleUrl(database)}schedules`);
-    const other = page.getByRole('row', { name: 'globex' });
-    await other.waitFor();
-    await page.getByLabel('Search by name').fill('cme l');
-    await other.waitFor({ state: 'detached' });
-    const row = page.getByRole('row', { name: 'Acme Ltd' });
-    await row.getByRole('link', { name: 'Failed', exact: true }).click();
-    await page.getByRole('article').getByText('No report').first().waitFor();
-    await runNow();
-    await page.goBack();
-    await row.getByRole('link', { name: 'Queued' }).waitFor();
-    await row.getByRole('link', { name: 'An earlier run failed' }).waitFor();
-  });
+      await trunkline.deleteMessage({ queueName: job, receiptHandle });
+      await failNext(job);
+      const [fail] = [await start(job), await start(job)];
+      await foldAllCountDeltas(pool);
+      await pool.query('select trunkline._sample_statistics()');
 
-  it('returns from a job to the same place in a long list', async () => {
+      const url = await consoleUrl(database);
+      const page = await browser.open(`${url}?search=${job.name}&sort=duration`);
+      const names = page.locator('tbody [data-row]');
+      const cells = page.locator('tbody tr').first().locator('td');
+      await names.first().waitFor();
+      expect(await names.allTextContents()).toEqual([job.name, `${job.name}-by-hand-on-failed`]);
+      const [, , running, retrying, , , duration] = await cells.allTextContents();
+      expect([running, retrying, duration]).toEqual(['2', '1', expect.stringMatching(/h|min/)]);
+      const { queues } = await (
+        await page.request.get(`${url}api/queues?search=${job.name}`)
+      ).json();
+      expect(queues).toHaveLength(3);
+      const { points } = await (
+        await page.request.get(`${url}api/queues/${job.name}/history`)
+      ).json();
+      const medians = points.map(
+        (point: History['points'][number]) => point.processingSeconds?.p50,
+      );
+      expect(medians.findLast(Boolean)).toBeGreaterThan(2_000);
+
+      await trunkline.deadLetterMessage({
+        queueName: job,
+        receiptHandle: fail.receiptHandle,
+        reason: 'No',
+      });
+      await foldAllCountDeltas(pool);
+      await pool.query('select trunkline._sample_statistics()');
+      await page.getByRole('link', { name: `${job.name}-on-failed` }).waitFor();
+
+      await pool.query(
+        `select trunkline.create_queue('row-' || n) from generate_series(1, 80) as n`,
+      );
+      await page.goto(`${url}?search=row-`);
+      await page.getByRole('link', { name: 'row-80' }).waitFor({ state: 'attached' });
+      await pool.query(
+        `select trunkline.delete_queue('row-' || n) from generate_series(1, 80) as n`,
+      );
+    },
+  );
+
+  it.runIf(isNightly)(
+    "finds a customer's schedule by a part of its name, and links to its last run",
+    async () => {
+      const job = await deploy({ attempts: 1 });
+      for (const key of ['Acme Ltd', 'globex']) {
+        await job.schedule(key, { value: 'report', cron: '0 3 1 1 *' });
+      }
+      const runNow = async (): Promise<void> => {
+        await pool.query(
+          `update trunkline.schedules set due_at = clock_timestamp(), attempt_at = clock_timestamp() where name like '%Acme Ltd'`,
+        );
+        await pool.query('select trunkline._send_due_schedules(10)');
+      };
+      await runNow();
+      await failNext(job, 'No report');
+      const page = await browser.open(`${await consoleUrl(database)}schedules`);
+      const other = page.getByRole('row', { name: 'globex' });
+      await other.waitFor();
+      await page.getByLabel('Search by name').fill('cme l');
+      await other.waitFor({ state: 'detached' });
+      const row = page.getByRole('row', { name: 'Acme Ltd' });
+      await row.getByRole('link', { name: 'Failed', exact: true }).click();
+      await page.getByRole('article').getByText('No report').first().waitFor();
+      await runNow();
+      await page.goBack();
+      await row.getByRole('link', { name: 'Queued' }).waitFor();
+      await row.getByRole('link', { name: 'An earlier run failed' }).waitFor();
+    },
+  );
+
+  it.runIf(isNightly)('returns from a job to the same place in a long list', async () => {
     const job = await deploy();
     // The first step of the search finds nothing among these.
     await pool.query(
@@ -308,7 +323,7 @@ describe.skipIf(!hasBrowser)('The console for someone with jobs', () => {
     await trunkline.purgeQueue({ queueName: job });
   });
 
-  it('returns from a job to a search that had been continued', async () => {
+  it.runIf(isNightly)('returns from a job to a search that had been continued', async () => {
     const job = await deploy();
     await job.sendBatch(Array.from({ length: 120 }, (_, index) => `letter ${index}`));
     const page = await browser.open(
@@ -340,103 +355,109 @@ describe.skipIf(!hasBrowser)('The console for someone with jobs', () => {
     await page.getByRole('cell', { name: '3', exact: true }).waitFor();
   });
 
-  it('gives a job a page that follows it, and returns to the search results', async () => {
-    const job = await deploy({ attempts: 1 });
-    const id = await job.send('parcel 4711');
-    const { sentAt } = await job.status(id);
-    const url = await consoleUrl(database);
-    const page = await browser.open(`${url}schedules`);
-    const state = page.getByRole('article').locator('.state');
-    const match = page.getByRole('link', { name: 'parcel 4711' });
-    await page.getByRole('button', { name: 'Find a queue or message' }).click();
-    await page.getByRole('combobox').fill('parcel 4711');
-    await page.keyboard.press('Enter');
-    await match.click();
-    await page.getByRole('heading', { level: 1, name: job.name }).waitFor();
-    await failNext(job, 'No address');
-    await state.getByText('Failed').waitFor();
-    await expectNoBarriers(page);
-    await page.goBack();
-    await match.waitFor();
+  it.runIf(isNightly)(
+    'gives a job a page that follows it, and returns to the search results',
+    async () => {
+      const job = await deploy({ attempts: 1 });
+      const id = await job.send('parcel 4711');
+      const { sentAt } = await job.status(id);
+      const url = await consoleUrl(database);
+      const page = await browser.open(`${url}schedules`);
+      const state = page.getByRole('article').locator('.state');
+      const match = page.getByRole('link', { name: 'parcel 4711' });
+      await page.getByRole('button', { name: 'Find a queue or message' }).click();
+      await page.getByRole('combobox').fill('parcel 4711');
+      await page.keyboard.press('Enter');
+      await match.click();
+      await page.getByRole('heading', { level: 1, name: job.name }).waitFor();
+      await failNext(job, 'No address');
+      await state.getByText('Failed').waitFor();
+      await expectNoBarriers(page);
+      await page.goBack();
+      await match.waitFor();
 
-    const list = `${url}queues/failed-jobs/messages?text=4711`;
-    const { messages } = await (await page.request.get(list.replace(url, `${url}api/`))).json();
-    await page.goto(list);
-    await match.click();
-    await state.waitFor();
-    const link = page.url();
-    await press(page, 'Back');
-    await match.waitFor();
-    expect(page.url()).toBe(list);
-    await page.goto(`${list}&message=${messages[0].id}`);
-    await page.waitForURL(link);
-    await press(page, 'Retry');
-    await press(page, 'Retry 1 message');
-    await state.getByText('Queued').waitFor();
+      const list = `${url}queues/failed-jobs/messages?text=4711`;
+      const { messages } = await (await page.request.get(list.replace(url, `${url}api/`))).json();
+      await page.goto(list);
+      await match.click();
+      await state.waitFor();
+      const link = page.url();
+      await press(page, 'Back');
+      await match.waitFor();
+      expect(page.url()).toBe(list);
+      await page.goto(`${list}&message=${messages[0].id}`);
+      await page.waitForURL(link);
+      await press(page, 'Retry');
+      await press(page, 'Retry 1 message');
+      await state.getByText('Queued').waitFor();
 
-    await trunkline.deleteMessage({
-      queueName: job,
-      receiptHandle: (await start(job)).receiptHandle,
-    });
-    for (const address of [link, `${url}queues/failed-jobs/messages?id=${id}`]) {
-      await page.goto(address);
-      await state.getByText('Done').waitFor();
-    }
-    const totals = page.getByText('2 attempts in total');
-    expect(await totals.locator('time').getAttribute('datetime')).toBe(sentAt?.toISOString());
-    await page.goto(link.replace(id, crypto.randomUUID()));
-    await page.getByText('No queue or archive that you may view has this message.').waitFor();
-  });
+      await trunkline.deleteMessage({
+        queueName: job,
+        receiptHandle: (await start(job)).receiptHandle,
+      });
+      for (const address of [link, `${url}queues/failed-jobs/messages?id=${id}`]) {
+        await page.goto(address);
+        await state.getByText('Done').waitFor();
+      }
+      const totals = page.getByText('2 attempts in total');
+      expect(await totals.locator('time').getAttribute('datetime')).toBe(sentAt?.toISOString());
+      await page.goto(link.replace(id, crypto.randomUUID()));
+      await page.getByText('No queue or archive that you may view has this message.').waitFor();
+    },
+  );
 
-  it('finds what happened to an order, and names what it did not finish', async () => {
-    const [charge, ship] = [await deploy(), await deploy({ attempts: 1 })];
-    await charge.send({ orderId: 100123 });
-    await trunkline.deleteMessage({
-      queueName: charge,
-      receiptHandle: (await start(charge)).receiptHandle,
-    });
-    await charge.sendBatch([{ orderId: 1001234 }, { userId: 100123 }]);
-    await ship.send({ carrier: 'Royal Mail', service: 'Tracked 24', order: 100123 });
-    await failNext(ship, new Error('No address'));
-    // The near misses fill the first step of the search.
-    await charge.send({ order: 100123 });
-    await charge.sendBatch(Array(501).fill({ order: 'a100123b-0000-4000-8000-000000000000' }));
-    await createQueue(pool, 'long');
-    await pool.query(`
+  it.runIf(isNightly)(
+    'finds what happened to an order, and names what it did not finish',
+    async () => {
+      const [charge, ship] = [await deploy(), await deploy({ attempts: 1 })];
+      await charge.send({ orderId: 100123 });
+      await trunkline.deleteMessage({
+        queueName: charge,
+        receiptHandle: (await start(charge)).receiptHandle,
+      });
+      await charge.sendBatch([{ orderId: 1001234 }, { userId: 100123 }]);
+      await ship.send({ carrier: 'Royal Mail', service: 'Tracked 24', order: 100123 });
+      await failNext(ship, new Error('No address'));
+      // The near misses fill the first step of the search.
+      await charge.send({ order: 100123 });
+      await charge.sendBatch(Array(501).fill({ order: 'a100123b-0000-4000-8000-000000000000' }));
+      await createQueue(pool, 'long');
+      await pool.query(`
       select trunkline.send_message('long', 'order 100123');
       select count(*) from trunkline.send_message_batch('long', array_fill('other'::text, '{20000}'))`);
 
-    const url = await consoleUrl(database);
-    const page = await browser.open(url);
-    const results = page.getByRole('region', { name: 'Matching messages' });
-    await page.getByRole('button', { name: 'Find a queue or message' }).click();
-    await page.getByRole('combobox').fill('Order #100123');
-    await page.keyboard.press('Enter');
-    await results.getByText(/^Searched 20,5\d\d messages, found 3\./).waitFor();
-    expect(await results.getByRole('listitem').allTextContents()).toEqual([
-      expect.stringContaining(`Queued${charge.name}`),
-      expect.stringContaining(`Failed${ship.name}`),
-      expect.stringContaining(`Done${charge.name}`),
-    ]);
-    await expectNoBarriers(page);
-    await results.getByText('There may be more in').getByRole('link').click();
-    await page.getByRole('link', { name: 'order 100123' }).waitFor();
+      const url = await consoleUrl(database);
+      const page = await browser.open(url);
+      const results = page.getByRole('region', { name: 'Matching messages' });
+      await page.getByRole('button', { name: 'Find a queue or message' }).click();
+      await page.getByRole('combobox').fill('Order #100123');
+      await page.keyboard.press('Enter');
+      await results.getByText(/^Searched 20,5\d\d messages, found 3\./).waitFor();
+      expect(await results.getByRole('listitem').allTextContents()).toEqual([
+        expect.stringContaining(`Queued${charge.name}`),
+        expect.stringContaining(`Failed${ship.name}`),
+        expect.stringContaining(`Done${charge.name}`),
+      ]);
+      await expectNoBarriers(page);
+      await results.getByText('There may be more in').getByRole('link').click();
+      await page.getByRole('link', { name: 'order 100123' }).waitFor();
 
-    // A phone has no finder in its header.
-    await page.setViewportSize({ width: 375, height: 800 });
-    await page.goto(`${url}?search=tracked+100123`);
-    await press(page, 'Search all messages for this text');
-    await results.getByRole('link', { name: 'Royal Mail' }).click();
-    await page.getByRole('article').getByText(`It failed in ${ship.name}.`).waitFor();
-    await page.getByRole('article').getByText('jobs.integration.test.ts').waitFor();
-    await page.goBack();
-    await results.getByRole('link', { name: 'Royal Mail' }).waitFor();
-    await page.goto(`${url}queues/failed-jobs/messages?source=${ship.name}`);
-    const body = page.getByRole('link', { name: 'Royal Mail' });
-    const overflow = await body.evaluate((link) => [
-      link.getBoundingClientRect().right > 375,
-      link.scrollHeight > link.clientHeight,
-    ]);
-    expect(overflow).toEqual([false, false]);
-  });
+      // A phone has no finder in its header.
+      await page.setViewportSize({ width: 375, height: 800 });
+      await page.goto(`${url}?search=tracked+100123`);
+      await press(page, 'Search all messages for this text');
+      await results.getByRole('link', { name: 'Royal Mail' }).click();
+      await page.getByRole('article').getByText(`It failed in ${ship.name}.`).waitFor();
+      await page.getByRole('article').getByText('jobs.integration.test.ts').waitFor();
+      await page.goBack();
+      await results.getByRole('link', { name: 'Royal Mail' }).waitFor();
+      await page.goto(`${url}queues/failed-jobs/messages?source=${ship.name}`);
+      const body = page.getByRole('link', { name: 'Royal Mail' });
+      const overflow = await body.evaluate((link) => [
+        link.getBoundingClientRect().right > 375,
+        link.scrollHeight > link.clientHeight,
+      ]);
+      expect(overflow).toEqual([false, false]);
+    },
+  );
 });

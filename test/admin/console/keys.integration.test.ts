@@ -6,6 +6,7 @@ import { encryptionKey, policyOf, rootKey, TestKeys } from '../../access/access-
 import { jobHarness } from '../../client/jobs/job-harness.ts';
 import { hasBrowser, useBrowser } from '../../support/browser.ts';
 import { useDatabase } from '../../support/database.ts';
+import { isNightly } from '../../support/run-length.ts';
 import { openConsole } from './console-port.ts';
 import { consoleUrl, expectNoBarriers } from './pages.ts';
 
@@ -148,13 +149,13 @@ describe.skipIf(!hasBrowser)('The console in a browser', () => {
     expect(details).not.toMatch(/Sender|\d B/);
   });
 
-  it('finds a job whose key looks like a message ID', async () => {
+  it.runIf(isNightly)('finds a job whose key looks like a message ID', async () => {
     const key = randomUUID();
     await (await deploy()).send('order', { key });
     expect((await find(key)).found).toEqual([expect.stringContaining('"order"')]);
   });
 
-  it('finds a waiting job behind more messages than a search reads', async () => {
+  it.runIf(isNightly)('finds a waiting job behind more messages than a search reads', async () => {
     const job = await deploy();
     await job.send('early', { key: 'reminder:7' });
     await pool.query(
@@ -195,7 +196,7 @@ describe.skipIf(!hasBrowser)('The console in a browser', () => {
     expect(await page.getByText('newer job').count()).toBe(0);
   });
 
-  it('shows the key of a running job, and the lower of its limits', async () => {
+  it.runIf(isNightly)('shows the key of a running job, and the lower of its limits', async () => {
     const low = await deploy({ limits: { maxInFlight: 2 } });
     const high = await deploy({ limits: { maxInFlight: 50 } });
     await reportRunning(low, 'export:1');

@@ -9,6 +9,7 @@ import {
 } from '../../access/access-keys.ts';
 import { hasBrowser, useBrowser } from '../../support/browser.ts';
 import { useDatabase } from '../../support/database.ts';
+import { isNightly } from '../../support/run-length.ts';
 import { openConsole } from './console-port.ts';
 import { consoleUrl, createQueue, expectNoBarriers } from './pages.ts';
 import { createSource, fail } from './shared-dead-letters.ts';
@@ -137,7 +138,7 @@ it('finds a blocked group among more than a thousand that match a search', async
   expect(await find('search=g1&blocked=true')).toEqual([]);
 });
 
-it.runIf(hasBrowser)('filters and pages in the browser', async () => {
+it.runIf(hasBrowser && isNightly)('filters and pages in the browser', async () => {
   const page = await browser.open(await consoleUrl(database));
   const press = (name: string) => page.getByRole('button', { name, exact: true }).click();
   const see = (name: string) => page.getByRole('link', { name }).first().waitFor();

@@ -9,6 +9,7 @@ import {
 } from '../../access/access-keys.ts';
 import { hasBrowser, useBrowser } from '../../support/browser.ts';
 import { useDatabase } from '../../support/database.ts';
+import { isNightly } from '../../support/run-length.ts';
 import { send } from '../../support/sql-api-calls.ts';
 import { openConsole } from './console-port.ts';
 import { consoleUrl, createQueue, expectNoBarriers } from './pages.ts';
@@ -56,17 +57,20 @@ it.runIf(hasBrowser)('finds a dead letter by its ID, and shows its attempts', as
   await expectNoBarriers(page);
 });
 
-it.runIf(hasBrowser)('says that a message which waits for its retry is retrying', async () => {
-  await createQueue(pool, 'push');
-  const { message_id: id } = await send(pool, 'push', 'hello');
-  await pool.query(
-    `select trunkline.fail_message('push', receipt_handle, 'Timeout', 600) from trunkline.receive_message('push')`,
-  );
-  const page = await browser.open(await consoleUrl(database));
-  await page.getByRole('button', { name: 'Find a queue or message' }).click();
-  await page.getByRole('combobox').fill(id);
-  await page.getByText('The message is retrying in push.').waitFor();
-});
+it.runIf(hasBrowser && isNightly)(
+  'says that a message which waits for its retry is retrying',
+  async () => {
+    await createQueue(pool, 'push');
+    const { message_id: id } = await send(pool, 'push', 'hello');
+    await pool.query(
+      `select trunkline.fail_message('push', receipt_handle, 'Timeout', 600) from trunkline.receive_message('push')`,
+    );
+    const page = await browser.open(await consoleUrl(database));
+    await page.getByRole('button', { name: 'Find a queue or message' }).click();
+    await page.getByRole('combobox').fill(id);
+    await page.getByText('The message is retrying in push.').waitFor();
+  },
+);
 
 it.runIf(hasBrowser)('opens the queue with the exact name before busier ones', async () => {
   await pool.query(`
@@ -81,7 +85,7 @@ it.runIf(hasBrowser)('opens the queue with the exact name before busier ones', a
   expect(page.url()).toBe(`${url}queues/post`);
 });
 
-it.runIf(hasBrowser)('searches for a JSON object by the filter json too', async () => {
+it.runIf(hasBrowser && isNightly)('searches for a JSON object by the filter json too', async () => {
   await createQueue(pool, 'bills');
   await pool.query(`
     select trunkline.send_message('bills', '{"customer":42,"bill":' || n || '}') from generate_series(1, 11) as n;

@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { Trunkline } from '../../../src/client/index.ts';
 import { hasBrowser, useBrowser } from '../../support/browser.ts';
 import { useDatabase } from '../../support/database.ts';
+import { isNightly } from '../../support/run-length.ts';
 import { consoleUrl, createQueue, expectNoBarriers } from './pages.ts';
 
 const database = useDatabase();
@@ -85,23 +86,26 @@ describe.runIf(hasBrowser)('Moving messages in the console', () => {
     await outcome.waitFor();
   });
 
-  it('finds escaped text, and leads to the archive in which a discard has left it', async () => {
-    await createWithFailures('names', ['{"order":5007,"name":"M\\u00fcller"}']);
-    await pool.query(`select trunkline.set_archive_retention('names', 3600)`);
-    const url = await consoleUrl(database);
-    const page = await browser.open(`${url}?messages=yes&search=Müller`);
-    const row = page.getByRole('link', { name: /"order":.?5007/ });
-    await row.waitFor();
+  it.runIf(isNightly)(
+    'finds escaped text, and leads to the archive in which a discard has left it',
+    async () => {
+      await createWithFailures('names', ['{"order":5007,"name":"M\\u00fcller"}']);
+      await pool.query(`select trunkline.set_archive_retention('names', 3600)`);
+      const url = await consoleUrl(database);
+      const page = await browser.open(`${url}?messages=yes&search=Müller`);
+      const row = page.getByRole('link', { name: /"order":.?5007/ });
+      await row.waitFor();
 
-    await page.goto(`${url}queues/dead-names/messages?text=Müller`);
-    await press(page, 'Discard all matches');
-    await press(page, 'Discard 1 message');
-    await page.getByRole('link', { name: 'Search the archive of names' }).click();
-    await row.waitFor();
+      await page.goto(`${url}queues/dead-names/messages?text=Müller`);
+      await press(page, 'Discard all matches');
+      await press(page, 'Discard 1 message');
+      await page.getByRole('link', { name: 'Search the archive of names' }).click();
+      await row.waitFor();
 
-    await page.goto(`${url}queues/names/archive?text=order 5007`);
-    await page.getByText('case matters').waitFor();
-    await page.getByRole('link', { name: 'Search for “5007”' }).click();
-    await row.waitFor();
-  });
+      await page.goto(`${url}queues/names/archive?text=order 5007`);
+      await page.getByText('case matters').waitFor();
+      await page.getByRole('link', { name: 'Search for “5007”' }).click();
+      await row.waitFor();
+    },
+  );
 });

@@ -16,7 +16,7 @@ import { hasBrowser, useBrowser } from '../../support/browser.ts';
 import { runCli } from '../../support/command.ts';
 import { useDatabase } from '../../support/database.ts';
 import { useDatabaseProxy } from '../../support/database-proxy.ts';
-import { runLength } from '../../support/run-length.ts';
+import { nightly, runLength } from '../../support/run-length.ts';
 import { callerOf, openAdminPort } from './console-port.ts';
 
 /** The console and the commands while one of two databases is down. */
@@ -76,9 +76,9 @@ describe.runIf(hasBrowser)('every page', () => {
   const some = runLength({ quick: 2, full: Infinity });
 
   it.each([
-    ['main', 'down', 'shop', Infinity],
+    ['main', 'down', 'shop', some],
     ['shop', 'down', 'main', some],
-    ['main', 'frozen', 'shop', some],
+    ...nightly(['main', 'frozen', 'shop', some]),
   ] as const)('says that %s is %s, and shows what %s has', async (name, kind, other, count) => {
     const url = `${await open()}/console/`;
     const end = startOutage(name, kind);

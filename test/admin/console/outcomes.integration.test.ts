@@ -3,6 +3,7 @@ import type { History } from '../../../src/admin/console/shapes.ts';
 import { foldAllCountDeltas } from '../../support/background-work.ts';
 import { hasBrowser, useBrowser } from '../../support/browser.ts';
 import { useDatabase } from '../../support/database.ts';
+import { isNightly } from '../../support/run-length.ts';
 import { openConsole } from './console-port.ts';
 import { consoleUrl, createQueue, expectNoBarriers } from './pages.ts';
 
@@ -10,7 +11,7 @@ const database = useDatabase();
 const { pool } = database;
 const browser = useBrowser();
 
-it.runIf(hasBrowser)('marks a queue that dead-letters every message', async () => {
+it.runIf(hasBrowser && isNightly)('marks a queue that dead-letters every message', async () => {
   await createQueue(pool, 'failed');
   await createQueue(pool, 'broken', {
     RedrivePolicy: { deadLetterTargetArn: 'failed', maxReceiveCount: 1 },

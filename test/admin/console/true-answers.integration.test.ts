@@ -8,6 +8,7 @@ import { rootKey } from '../../access/access-keys.ts';
 import { startApplication } from '../../entries/console/application.ts';
 import { hasBrowser, useBrowser } from '../../support/browser.ts';
 import { useDatabase } from '../../support/database.ts';
+import { isNightly } from '../../support/run-length.ts';
 import { call, receiveOne, send } from '../../support/sql-api-calls.ts';
 import { consoleUrl, createQueue } from './pages.ts';
 
@@ -87,7 +88,7 @@ describe.skipIf(!hasBrowser)('The console shows only what has happened', () => {
     await answer.waitFor({ state: 'detached' });
   });
 
-  it('says that a list is cut short, unless it is whole', async () => {
+  it.runIf(isNightly)('says that a list is cut short, unless it is whole', async () => {
     await createQueue(pool, 'long');
     await pool.query(`select trunkline.pause_group('long', 'tenant-' || n) from generate_series(1, 1001) as n;
       select trunkline.send_message('long', 'order ' || n) from generate_series(1, 50) as n`);
@@ -106,7 +107,7 @@ describe.skipIf(!hasBrowser)('The console shows only what has happened', () => {
     }
   });
 
-  it('says that a short pause leaves an endless one as it is', async () => {
+  it.runIf(isNightly)('says that a short pause leaves an endless one as it is', async () => {
     await createQueue(pool, 'shared');
     await call(pool, 'pause_group', { queue_name: 'shared', message_group_id: 'acme' });
     const page = await browser.open(`${await consoleUrl(database)}tenants?queue=shared`);
@@ -128,36 +129,39 @@ describe.skipIf(!hasBrowser)('The console shows only what has happened', () => {
     expect(answers).toMatchObject([false, false, true].map((each) => ({ isPausedLonger: each })));
   });
 
-  it('finds failures in a former dead-letter queue, and closes a dialog on Back', async () => {
-    const policyOf = (name: string) => ({
-      RedrivePolicy: { deadLetterTargetArn: name, maxReceiveCount: 1 },
-    });
-    await createQueue(pool, 'former');
-    await createQueue(pool, 'present');
-    await createQueue(pool, 'changed', policyOf('former'));
-    await send(pool, 'changed', 'order 1');
-    await pool.query(`select trunkline.fail_message('changed', receipt_handle, 'Declined')
+  it.runIf(isNightly)(
+    'finds failures in a former dead-letter queue, and closes a dialog on Back',
+    async () => {
+      const policyOf = (name: string) => ({
+        RedrivePolicy: { deadLetterTargetArn: name, maxReceiveCount: 1 },
+      });
+      await createQueue(pool, 'former');
+      await createQueue(pool, 'present');
+      await createQueue(pool, 'changed', policyOf('former'));
+      await send(pool, 'changed', 'order 1');
+      await pool.query(`select trunkline.fail_message('changed', receipt_handle, 'Declined')
       from trunkline.receive_message('changed')`);
-    await call(pool, 'set_queue_attributes', {
-      queue_name: 'changed',
-      attributes: JSON.stringify(policyOf('present')),
-    });
-    const page = await browser.open(
-      `${await consoleUrl(database)}queues/changed/messages?text=order`,
-    );
-    await page.getByRole('link', { name: 'Search failed messages' }).click();
-    await page.getByRole('link', { name: 'order 1' }).waitFor();
+      await call(pool, 'set_queue_attributes', {
+        queue_name: 'changed',
+        attributes: JSON.stringify(policyOf('present')),
+      });
+      const page = await browser.open(
+        `${await consoleUrl(database)}queues/changed/messages?text=order`,
+      );
+      await page.getByRole('link', { name: 'Search failed messages' }).click();
+      await page.getByRole('link', { name: 'order 1' }).waitFor();
 
-    await press(page, 'Send a message');
-    await page.getByRole('dialog').waitFor();
-    await page.goBack();
-    await page.getByRole('heading', { name: 'changed', exact: true }).waitFor();
-    await page.getByRole('dialog').waitFor({ state: 'detached' });
-  });
+      await press(page, 'Send a message');
+      await page.getByRole('dialog').waitFor();
+      await page.goBack();
+      await page.getByRole('heading', { name: 'changed', exact: true }).waitFor();
+      await page.getByRole('dialog').waitFor({ state: 'detached' });
+    },
+  );
 });
 
 describe.skipIf(!hasBrowser)('The tables of the console', () => {
-  it('keep Unsubscribe in view beside a filter policy', async () => {
+  it.runIf(isNightly)('keep Unsubscribe in view beside a filter policy', async () => {
     await createQueue(pool, 'order-confirmations');
     await call(pool, 'create_topic', { topic_name: 'orders' });
     await pool.query(`select trunkline.subscribe('orders', 'order-confirmations', $1)`, [
@@ -172,7 +176,7 @@ describe.skipIf(!hasBrowser)('The tables of the console', () => {
     expect(await area.evaluate((one) => one.scrollWidth - one.clientWidth)).toBe(0);
   });
 
-  it('break no word beside a long name, even with large text', async () => {
+  it.runIf(isNightly)('break no word beside a long name, even with large text', async () => {
     await createQueue(pool, 'notifications');
     const name = 'reminder_of_unpaid_invoices_'.repeat(5);
     await pool.query(

@@ -4,6 +4,7 @@ import { encryptionKey, policyOf, rootKey, TestKeys } from '../../access/access-
 import { jobHarness } from '../../client/jobs/job-harness.ts';
 import { hasBrowser, useBrowser } from '../../support/browser.ts';
 import { useDatabase } from '../../support/database.ts';
+import { isNightly } from '../../support/run-length.ts';
 import { openConsole } from './console-port.ts';
 import { consoleUrl, createQueue, expectNoBarriers } from './pages.ts';
 
@@ -125,7 +126,7 @@ it('offers to start or stop a redrive only with all permissions for that', async
   expect(await offered('DeleteMessage')).toEqual(['ListMessageMoveTasks']);
 });
 
-it.runIf(hasBrowser)('shows that a list is loading', async () => {
+it.runIf(hasBrowser && isNightly)('shows that a list is loading', async () => {
   const url = await consoleUrl(database, { access });
   const page = await browser.open(url);
   await page.request.post(`${url}api/session`, { data: rootKey });

@@ -7,6 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { TunnelAgent } from '../../../src/cli/proxy.ts';
 import { createCertificate, writeCertificate } from '../../support/certificates.ts';
+import { nightly } from '../../support/run-length.ts';
 import { startEndpoint, useDeliveries } from './deliveries.ts';
 
 /** This file is among the tests of clients because those run on a Node.js that supports proxies. */
@@ -95,11 +96,10 @@ const hasProxies = process.allowedNodeEnvironmentFlags.has('--use-env-proxy');
 
 describe.each(['push', 'relay', 'copy'])('%s', (command) => {
   it.each([
-    ['http', {}, true],
     ['https', {}, true],
     ['https', { NO_PROXY: '127.0.0.1' }, false],
-    ['http', { NODE_USE_ENV_PROXY: '' }, false],
-  ])('follows Node.js over %s with %o', async (protocol, settings, isProxied) => {
+    ...nightly(['http', {}, true], ['http', { NODE_USE_ENV_PROXY: '' }, false]),
+  ] as const)('follows Node.js over %s with %o', async (protocol, settings, isProxied) => {
     const { endpoint, logins, environment } = await startBehindProxy(protocol);
     start(await wordsOf(command, endpoint.url), { ...environment, ...settings });
     await expect.poll(() => endpoint.requests.length).toBeGreaterThan(0);
@@ -116,7 +116,7 @@ describe.each(['push', 'relay', 'copy'])('%s', (command) => {
   });
 });
 
-it.runIf(hasProxies).each(['refuses', 'is silent', 'stalls'] as const)(
+it.runIf(hasProxies).each(['stalls', ...nightly('refuses', 'is silent')] as const)(
   'copy ends if the proxy %s',
   async (behavior) => {
     const { endpoint, environment } = await startBehindProxy('https', behavior);
@@ -178,22 +178,21 @@ describe.runIf(hasProxies)('push through a proxy', () => {
     expect([logins.length, endpoint.requests.length]).toEqual([1, 1]);
   });
 
-  it.each([
-    ['http', 'refuses'],
-    ['https', 'is silent'],
-    ['https', 'stalls'],
-  ] as const)('uses no attempt over %s if the proxy %s', async (protocol, behavior) => {
-    const { endpoint, logins, environment } = await startBehindProxy(protocol, behavior);
-    const queueName = await queueWithMessage();
-    // A refusal that arrived after the deadline would count as a slow response.
-    const timeout = behavior === 'refuses' ? '60' : '1';
-    const words = ['push', queueName, '--url', endpoint.url, '--timeout', timeout];
-    const { child, ended } = start(words, environment);
-    await expect.poll(() => logins.length, { timeout: 20_000 }).toBeGreaterThan(1);
-    child.kill('SIGTERM');
-    expect(await ended).toBe(0);
-    expect(await stored(`dead-${queueName}`)).toEqual([]);
-  });
+  it.each([['http', 'refuses'], ['https', 'stalls'], ...nightly(['https', 'is silent'])] as const)(
+    'uses no attempt over %s if the proxy %s',
+    async (protocol, behavior) => {
+      const { endpoint, logins, environment } = await startBehindProxy(protocol, behavior);
+      const queueName = await queueWithMessage();
+      // A refusal that arrived after the deadline would count as a slow response.
+      const timeout = behavior === 'refuses' ? '60' : '1';
+      const words = ['push', queueName, '--url', endpoint.url, '--timeout', timeout];
+      const { child, ended } = start(words, environment);
+      await expect.poll(() => logins.length, { timeout: 20_000 }).toBeGreaterThan(1);
+      child.kill('SIGTERM');
+      expect(await ended).toBe(0);
+      expect(await stored(`dead-${queueName}`)).toEqual([]);
+    },
+  );
 
   it('uses an attempt if the endpoint behind a tunnel is too slow', async () => {
     const { endpoint, environment } = await startBehindProxy('https', 'forwards', () => {});
