@@ -1,4 +1,5 @@
 import { execFile } from 'node:child_process';
+import { readFile } from 'node:fs/promises';
 import { promisify } from 'node:util';
 import { expect, it } from 'vitest';
 import { Trunkline } from '../../src/client/index.ts';
@@ -62,31 +63,44 @@ it.runIf(prerequisite('The git history', isInHistory(release300)))(
     const fail = (name: string) => `
       select trunkline.dead_letter_message('${name}', receipt_handle, 'no') from trunkline.receive_message('${name}');`;
     await pool.query(`
-      select trunkline.create_queue(name) from unnest('{counted,archived,last,empty}'::text[]) as name;
+      select trunkline.create_queue(name) from unnest('{counted,archived,archived-too,archived-long-ago,last,empty}'::text[]) as name;
       ${create('shop-counted', 'counted')}
+      ${create('shop-deleted-later', 'archived-too')}
+      ${create('shop-ancient', 'archived-long-ago')}
       delete from trunkline.event_log;
       ${create('first', 'last')}
       ${create('shop-archived', 'archived')}
       ${create('shop-passed-on', 'first')}
       ${create('shop-healthy', 'empty')}
-      select trunkline.send(name, 'ada@example.com') from trunkline.queues where name ~ '^shop-[acp]';
-      ${['shop-counted', 'shop-archived', 'shop-passed-on', 'first'].map(fail).join('')}
-      select trunkline.set_archive_retention('archived', 3600);
-      select trunkline.delete_message('archived', receipt_handle) from trunkline.receive_message('archived');
-      select trunkline.delete_queue(name) from trunkline.queues where name ~ '^(shop-|first)'`);
+      select trunkline.send(name, 'ada@example.com') from trunkline.queues where name ~ '^shop-[acdp]';
+      ${['shop-counted', 'shop-archived', 'shop-ancient', 'shop-deleted-later', 'shop-passed-on', 'first'].map(fail).join('')}
+      select trunkline.set_archive_retention(name, 3600) from trunkline.queues where name ~ '^archived';
+      select trunkline.delete_message(name, receipt_handle)
+      from unnest('{archived,archived-too,archived-long-ago}'::text[]) as name, trunkline.receive_message(name);
+      select trunkline.delete_queue(name) from trunkline.queues where name ~ '^(shop-[^d]|first)'`);
     await foldAllCountDeltas(pool);
 
     await migrate(url);
-    const { rows } = await pool.query(
-      'select source_name from trunkline.earlier_dead_letter_queues order by 1',
+    await pool.query(`select trunkline.delete_queue('shop-deleted-later')`);
+    await expect(
+      pool.query(`select trunkline.erase_matching('{"text": "ada"}', 'shop-healthy')`),
+    ).rejects.toMatchObject({ code: 'TQ001' });
+    const erase = async () =>
+      (
+        await pool.query(
+          `select queue_name from trunkline.erase_matching('{"text": "ada@example.com"}', 'shop-*')`,
+        )
+      ).rows.map((row) => row.queue_name);
+    expect(await erase()).toEqual(['archived', 'archived-too', 'counted', 'last']);
+
+    const manual = await readFile(
+      new URL('../../docs/operations/upgrading.md', import.meta.url),
+      'utf8',
     );
-    expect(rows.map((row) => row.source_name)).toEqual([
-      'first',
-      'shop-archived',
-      'shop-counted',
-      'shop-passed-on',
-    ]);
-    await pool.query(`select trunkline.erase_matching('{"text": "ada@example.com"}', 'shop-*')`);
+    await pool.query(
+      /### Queues deleted before 3\.1\.0.*?```sql\n(.*?)```/s.exec(manual)?.[1] ?? '',
+    );
+    expect(await erase()).toEqual(['archived-long-ago']);
     expect(await rowsWith(pool, 'ada@example.com')).toEqual([]);
   },
   300_000,

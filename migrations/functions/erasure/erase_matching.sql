@@ -95,11 +95,12 @@ stable
 set search_path = pg_catalog, pg_temp
 as $$
 declare
-  v_names constant text[] := trunkline._queues_with_notices(p_account_id, p_pattern);
-  v_scope constant text[] := trunkline._erasure_scope(p_account_id, p_pattern, v_names);
+  v_names text[];
+  v_scope text[];
   v_queue trunkline.queues;
   v_distant_name text;
 begin
+  select * into v_names, v_scope from trunkline._erasure_scope(p_account_id, p_pattern);
   for v_queue in select * from trunkline.queues where account_id = p_account_id and name = any (v_scope) order by name loop
     perform trunkline._require_privilege(p_account_id, v_queue.name, needed) from unnest('{manage,peek}'::text[]) as needed;
     -- A queue that has moved here has left its archive behind.
@@ -113,13 +114,13 @@ begin
     select min(home.queue_name) into v_distant_name
     from trunkline_citus.homes as home
     where home.account_id = p_account_id and home.node <> (select trunkline._this_node())
-      and (trunkline._matches_grant(home.queue_name, p_pattern) or home.queue_name = any (v_names || v_scope));
+      and (trunkline._matches_grant(home.queue_name, p_pattern) or home.queue_name = any (v_scope));
   end if;
   if v_distant_name is not null then
     raise exception 'The queue % can have messages in another database or on another node. Erase in each of them, with this_database_only.',
       v_distant_name
       using errcode = 'TQ015';
-  elsif v_scope = '{}' and p_pattern <> '*' then
+  elsif v_names = '{}' and p_pattern <> '*' then
     perform trunkline._require_privilege(p_account_id, p_pattern, 'manage');
     raise exception 'No queue matches the pattern %.', p_pattern using errcode = 'TQ001';
   end if;
@@ -142,10 +143,11 @@ set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_
 set enable_seqscan = off set enable_hashjoin = off set enable_mergejoin = off
 as $$
 declare
-  v_names constant text[] := trunkline._queues_with_notices(p_account_id, p_pattern);
-  v_scope constant text[] := trunkline._erasure_scope(p_account_id, p_pattern, v_names);
+  v_names text[];
+  v_scope text[];
   v_last_id constant bigint := coalesce(pg_sequence_last_value('trunkline.messages_id_seq'), 0);
 begin
+  select * into v_names, v_scope from trunkline._erasure_scope(p_account_id, p_pattern);
   for v_step in 1..10 loop
     perform pg_sleep(p_seconds / 10);
     perform
@@ -173,9 +175,10 @@ stable
 set search_path = pg_catalog, pg_temp
 as $$
 declare
-  v_names constant text[] := trunkline._queues_with_notices(p_account_id, p_pattern);
-  v_scope constant text[] := trunkline._erasure_scope(p_account_id, p_pattern, v_names);
+  v_names text[];
+  v_scope text[];
 begin
+  select * into v_names, v_scope from trunkline._erasure_scope(p_account_id, p_pattern);
   return (
     select queue.name
     from trunkline.queues as queue

@@ -1,47 +1,69 @@
 -- Finds everything that is stored of the messages that match a filter of json, text and group, in many queues at once.
 -- The functions are stable, so they read one snapshot and cannot miss a moving message.
 
--- Returns the names of the queues that match a pattern, and of those that hold their failure notices. That includes
--- deleted queues whose dead-letter queues are on record.
-create or replace function trunkline._queues_with_notices(p_account_id text, p_pattern text)
-returns text[]
-language sql
+-- Returns the queues that an erasure by a pattern searches. `names` are those that match and those that hold their failure
+-- notices, including deleted queues that have had dead letters. `scope` adds all their dead-letter queues.
+create or replace function trunkline._erasure_scope(p_account_id text, p_pattern text, out names text[], out scope text[])
+language plpgsql
 stable
 set search_path = pg_catalog, pg_temp
+set jit = off set plan_cache_mode = force_generic_plan set max_parallel_workers_per_gather = 0
+set enable_seqscan = off
 as $$
-  select array(
-    select distinct given.name
-    from trunkline.queues as queue, unnest(array[queue.name, trunkline._notice_queue_name(queue)]) as given (name)
-    where queue.account_id = p_account_id and trunkline._matches_grant(queue.name, p_pattern) and given.name is not null
-    union
-    select unnest(array[source_name, replace(source_name, '.', '-') || '-on-failed'])
-    from trunkline.earlier_dead_letter_queues
-    where account_id = p_account_id and trunkline._matches_grant(source_name, p_pattern)
-      and (select true from trunkline.queues where account_id = p_account_id and name = source_name) is null
-  )
-$$;
-
--- Returns p_names, the queues of a pattern, which need not exist, and the names of all their dead-letter queues. One that
--- has come from another database may be on record only there, so this also asks the counters who holds dead letters.
-create or replace function trunkline._erasure_scope(p_account_id text, p_pattern text, p_names text[])
-returns text[]
-language sql
-stable
-set search_path = pg_catalog, pg_temp
-as $$
-  select array(
-    select distinct unnest(trunkline._dead_letter_chain(
-      jsonb_populate_record(null::trunkline.queues, jsonb_build_object('account_id', p_account_id, 'name', name))
-    ))
-    from (
-      select unnest(p_names)
+declare
+  v_accounts constant text[] := array[p_account_id, '/' || p_account_id];
+begin
+  with recursive
+    -- The fold has not recorded these yet. A deleted queue stays in former_queues until it has.
+    unfolded as materialized (
+      select arrival.source_name, arrival.target_name
+      from (
+        select queue_id, array_agg(dead_letters) as tallies
+        from trunkline.count_deltas
+        where dead_letters is not null and p_pattern <> '*' and exists (
+          select from trunkline.former_queues where account_id = p_account_id and trunkline._matches_grant(queue_name, p_pattern)
+        )
+        group by queue_id
+      ) as delta
+      cross join lateral trunkline._dead_letter_arrivals(delta.queue_id, delta.tallies) as arrival
+      where arrival.account_id = any (v_accounts)
+    ),
+    named (name) as (
+      select given.name
+      from trunkline.queues as queue, unnest(array[queue.name, trunkline._notice_queue_name(queue)]) as given (name)
+      where queue.account_id = p_account_id and trunkline._matches_grant(queue.name, p_pattern) and given.name is not null
       union
-      select holder.name
-      from trunkline.dead_letter_counts as counted
-      join trunkline.queues as holder on holder.id = counted.queue_id
-      where holder.account_id = p_account_id and trunkline._matches_grant(counted.source_name, p_pattern)
-    ) as start (name)
-  )
+      select unnest(array[source_name, replace(source_name, '.', '-') || '-on-failed'])
+      from (
+        select source_name from trunkline.earlier_dead_letter_queues where account_id = any (v_accounts)
+        union all
+        select source_name from unfolded
+      ) as recorded
+      -- The pattern * searches every queue anyway.
+      where p_pattern <> '*' and case when trunkline._matches_grant(source_name, p_pattern)
+        then (select true from trunkline.queues where account_id = p_account_id and name = source_name) is null
+      end
+    ),
+    reached (name) as (
+      select name from named
+      union
+      select target.name
+      from reached
+      cross join lateral (
+        select split_part(dead_letter_target_arn, ':', 6)
+        from trunkline.queues
+        where account_id = p_account_id and name = reached.name and dead_letter_target_arn is not null
+        union all
+        select target_name
+        from trunkline.earlier_dead_letter_queues
+        where account_id = any (v_accounts) and source_name = reached.name
+        union all
+        select target_name from unfolded where source_name = reached.name
+        offset 0
+      ) as target (name)
+    )
+  select array(select name from named), array(select name from reached) into names, scope;
+end
 $$;
 
 -- Returns the matches that are, or have been, in one of the queues that match a pattern, and all such notices. A notice
@@ -65,8 +87,10 @@ stable
 set search_path = pg_catalog, pg_temp
 as $$
 declare
-  v_names constant text[] := trunkline._queues_with_notices(p_account_id, p_pattern);
+  v_names text[];
+  v_scope text[];
 begin
+  select * into v_names, v_scope from trunkline._erasure_scope(p_account_id, p_pattern);
   -- The plan is made for this filter, and once for all places, because planning costs more than reading a small one.
   -- Each offset keeps the planner from evaluating a column again wherever it is used.
   return query execute $search$
@@ -118,7 +142,7 @@ begin
     )
     select * from tested where is_match or is_notice
   $search$
-  using p_filter, p_key, p_account_id, v_names, p_pattern, trunkline._erasure_scope(p_account_id, p_pattern, v_names);
+  using p_filter, p_key, p_account_id, v_names, p_pattern, v_scope;
 end
 $$;
 

@@ -99,9 +99,6 @@ begin
 
   delete from trunkline.queue_tombstones as tombstone
   where tombstone.is_reaped and tombstone.added_at < v_now - interval '60 seconds';
-  if found then
-    perform trunkline._forget_dead_letter_queues();
-  end if;
   return 0;
 end
 $$;

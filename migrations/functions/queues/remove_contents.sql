@@ -81,7 +81,6 @@ declare
 begin
   perform trunkline._keep_out_dead_letters(v_queue);
   perform trunkline._record_removal(v_queue, 'delete_queue');
-  perform trunkline._remember_dead_letter_queue(v_queue);
   if v_queue.detour_id is not null then
     perform trunkline._delete_queue(v_queue.detour_id, p_now);
   end if;

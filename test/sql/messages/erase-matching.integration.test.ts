@@ -4,7 +4,7 @@ import { jobHarness } from '../../client/jobs/job-harness.ts';
 import { foldAllCountDeltas, reapQueueTombstones } from '../../support/background-work.ts';
 import { commandsFor } from '../../support/command.ts';
 import { useDatabase } from '../../support/database.ts';
-import { type Connection, openParty, openSession, openSessionAs } from '../../support/sessions.ts';
+import { type Connection, openParty, openSessionAs } from '../../support/sessions.ts';
 import { createQueue } from '../../support/sql-api-calls.ts';
 import { rowsWith } from '../../support/stored-text.ts';
 import { temporaryRole } from '../access/temporary-role.ts';
@@ -168,101 +168,80 @@ describe('The dead letters of a deleted queue that no other queue leads to', () 
     await run('create_queue($1, $2::jsonb)', queue, policy(target));
     await run('send($1, $2::jsonb)', queue, body);
   };
-  const reapAll = async () => {
-    const later = new Date(Date.now() + 3_600_000);
-    await expect.poll(() => reapQueueTombstones(pool, 1000, later), { interval: 1 }).toBe(0);
-  };
-  const recordedSources = async (prefix: string) =>
-    (
-      await pool.query(
-        'select source_name from trunkline.earlier_dead_letter_queues where starts_with(source_name, $1)',
-        [prefix],
-      )
-    ).rows.map((row) => row.source_name);
 
-  it('are erased, also from an archive and behind other dead-letter queues', async () => {
-    const [{ filter, value, marker }, neighbor] = [newCustomer(), randomUUID()];
-    await createWithMessage('warehouse', 'last-resort', { ...filter.json, neighbor });
-    for (const name of ['kept', 'archived', 'first-resort', 'deleted-resort']) {
-      await createWithMessage(`shop-${name}`, name, value);
-      await deadLetterNext(`shop-${name}`);
-    }
-    for (const name of ['first-resort', 'deleted-resort']) {
-      await run('set_queue_attributes($1, $2::jsonb)', name, policy('last-resort'));
-      await deadLetterNext(name);
-    }
-    await deadLetterNext('warehouse');
-    await run(`set_archive_retention('archived', 3600)`);
-    await run(
-      `delete_message('archived', receipt_handle) from trunkline.receive_message('archived')`,
-    );
-    await run(`purge_queue('archived')`);
-    await run(
-      `delete_queue(name) from trunkline.queues where name ~ '^(shop-|warehouse|deleted-resort)'`,
-    );
-    await reapAll();
+  it.each(['folded', 'unfolded'])(
+    'are erased, also from an archive and behind other dead-letter queues, if %s',
+    async (state) => {
+      const [{ filter, value, marker }, neighbor] = [newCustomer(), randomUUID()];
+      const [kept, archived, first, deleted, last] = [
+        'kept',
+        'archived',
+        'first',
+        'deleted',
+        'last',
+      ].map((name) => `${name}-${state}`) as [string, string, string, string, string];
+      await createWithMessage(`warehouse-${state}`, last, { ...filter.json, neighbor });
+      for (const name of [kept, archived, first, deleted]) {
+        await createWithMessage(`shop-${name}`, name, value);
+        await deadLetterNext(`shop-${name}`);
+      }
+      for (const name of [first, deleted]) {
+        await run('set_queue_attributes($1, $2::jsonb)', name, policy(last));
+        await deadLetterNext(name);
+      }
+      await deadLetterNext(`warehouse-${state}`);
+      await run('set_archive_retention($1, 3600)', archived);
+      await run('delete_message($1, receipt_handle) from trunkline.receive_message($1)', archived);
+      await run('purge_queue($1)', archived);
+      await run(
+        `delete_queue(name) from trunkline.queues where name ~ '^(shop|warehouse|deleted)-'`,
+      );
+      if (state === 'folded') {
+        await foldAllCountDeltas(pool);
+      }
 
-    expect(await erase(pool, filter, 'shop-*')).toMatchObject([
-      { queue_name: 'archived' },
-      { queue_name: 'kept' },
-      { queue_name: 'last-resort' },
+      expect(await erase(pool, filter, `shop-*-${state}`)).toMatchObject(
+        [archived, kept, last].map((name) => ({ queue_name: name })),
+      );
+      expect(await rowsWith(pool, marker)).toEqual([]);
+      expect(await rowsWith(pool, neighbor)).toHaveLength(1);
+      expect(await erase(pool, filter, `shop-*-${state}`)).toEqual([]);
+    },
+  );
+
+  it('lead to the notices of a deleted job, even once they are gone', async () => {
+    const { filter, value, marker } = newCustomer();
+    const job = await deploy({ ...withHook, deadLetterQueueName: 'cleared' });
+    await job.send(value);
+    await failNext(job);
+    await run(`purge_queue('cleared'), trunkline.delete_queue($1)`, job.name);
+    await foldAllCountDeltas(pool);
+    await expect.poll(() => reapQueueTombstones(pool, 1000), { interval: 1 }).toBe(0);
+    expect(await erase(pool, filter, job.name)).toMatchObject([
+      { queue_name: `${job.name}-on-failed` },
     ]);
     expect(await rowsWith(pool, marker)).toEqual([]);
-    expect(await rowsWith(pool, neighbor)).toHaveLength(1);
-    expect(await erase(pool, filter, 'shop-*')).toEqual([]);
   });
 
-  it('are erased if one commits after the deletion', async () => {
+  it('do not count for a new queue of its name, whose pattern still erases them', async () => {
     const { filter, value, marker } = newCustomer();
-    await createWithMessage('late', 'after-late', value);
-    const worker = await openSession(database);
-    await worker.query(`begin;
-      select trunkline.dead_letter_message('late', receipt_handle, 'no') from trunkline.receive_message('late')`);
-    await run(
-      `delete_queue('late'), trunkline.create_queue('idle'), trunkline.purge_queue('idle')`,
-    );
-    await reapAll();
-    await worker.query('commit');
-    await reapAll();
-    expect(await recordedSources('late')).toEqual(['late']);
-    await erase(pool, filter, 'late');
-    expect(await rowsWith(pool, marker)).toEqual([]);
-  });
-
-  it('are erased where their dead-letter queue has moved to, which has no record', async () => {
-    const { filter, value, marker } = newCustomer();
-    await createWithMessage('distant', 'arrived', value);
-    await deadLetterNext('distant');
-    await run(`delete_queue('distant')`);
-    await pool.query(
-      `delete from trunkline.earlier_dead_letter_queues where source_name = 'distant'`,
-    );
+    await createWithMessage('reborn', 'before-reborn', value);
+    await deadLetterNext('reborn');
+    await run(`delete_queue('reborn'), trunkline.create_queue('reborn')`);
     await foldAllCountDeltas(pool);
-    await erase(pool, filter, 'distant');
+    const { rows } = await pool.query(
+      `select dead_letters from trunkline.queue_backlog where queue_name = 'reborn'`,
+    );
+    expect(rows).toEqual([{ dead_letters: null }]);
+    await erase(pool, filter, 'reborn');
     expect(await rowsWith(pool, marker)).toEqual([]);
   });
 
-  it('are erased in the database that knew the queue only by a route', async () => {
-    const { filter, value, marker } = newCustomer();
-    await createWithMessage('routed', 'local', value);
-    await deadLetterNext('routed');
-    await pool.query(`update trunkline.queues set forwards_to = 'other' where name = 'routed'`);
-    await run(`_remove_route(id, xmin) from trunkline.queues where name = 'routed'`);
-    await erase(pool, filter, 'routed');
-    expect(await rowsWith(pool, marker)).toEqual([]);
-  });
-
-  it('stay on record only while there can be any', async () => {
-    for (const queue of ['tenant-failed', 'tenant-healthy']) {
-      await createWithMessage(queue, 'failures-of-tenants', {});
-    }
-    await deadLetterNext('tenant-failed');
-    await run(`delete_queue('tenant-failed'), trunkline.delete_queue('tenant-healthy')`);
-    await reapAll();
-    expect(await recordedSources('tenant-')).toEqual(['tenant-failed']);
-    await run(`delete_queue('failures-of-tenants')`);
-    await reapAll();
-    expect(await recordedSources('tenant-')).toEqual([]);
+  it('are not searched for if it has never had any', async () => {
+    await createWithMessage('healthy', 'unused', {});
+    await run(`set_archive_retention('unused', 3600), trunkline.delete_queue('healthy')`);
+    await foldAllCountDeltas(pool);
+    await expect(erase(pool, { text: 'ada' }, 'healthy')).rejects.toMatchObject({ code: 'TQ001' });
   });
 });
 
