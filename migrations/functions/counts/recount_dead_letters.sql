@@ -16,7 +16,7 @@ begin
     select from pg_trigger where tgrelid = 'trunkline.schema_version'::regclass and tgname = 'ignore_replicated_changes'
   ) then
     return;
-  elsif exists (select from trunkline.earlier_dead_letter_queues where not starts_with(account_id, '/')) then
+  elsif exists (select from trunkline.earlier_dead_letter_queues where account_id not like '/%') then
     perform trunkline._record_earlier_dead_letter_queues() where current_setting('transaction_read_only') = 'off';
     return;
   end if;

@@ -14,14 +14,20 @@ declare
   v_accounts constant text[] := array[p_account_id, '/' || p_account_id];
 begin
   with recursive
-    -- The fold has not recorded these yet. A deleted queue stays in former_queues until it has.
+    -- The fold has not recorded these arrivals yet. They matter only if a queue has been deleted since, which then is still
+    -- in former_queues. One that matches may have been created again.
     unfolded as materialized (
       select arrival.source_name, arrival.target_name
       from (
         select queue_id, array_agg(dead_letters) as tallies
         from trunkline.count_deltas
         where dead_letters is not null and p_pattern <> '*' and exists (
-          select from trunkline.former_queues where account_id = p_account_id and trunkline._matches_grant(queue_name, p_pattern)
+          select
+          from trunkline.former_queues
+          where account_id = p_account_id and (
+            trunkline._matches_grant(queue_name, p_pattern)
+            or (select true from trunkline.queues where account_id = p_account_id and name = queue_name) is null
+          )
         )
         group by queue_id
       ) as delta

@@ -209,6 +209,20 @@ describe('The dead letters of a deleted queue that no other queue leads to', () 
     },
   );
 
+  it('are erased by the pattern of a queue whose dead-letter queue it was', async () => {
+    const { filter, value, marker } = newCustomer();
+    await createWithMessage('start', 'middle', value);
+    await run(
+      `create_queue('end'), trunkline.set_queue_attributes('middle', $1::jsonb)`,
+      policy('end'),
+    );
+    await deadLetterNext('start');
+    await deadLetterNext('middle');
+    await run(`delete_queue('middle')`);
+    await erase(pool, filter, 'start');
+    expect(await rowsWith(pool, marker)).toEqual([]);
+  });
+
   it('lead to the notices of a deleted job, even once they are gone', async () => {
     const { filter, value, marker } = newCustomer();
     const job = await deploy({ ...withHook, deadLetterQueueName: 'cleared' });
