@@ -7,7 +7,6 @@ import { startServerProcess, useCompiledServer } from '../support/compiled-serve
 import { useDatabase } from '../support/database.ts';
 import { createBacklog, mebibyte } from '../support/large-messages.ts';
 import { call, type ReceivedMessage } from '../support/plain-requests.ts';
-import { isNightly } from '../support/run-length.ts';
 
 const database = useDatabase();
 const compiled = useCompiledServer();
@@ -104,7 +103,7 @@ it('peeks at a backlog that is larger than the heap, in order', async () => {
   );
 });
 
-it.runIf(isNightly)('says how many large messages left the queue during a peek', async () => {
+it('says how many large messages left the queue during a peek', async () => {
   const name = await createLargeBacklog(30);
   const child = spawn(process.execPath, [compiled.command, 'peek', name, '--count=30', '--json'], {
     env: withHeap(192),

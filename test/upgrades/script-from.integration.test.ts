@@ -5,7 +5,6 @@ import { buildScript } from '../../src/migrator/script/script.ts';
 import { describeInstallation, listWriters, reduceToDump } from '../migrator/scripted.ts';
 import { runCli } from '../support/command.ts';
 import { useDatabase } from '../support/database.ts';
-import { nightly } from '../support/run-length.ts';
 import { openSession } from '../support/sessions.ts';
 import { type Recording, readShifted, restoreDump } from './fixtures.ts';
 import { releases } from './releases.ts';
@@ -48,7 +47,7 @@ describe('trunkline sql --from', () => {
   });
 });
 
-describe.each(['a database', ...nightly('a schema dump')])(
+describe.each(['a database', 'a schema dump'])(
   'The script from 0.9.0 on %s of that release',
   (kind) => {
     it('does what the full script does, ends with a notice about maintenance, and then does nothing', async () => {

@@ -57,28 +57,25 @@ describe.runIf(hasBrowser)('An open page', () => {
     },
   );
 
-  it.runIf(isNightly)(
-    'hides old checks and dates old rows during an outage, and recovers with it',
-    async () => {
-      const url = await consoleUrl({ ...database, url: proxy.url });
-      const [health, workers] = [
-        await browser.open(`${url}health`),
-        await browser.open(`${url}workers`),
-      ];
-      await textOf(health).toContain('Passed');
-      await textOf(workers).toContain('No worker has reported');
-      proxy.refuse(true);
-      onTestFinished(() => proxy.refuse(false));
-      await health.evaluate(`document.dispatchEvent(new Event('visibilitychange'))`);
-      await health.getByRole('alert').waitFor();
-      await textOf(health).not.toContain('Passed');
-      await textOf(workers).toMatch(/last updated \d+ s ago.*No worker has reported/);
-      await expectNoBarriers(workers);
-      proxy.refuse(false);
-      await textOf(health).toContain('Passed');
-      await textOf(workers).not.toContain('last updated');
-    },
-  );
+  it('hides old checks and dates old rows during an outage, and recovers with it', async () => {
+    const url = await consoleUrl({ ...database, url: proxy.url });
+    const [health, workers] = [
+      await browser.open(`${url}health`),
+      await browser.open(`${url}workers`),
+    ];
+    await textOf(health).toContain('Passed');
+    await textOf(workers).toContain('No worker has reported');
+    proxy.refuse(true);
+    onTestFinished(() => proxy.refuse(false));
+    await health.evaluate(`document.dispatchEvent(new Event('visibilitychange'))`);
+    await health.getByRole('alert').waitFor();
+    await textOf(health).not.toContain('Passed');
+    await textOf(workers).toMatch(/last updated \d+ s ago.*No worker has reported/);
+    await expectNoBarriers(workers);
+    proxy.refuse(false);
+    await textOf(health).toContain('Passed');
+    await textOf(workers).not.toContain('last updated');
+  });
 
   it('gives its age while a call hangs, and resumes its pace afterward', async () => {
     const page = await browser.open(`${await consoleUrl(database)}workers`);

@@ -77,8 +77,8 @@ describe.runIf(hasBrowser)('every page', () => {
 
   it.each([
     ['main', 'down', 'shop', some],
-    ['shop', 'down', 'main', some],
-    ...nightly(['main', 'frozen', 'shop', some]),
+    ['main', 'frozen', 'shop', some],
+    ...nightly(['shop', 'down', 'main', some]),
   ] as const)('says that %s is %s, and shows what %s has', async (name, kind, other, count) => {
     const url = `${await open()}/console/`;
     const end = startOutage(name, kind);

@@ -161,7 +161,7 @@ describe.skipIf(!hasBrowser)('The console shows only what has happened', () => {
 });
 
 describe.skipIf(!hasBrowser)('The tables of the console', () => {
-  it.runIf(isNightly)('keep Unsubscribe in view beside a filter policy', async () => {
+  it('keep Unsubscribe in view beside a filter policy', async () => {
     await createQueue(pool, 'order-confirmations');
     await call(pool, 'create_topic', { topic_name: 'orders' });
     await pool.query(`select trunkline.subscribe('orders', 'order-confirmations', $1)`, [
@@ -176,7 +176,7 @@ describe.skipIf(!hasBrowser)('The tables of the console', () => {
     expect(await area.evaluate((one) => one.scrollWidth - one.clientWidth)).toBe(0);
   });
 
-  it.runIf(isNightly)('break no word beside a long name, even with large text', async () => {
+  it('break no word beside a long name, even with large text', async () => {
     await createQueue(pool, 'notifications');
     const name = 'reminder_of_unpaid_invoices_'.repeat(5);
     await pool.query(
