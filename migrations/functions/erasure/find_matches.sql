@@ -15,20 +15,14 @@ declare
 begin
   with recursive
     -- The fold has not recorded these arrivals yet. They matter only if a queue has been deleted since, which then is still
-    -- in former_queues. One that matches may have been created again.
+    -- in former_queues.
     unfolded as materialized (
       select arrival.source_name, arrival.target_name
       from (
         select queue_id, array_agg(dead_letters) as tallies
         from trunkline.count_deltas
-        where dead_letters is not null and p_pattern <> '*' and exists (
-          select
-          from trunkline.former_queues
-          where account_id = p_account_id and (
-            trunkline._matches_grant(queue_name, p_pattern)
-            or (select true from trunkline.queues where account_id = p_account_id and name = queue_name) is null
-          )
-        )
+        where dead_letters is not null and p_pattern <> '*'
+          and exists (select from trunkline.former_queues where account_id = p_account_id)
         group by queue_id
       ) as delta
       cross join lateral trunkline._dead_letter_arrivals(delta.queue_id, delta.tallies) as arrival
