@@ -20,9 +20,16 @@ begin
       select arrival.source_name, arrival.target_name
       from (
         select queue_id, array_agg(dead_letters) as tallies
-        from trunkline.count_deltas
-        where dead_letters is not null and p_pattern <> '*'
-          and exists (select from trunkline.former_queues where account_id = p_account_id)
+        from (
+          select queue_id, dead_letters
+          from trunkline.count_deltas
+          where id > (select horizon_delta_id from trunkline.commit_horizon order by version desc limit 1)
+            and dead_letters is not null and p_pattern <> '*'
+            and exists (select from trunkline.former_queues where account_id = p_account_id)
+          -- This keeps the planner on the index of IDs, which skips the folded deltas.
+          order by id
+          offset 0
+        ) as recent
         group by queue_id
       ) as delta
       cross join lateral trunkline._dead_letter_arrivals(delta.queue_id, delta.tallies) as arrival
