@@ -240,6 +240,21 @@ describe('The script on an installed schema', () => {
     await Promise.all([database.pool.query(script), release()]);
   });
 
+  // A vacuum that waits holds its table, so any later lock on that table would be a deadlock.
+  it('makes no vacuum wait for its transaction', async () => {
+    const session = await begin('grant execute on function trunkline._caller() to public');
+    await session.query(script);
+    const vacuum = await openSession(database);
+    const { rows } = await vacuum.query(
+      `select string_agg('trunkline.' || tablename, ', ') as names from pg_tables where schemaname = 'trunkline'`,
+    );
+    await vacuum.query(`set lock_timeout = '5s'`);
+    // Autovacuum skips locked tables too.
+    await expect(
+      vacuum.query(`vacuum (analyze, skip_locked) ${rows[0].names}`),
+    ).resolves.toMatchObject({ command: 'VACUUM' });
+  });
+
   it('does not migrate tables under a snapshot that could miss rows', async () => {
     const session = await begin('set transaction isolation level repeatable read');
     await expect(session.query(await scriptOfNext())).rejects.toThrow(
@@ -254,5 +269,19 @@ describe('The script on an installed schema', () => {
       `select has_function_privilege('public', 'trunkline._caller()', 'execute') as is_open`,
     );
     expect(rows).toEqual([{ is_open: false }]);
+  });
+
+  it('revokes what PUBLIC was granted on a table or a column', async () => {
+    const session = await begin(
+      `grant execute on function trunkline._caller() to public;
+      grant delete on trunkline.messages to public;
+      grant select (receipt_key) on trunkline.queues to public`,
+    );
+    await session.query(script);
+    const { rows } = await session.query(
+      `select has_table_privilege('public', 'trunkline.messages', 'delete') as may_delete,
+        has_any_column_privilege('public', 'trunkline.queues', 'select') as may_read`,
+    );
+    expect(rows).toEqual([{ may_delete: false, may_read: false }]);
   });
 });

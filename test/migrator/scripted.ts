@@ -10,7 +10,10 @@ export async function describeInstallation(pool: Pool): Promise<string[]> {
     from (
       select oid::regprocedure::text, proowner, proacl, obj_description(oid, 'pg_proc'), pronamespace from pg_proc
       union all
-      select oid::regclass::text, relowner, relacl, relreplident::text, relnamespace from pg_class
+      -- A table has the same privileges whether or not a revoke has written out its default ones.
+      select oid::regclass::text, relowner, coalesce(relacl, case relkind when 'r' then acldefault('r', relowner) end),
+        relreplident::text, relnamespace
+      from pg_class
       union all
       select nspname, nspowner, nspacl, obj_description(oid, 'pg_namespace'), oid from pg_namespace
     ) as object (name, owner, acl, comment, schema_id)
