@@ -242,6 +242,8 @@ describe('The script on an installed schema', () => {
 
   // A vacuum that waits holds its table, so any later lock on that table would be a deadlock.
   it('makes no vacuum wait for its transaction', async () => {
+    // This gives the tables the explicit privileges that earlier releases have left.
+    await database.pool.query('revoke all on all tables in schema trunkline from public');
     const session = await begin('grant execute on function trunkline._caller() to public');
     await session.query(script);
     const vacuum = await openSession(database);
@@ -251,7 +253,7 @@ describe('The script on an installed schema', () => {
     await vacuum.query(`set lock_timeout = '5s'`);
     // Autovacuum skips locked tables too.
     await expect(
-      vacuum.query(`vacuum (analyze, skip_locked) ${rows[0].names}`),
+      vacuum.query(`vacuum (analyze, skip_locked, truncate false) ${rows[0].names}`),
     ).resolves.toMatchObject({ command: 'VACUUM' });
   });
 
